@@ -17,8 +17,9 @@
 namespace ashlar::cli {
 namespace {
 
-constexpr std::array<std::string_view, 10> georep_verbs = {
-    "create", "start", "stop", "pause", "resume", "config", "status", "delete", "accept", "promote"};
+constexpr std::array<std::string_view, 10> georep_verbs = {"create", "start",  "stop",   "pause",
+                                                           "resume", "config", "status", "delete",
+                                                           "accept", "promote"};
 
 /// Removes `word` from the end of `words`, and returns whether it was there.
 bool take_last_word(Args& words, std::string_view word) {
@@ -28,15 +29,19 @@ bool take_last_word(Args& words, std::string_view word) {
 }
 
 /// accept and promote, which run on the secondary.
-Parsed parse_secondary_verb(Session& session, const std::string& verb, Args rest, nlohmann::json fields) {
+Parsed parse_secondary_verb(Session& session, const std::string& verb, Args rest,
+                            nlohmann::json fields) {
   const bool accepts = verb == "accept", is_forced = take_last_word(rest, "force");
   if (rest.size() != (accepts ? 1 : 0) || fields["volname"] == "" || fields["host"] != "")
-    return std::unexpected(Refusal::failure(fmt::format(
-        "Usage:\n{}", accepts ? pattern::georep_accept : pattern::georep_promote)));
+    return std::unexpected(Refusal::failure(
+        fmt::format("Usage:\n{}", accepts ? pattern::georep_accept : pattern::georep_promote)));
   const char* question =
-      accepts ? "The primary will replace everything that this volume contains. Do you want to continue?"
-              : "The volume will no longer receive changes from its primary. Do you want to continue?";
-  if ((is_forced || !accepts) && !session.confirm(question)) return std::unexpected(Refusal::declined());
+      accepts
+          ? "The primary will replace everything that this volume contains. Do you want to "
+            "continue?"
+          : "The volume will no longer receive changes from its primary. Do you want to continue?";
+  if ((is_forced || !accepts) && !session.confirm(question))
+    return std::unexpected(Refusal::declined());
   fields["force"] = is_forced;
   if (accepts) fields["value"] = rest[0];
   return request(cli_protocol::op::volume_geo_replication, std::move(fields));
@@ -46,7 +51,8 @@ Parsed parse_georep_config(Args rest, nlohmann::json fields) {
   const bool resets = !rest.empty() && rest[0].starts_with('!');
   if (resets && rest.size() > 1) return std::unexpected(Refusal::usage());
   fields["key"] = rest.empty() ? "" : rest[0].substr(resets ? 1 : 0);
-  if (rest.size() < 2 && !resets) return request(cli_protocol::op::georep_config, std::move(fields));
+  if (rest.size() < 2 && !resets)
+    return request(cli_protocol::op::georep_config, std::move(fields));
   fields["value"] = fmt::format("{}", fmt::join(rest.subspan(1), " "));
   return request(cli_protocol::op::volume_geo_replication, std::move(fields));
 }
@@ -74,7 +80,10 @@ Parsed parse_geo_replication(Session& session, Args args) {
   const auto is_verb = [&](std::size_t at) {
     return at < args.size() && std::ranges::find(georep_verbs, args[at]) != georep_verbs.end();
   };
-  const std::size_t at = is_verb(2) && args[1].contains(':') ? 2 : is_verb(1) ? 1 : is_verb(0) ? 0 : 2;
+  const std::size_t at = is_verb(2) && args[1].contains(':') ? 2
+                         : is_verb(1)                        ? 1
+                         : is_verb(0)                        ? 0
+                                                             : 2;
   if (!is_verb(at)) return std::unexpected(Refusal::usage());
   const bool has_url = at == 2 || (at == 1 && args[0].contains(':'));
   nlohmann::json fields = {{"verb", args[at]},

@@ -47,7 +47,10 @@ std::vector<GeorepCell> georep_cells(const Json& row) {
       {"SECONDARY", "secondary", text(row, "secondary")},
       {"SECONDARY NODE", "secondary_node", text(row, "secondary_node")},
       {"STATUS", "status", text(row, "state")},
-      {"CRAWL STATUS", "crawl_status", is_scanning ? "Hybrid Crawl" : is_active ? "Changelog Crawl" : "N/A"},
+      {"CRAWL STATUS", "crawl_status",
+       is_scanning ? "Hybrid Crawl"
+       : is_active ? "Changelog Crawl"
+                   : "N/A"},
       {"LAST_SYNCED", "last_synced", shown("last_synced_text")},
       {"ENTRY", "entry", shown("entry"), true},
       {"DATA", "data", shown("data"), true},
@@ -55,9 +58,12 @@ std::vector<GeorepCell> georep_cells(const Json& row) {
       {"FAILURES", "failures", shown("failures"), true},
       {"CHECKPOINT TIME", "checkpoint_time", shown("checkpoint_text"), true},
       {"CHECKPOINT COMPLETED", "checkpoint_completed",
-       row.contains("checkpoint_reached_text") ? "Yes"
-       : row.contains("checkpoint_text") && row.contains("checkpoint_reached") ? "No" : "N/A", true},
-      {"CHECKPOINT COMPLETION TIME", "checkpoint_completion_time", shown("checkpoint_reached_text"), true},
+       row.contains("checkpoint_reached_text")                                 ? "Yes"
+       : row.contains("checkpoint_text") && row.contains("checkpoint_reached") ? "No"
+                                                                               : "N/A",
+       true},
+      {"CHECKPOINT COMPLETION TIME", "checkpoint_completion_time", shown("checkpoint_reached_text"),
+       true},
       {"LAG", nullptr, row.contains("lag") ? lag_text(number(row, "lag")) : "N/A"},
       {nullptr, "primary_node_uuid", text(row, "node_uuid")},
       {nullptr, "lag_seconds", shown("lag")},
@@ -97,7 +103,8 @@ std::string georep_table(const Json& sessions, bool has_details) {
   }
   for (const std::vector<std::string>& cells : lines) {
     std::string line;
-    for (std::size_t i = 0; i < cells.size(); ++i) line += fmt::format("{:<{}}", cells[i], widths[i] + 4);
+    for (std::size_t i = 0; i < cells.size(); ++i)
+      line += fmt::format("{:<{}}", cells[i], widths[i] + 4);
     table += line + '\n';
     if (&cells == &lines.front()) table += std::string(line.size(), '-') + '\n';
   }
@@ -113,8 +120,9 @@ void add_georep_sessions(XmlDocument& xml, const Json& sessions) {
     xml.begin("sessions");
     for (const Json* row : rows) {
       xml.begin("session");
-      xml.element("session_secondary", fmt::format("{}:ssh://{}:{}", text(*row, "node_uuid"),
-                                                   text(*row, "secondary"), text(*row, "secondary_id")));
+      xml.element("session_secondary",
+                  fmt::format("{}:ssh://{}:{}", text(*row, "node_uuid"), text(*row, "secondary"),
+                              text(*row, "secondary_id")));
       xml.begin("pair");
       for (const GeorepCell& cell : georep_cells(*row))
         if (cell.element != nullptr) xml.element(cell.element, cell.value);
@@ -131,7 +139,8 @@ Output show_no_georep_sessions(const Exchange& exchange) {
   const Json& args = exchange.request.args;
   std::string out = "No active geo-replication sessions";
   if (!text(args, "host").empty())
-    out += fmt::format(" between {} and {}::{}", text(args, "volname"), text(args, "host"), text(args, "secondary"));
+    out += fmt::format(" between {} and {}::{}", text(args, "volname"), text(args, "host"),
+                       text(args, "secondary"));
   else if (!text(args, "volname").empty())
     out += " for " + text(args, "volname");
   return {.out = (exchange.xml ? "" : out + '\n') + "geo-replication command failed\n",
@@ -140,12 +149,15 @@ Output show_no_georep_sessions(const Exchange& exchange) {
 }
 
 Output show_georep_status(const Exchange& exchange) {
-  const Json &sessions = list(exchange.reply.data, "sessions"), &secondaries = list(exchange.reply.data, "secondaries");
+  const Json &sessions = list(exchange.reply.data, "sessions"),
+             &secondaries = list(exchange.reply.data, "secondaries");
   if (sessions.empty() && secondaries.empty()) return show_no_georep_sessions(exchange);
   if (!exchange.xml) {
-    std::string out = sessions.empty() ? "" : georep_table(sessions, flag(exchange.request.args, "detail"));
+    std::string out =
+        sessions.empty() ? "" : georep_table(sessions, flag(exchange.request.args, "detail"));
     for (const Json& one : secondaries)
-      out += fmt::format("Volume {} is a secondary, and accepts {}\n", text(one, "volume"), text(one, "names"));
+      out += fmt::format("Volume {} is a secondary, and accepts {}\n", text(one, "volume"),
+                         text(one, "names"));
     return success(std::move(out));
   }
   XmlDocument xml;
@@ -185,7 +197,8 @@ Output show_geo_replication(const Exchange& exchange) {
   if (exchange.failed()) return show_message(exchange, "");
   if (exchange.request.op == cli_protocol::op::georep_status) return show_georep_status(exchange);
   if (exchange.request.op == cli_protocol::op::georep_config) return show_georep_config(exchange);
-  if (exchange.xml || !text(exchange.reply.data, "message").empty()) return show_message(exchange, "");
+  if (exchange.xml || !text(exchange.reply.data, "message").empty())
+    return show_message(exchange, "");
   static const std::map<std::string, std::string_view> participles = {
       {"create", "Creating"}, {"start", "Starting"},  {"stop", "Stopping"},
       {"pause", "Pausing"},   {"resume", "Resuming"}, {"delete", "Deleting"}};

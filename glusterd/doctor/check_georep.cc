@@ -18,7 +18,8 @@ void check_georep(Services& services, Findings& findings) {
     const std::string state = text_in(row, "state");
     const std::string words = text_in(row, "volume") + ' ' + text_in(row, "secondary");
     const std::string session = "the session " + words;
-    const std::string see = fmt::format("See 'gluster volume geo-replication {} status detail'", words);
+    const std::string see =
+        fmt::format("See 'gluster volume geo-replication {} status detail'", words);
     if (state == "Faulty")
       findings.problem(topic, fmt::format("{} is faulty: {}", session, text_in(row, "fault")),
                        "It continues by itself when the cause is gone");
@@ -26,14 +27,18 @@ void check_georep(Services& services, Findings& findings) {
       findings.warning(topic, fmt::format("{} does not run; its status is {}", session, state),
                        "Start, resume or delete it");
     else if (number_in(row, "failures") > 0)
-      findings.problem(topic, fmt::format("{} cannot replicate {} items", session, number_in(row, "failures")), see);
+      findings.problem(
+          topic, fmt::format("{} cannot replicate {} items", session, number_in(row, "failures")),
+          see);
     else if (number_in(row, "lag") > lag_max_s)
-      findings.warning(topic, fmt::format("{} is {} s behind", session, number_in(row, "lag")), see);
+      findings.warning(topic, fmt::format("{} is {} s behind", session, number_in(row, "lag")),
+                       see);
   }
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (const std::string problem = services.georep.receiver_problem(name); !problem.empty())
-      findings.problem(topic, fmt::format("the receiver of volume {} does not run: {}", name, problem),
-                       fmt::format("See {}/georep-{}.receiver.log", services.settings.log_directory, name));
+      findings.problem(
+          topic, fmt::format("the receiver of volume {} does not run: {}", name, problem),
+          fmt::format("See {}/georep-{}.receiver.log", services.settings.log_directory, name));
   if (!rows.empty()) findings.otherwise_good(topic, "all sessions are running");
 }
 

@@ -59,9 +59,11 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
   for (const auto& [key, session] : classic_georep_sessions(volume))
     findings.warning(
         topic,
-        fmt::format("volume {} has a geo-replication session to {}, which is stopped until it is taken over",
+        fmt::format("volume {} has a geo-replication session to {}, which is stopped until it is "
+                    "taken over",
                     volume.name, session.url()),
-        "When both sites run Ashlar, run 'gluster volume geo-replication' with 'accept NAMES force' on the secondary, then with 'create force' and 'start' on the primary");
+        "When both sites run Ashlar, run 'gluster volume geo-replication' with 'accept NAMES "
+        "force' on the secondary, then with 'create force' and 'start' on the primary");
   if (const auto count = state.snapshots.find(volume.name); count != state.snapshots.end())
     findings.warning(
         topic,

@@ -29,7 +29,8 @@ Outcome<GeorepTarget> georep_target_of(const Fields& fields) {
   GeorepTarget target;
   TRY(target.host, fields.text("host"));
   TRY(target.volume, fields.text("secondary"));
-  if (!consists_of_word_characters(target.host, ".-_:") || !consists_of_word_characters(target.volume, "-_"))
+  if (!consists_of_word_characters(target.host, ".-_:") ||
+      !consists_of_word_characters(target.volume, "-_"))
     return refuse(fmt::format("Invalid secondary url: {}::{}", target.host, target.volume));
   return target;
 }
@@ -40,15 +41,18 @@ Outcome<std::string> accept_georep(Services& services, const Fields& fields, Cha
     return refuse("give the common names of the primary's certificates, separated by commas");
   TRY_VOID(services.cluster.commit(command));
   services.georep.reconcile();
-  if (const std::string problem = services.georep.receiver_problem(command.volume); !problem.empty())
+  if (const std::string problem = services.georep.receiver_problem(command.volume);
+      !problem.empty())
     return refuse(fmt::format("volume {} is a secondary now, but its receiver does not run: {}",
                               command.volume, problem));
-  return fmt::format("Volume {} is read-only, and accepts geo-replication from {}", command.volume, command.value);
+  return fmt::format("Volume {} is read-only, and accepts geo-replication from {}", command.volume,
+                     command.value);
 }
 
 /// The first close_secondary() stops the workers before the volume is writable. The second moves
 /// what they have parked meanwhile.
-Outcome<std::string> promote_georep(Services& services, const VolumeRecord& record, const ChangeGeorep& command) {
+Outcome<std::string> promote_georep(Services& services, const VolumeRecord& record,
+                                    const ChangeGeorep& command) {
   TRY_VOID(services.cluster.preview(command));
   const Outcome<std::int64_t> before = record.volume.status == VolumeStatus::started
                                            ? close_secondary(services.settings, record)
@@ -60,15 +64,18 @@ Outcome<std::string> promote_georep(Services& services, const VolumeRecord& reco
   TRY_VOID(services.cluster.commit(command));
   services.georep.reconcile();
   const Outcome<std::int64_t> after = before ? close_secondary(services.settings, record) : before;
-  std::string message = fmt::format("Volume {} is writable, and no longer a secondary", command.volume);
+  std::string message =
+      fmt::format("Volume {} is writable, and no longer a secondary", command.volume);
   if (!after)
     message += "\nFiles that were being renamed may be left in /.georep/parked";
   else if (const std::int64_t count = before.value_or(0) + *after; count > 0)
-    message += fmt::format("\nObjects that were being renamed or removed are in /georep-lost+found: {}", count);
+    message += fmt::format(
+        "\nObjects that were being renamed or removed are in /georep-lost+found: {}", count);
   return message;
 }
 
-Outcome<std::string> configure_georep(Services& services, const Fields& fields, ChangeGeorep command) {
+Outcome<std::string> configure_georep(Services& services, const Fields& fields,
+                                      ChangeGeorep command) {
   TRY(const std::string name, fields.text("key"));
   TRY(const std::string value, fields.text("value"));
   TRY(command.key, georep_config_name(name));
@@ -82,13 +89,14 @@ Outcome<std::string> configure_georep(Services& services, const Fields& fields, 
   return message;
 }
 
-Outcome<std::string> change_georep_session(Services& services, const Fields& fields, const Volume& volume,
-                                           ChangeGeorep command) {
+Outcome<std::string> change_georep_session(Services& services, const Fields& fields,
+                                           const Volume& volume, ChangeGeorep command) {
   TRY(command.secondary, georep_target_of(fields));
   if (command.verb == "config") return configure_georep(services, fields, std::move(command));
   TRY(const ClusterState next, services.cluster.preview(command));
   if (command.verb == "start" && volume.status != VolumeStatus::started)
-    return refuse(fmt::format("Volume {} needs to be started before geo-replication start", volume.name));
+    return refuse(
+        fmt::format("Volume {} needs to be started before geo-replication start", volume.name));
   if (command.verb == "create") {
     TRY_VOID(services.graph_check.check_change(volume, next.find(volume.name)->volume));
     if (!fields.boolean("no_verify").value_or(false)) {
@@ -109,9 +117,10 @@ Outcome<Json> change_georep(Services& services, const Fields& fields) {
   TRY(const VolumeRecord* const current, services.cluster.state().get(command.volume));
   const VolumeRecord record = *current;  // the state may change while this suspends
   TRY(const std::string message,
-      command.verb == "accept"    ? accept_georep(services, fields, command)
-      : command.verb == "promote" ? promote_georep(services, record, command)
-                                  : change_georep_session(services, fields, record.volume, command));
+      command.verb == "accept" ? accept_georep(services, fields, command)
+      : command.verb == "promote"
+          ? promote_georep(services, record, command)
+          : change_georep_session(services, fields, record.volume, command));
   return Json{{"message", message}};
 }
 
@@ -122,7 +131,8 @@ Outcome<Json> show_georep_config(Services& services, const Fields& fields) {
   const std::string url = GeorepSession{.secondary = target}.url();
   const auto session = std::ranges::find(record->georep.sessions, url, &GeorepSession::url);
   if (session == record->georep.sessions.end())
-    return refuse(fmt::format("Geo-replication session between {} and {} does not exist.", volume, url));
+    return refuse(
+        fmt::format("Geo-replication session between {} and {} does not exist.", volume, url));
   std::map<std::string, std::string> all = georep_config(*session);
   TRY(const std::string key, fields.text("key"));
   if (key.empty()) return Json{{"config", all}};

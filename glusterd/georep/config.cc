@@ -45,7 +45,8 @@ std::string local_time_text(std::int64_t time_s) {
   const std::time_t time = time_s;
   std::tm parts{};
   std::array<char, 32> text{};
-  if (::localtime_r(&time, &parts) != nullptr) std::strftime(text.data(), text.size(), "%F %T", &parts);
+  if (::localtime_r(&time, &parts) != nullptr)
+    std::strftime(text.data(), text.size(), "%F %T", &parts);
   return text.data();
 }
 
@@ -57,17 +58,20 @@ std::map<std::string, std::string> georep_config(const GeorepSession& session) {
   std::map<std::string, std::string> all = session.config;
   all.try_emplace("log_level", "INFO");
   all["checkpoint"] = std::to_string(session.checkpoint_s);
-  for (const auto& [name, value] : fixed_georep_settings) all[std::string(name)] = value ? "true" : "false";
+  for (const auto& [name, value] : fixed_georep_settings)
+    all[std::string(name)] = value ? "true" : "false";
   return all;
 }
 
 Outcome<std::string> georep_config_name(std::string typed) {
   std::ranges::replace(typed, '-', '_');
   if (is_ignored_georep_config(typed) || georep_config({}).contains(typed)) return typed;
-  return refuse(fmt::format("Invalid option {}; 'config' without arguments lists the options", typed));
+  return refuse(
+      fmt::format("Invalid option {}; 'config' without arguments lists the options", typed));
 }
 
-Outcome<std::string> georep_config_value(const std::string& name, std::string typed, std::int64_t now_s) {
+Outcome<std::string> georep_config_value(const std::string& name, std::string typed,
+                                         std::int64_t now_s) {
   if (name == "checkpoint") return checkpoint_value(typed, now_s);
   if (name == "log_level") {
     std::ranges::transform(typed, typed.begin(), [](unsigned char c) { return std::toupper(c); });

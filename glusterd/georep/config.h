@@ -17,7 +17,8 @@ std::map<std::string, std::string> georep_config(const GeorepSession& session);
 Outcome<std::string> georep_config_name(std::string typed);
 
 /// Returns the value to store. errors  it is invalid, or asks for something that is not implemented
-Outcome<std::string> georep_config_value(const std::string& name, std::string typed, std::int64_t now_s);
+Outcome<std::string> georep_config_value(const std::string& name, std::string typed,
+                                         std::int64_t now_s);
 
 /// Whether the setting concerns only GlusterFS's implementation, such as ssh and rsync.
 bool is_ignored_georep_config(const std::string& name);

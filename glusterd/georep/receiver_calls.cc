@@ -24,7 +24,8 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
   XlatorLoader loader(settings.xlator_path);
   std::optional<Event> first;
   Condition reported;
-  TRY(const std::unique_ptr<Graph> graph, Graph::build(graph_spec(volfile), loader, lane, 0, cached_inodes));
+  TRY(const std::unique_ptr<Graph> graph,
+      Graph::build(graph_spec(volfile), loader, lane, 0, cached_inodes));
   graph->on_event([&](const Event& event) {
     if (!first) first = event;
     reported.notify_all();
@@ -33,8 +34,9 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
   reported.wait_until([&] { return first.has_value(); }, lane.now() + std::chrono::seconds(30));
   Call call{.pid = pids::gsyncd};
   const bool is_refused = first && std::holds_alternative<AuthFailed>(*first);
-  Result<Ipc::Reply> reply = is_refused ? fail(Errno::acces, {}, std::get<AuthFailed>(*first).reason)
-                                        : graph->top().fop(call, request);
+  Result<Ipc::Reply> reply = is_refused
+                                 ? fail(Errno::acces, {}, std::get<AuthFailed>(*first).reason)
+                                 : graph->top().fop(call, request);
   if (!reply) reply.error().origin = {};  // the name ends with the graph
   graph->stop();
   TRY(Ipc::Reply answer, std::move(reply));
@@ -43,11 +45,13 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
 
 }  // namespace
 
-Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary, const GeorepTarget& target) {
+Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
+                              const GeorepTarget& target) {
   Ipc request{.op = georep::ipc::probe};
   request.xdata.set_gfid(georep::keys::primary, primary.id);
   if (is_enabled(primary, "features.shard")) request.xdata.set_int(georep::keys::sharded, 1);
-  const Result<Dict> reply = call_graph(settings, georep_link_volfile(primary, target), std::move(request));
+  const Result<Dict> reply =
+      call_graph(settings, georep_link_volfile(primary, target), std::move(request));
   if (!reply && reply.error().detail.contains("SETVOLUME") && reply.error() == Errno::acces)
     return refuse(fmt::format(
         "{} does not accept the certificate of this node; give its common name to 'gluster volume "
@@ -56,18 +60,21 @@ Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary, c
   if (!reply && reply.error() == Errno::acces)
     return refuse(fmt::format("no TLS connection to {}: {}", target.host, reply.error().detail));
   if (!reply)
-    return refuse(fmt::format(
-        "{} not reachable. Start volume {} there, and run 'gluster volume geo-replication {} accept "
-        "NAMES' ({})",
-        target.host, target.volume, target.volume, describe(reply.error())));
-  if (const auto refusal = reply->get_text(georep::keys::refusal)) return refuse(std::string(*refusal));
+    return refuse(
+        fmt::format("{} not reachable. Start volume {} there, and run 'gluster volume "
+                    "geo-replication {} accept "
+                    "NAMES' ({})",
+                    target.host, target.volume, target.volume, describe(reply.error())));
+  if (const auto refusal = reply->get_text(georep::keys::refusal))
+    return refuse(std::string(*refusal));
   const std::optional<Gfid> id = Gfid::parse(reply->get_text(georep::keys::secondary).value_or(""));
   if (!id) return refuse("Unable to get remote volume uuid.");
   return *id;
 }
 
 Outcome<std::int64_t> close_secondary(const Settings& settings, const VolumeRecord& secondary) {
-  Volfile volfile = georep_receiver_volfile(with_effective_options(secondary.volume), secondary.georep.acceptance);
+  Volfile volfile = georep_receiver_volfile(with_effective_options(secondary.volume),
+                                            secondary.georep.acceptance);
   volfile.volumes.pop_back();  // protocol/server
   TRY(const Dict reply, or_refuse(call_graph(settings, volfile, {.op = georep::ipc::promote})));
   return reply.get_int(georep::keys::salvaged).value_or(0);

@@ -28,8 +28,8 @@ std::vector<Json> georep_workers_of_pool(Services& services) {
   return workers;
 }
 
-Json georep_row(const Volume& volume, const GeorepSession& session, const std::vector<Json>& workers,
-                std::int64_t now_s) {
+Json georep_row(const Volume& volume, const GeorepSession& session,
+                const std::vector<Json>& workers, std::int64_t now_s) {
   const auto worker = std::ranges::find_if(workers, [&](const Json& one) {
     return text_in(one, "volume") == volume.name && text_in(one, "secondary") == session.url();
   });
@@ -63,10 +63,11 @@ Json georep_row(const Volume& volume, const GeorepSession& session, const std::v
 }  // namespace
 
 std::vector<Json> georep_status(Services& services) {
-  const bool has_sessions = std::ranges::any_of(services.cluster.state().volumes, [](const auto& entry) {
-    return !entry.second.georep.sessions.empty();
-  });
-  const std::vector<Json> workers = has_sessions ? georep_workers_of_pool(services) : std::vector<Json>();
+  const bool has_sessions =
+      std::ranges::any_of(services.cluster.state().volumes,
+                          [](const auto& entry) { return !entry.second.georep.sessions.empty(); });
+  const std::vector<Json> workers =
+      has_sessions ? georep_workers_of_pool(services) : std::vector<Json>();
   const std::int64_t now_s = services.lane.wall_time().sec;
   std::vector<Json> rows;
   for (const auto& [name, record] : services.cluster.state().volumes) {

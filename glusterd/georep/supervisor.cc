@@ -15,7 +15,8 @@
 namespace ashlar::glusterd {
 namespace {
 
-constexpr std::string_view log_level_comment = "# log-level ", port_option = "*-server.listen-port=";
+constexpr std::string_view log_level_comment = "# log-level ",
+                           port_option = "*-server.listen-port=";
 
 }  // namespace
 
@@ -33,8 +34,10 @@ std::map<std::string, GeorepSupervisor::Wanted> GeorepSupervisor::wanted() const
     const Georep& georep = record.georep;
     if (record.volume.status != VolumeStatus::started || georep == Georep()) continue;
     const Volume volume = with_effective_options(record.volume);
-    if (georep.is_secondary() && std::ranges::count(volume.bricks, cluster_.state().node, &Brick::node) > 0)
-      all[name + ".receiver"] = {print_volfile(georep_receiver_volfile(volume, georep.acceptance)), name};
+    if (georep.is_secondary() &&
+        std::ranges::count(volume.bricks, cluster_.state().node, &Brick::node) > 0)
+      all[name + ".receiver"] = {print_volfile(georep_receiver_volfile(volume, georep.acceptance)),
+                                 name};
     for (const GeorepSession& session : georep.sessions) {
       if (session.state != "Started" || !runs_workers_of(volume)) continue;
       const auto generation = georep.generations.find(session.secondary.volume);
@@ -43,9 +46,10 @@ std::map<std::string, GeorepSupervisor::Wanted> GeorepSupervisor::wanted() const
                                      level == session.config.end() ? "INFO" : level->second);
       text += print_volfile(georep_worker_volfile(
           volume, session.secondary,
-          generation == georep.generations.end() ? Gfid() : generation->second, session.checkpoint_s));
-      all[fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume)] = {
-          std::move(text), name, session.url()};
+          generation == georep.generations.end() ? Gfid() : generation->second,
+          session.checkpoint_s));
+      all[fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume)] =
+          {std::move(text), name, session.url()};
     }
   }
   return all;
@@ -60,12 +64,13 @@ GeorepSupervisor::Running& GeorepSupervisor::running(const std::string& name) {
   if (one.process) return one;
   const std::string pid_file = path_of(name, ".pid");
   one.process = std::make_unique<ServiceProcess>(
-      lane_, ServiceNames{.label = "the geo-replication process " + name,
-                          .name = "georep",
-                          .pid_file = pid_file,
-                          .socket = service_socket(settings_.run_directory, pid_file),
-                          .log_file = fmt::format("{}/georep-{}.log", settings_.log_directory, name),
-                          .identity = {{"-f", path_of(name, ".vol")}}});
+      lane_,
+      ServiceNames{.label = "the geo-replication process " + name,
+                   .name = "georep",
+                   .pid_file = pid_file,
+                   .socket = service_socket(settings_.run_directory, pid_file),
+                   .log_file = fmt::format("{}/georep-{}.log", settings_.log_directory, name),
+                   .identity = {{"-f", path_of(name, ".vol")}}});
   one.wanted.volfile = offload([&] { return read_file(path_of(name, ".vol")).value_or(""); });
   return one;
 }
@@ -76,7 +81,8 @@ void GeorepSupervisor::stop(const std::string& name) {
   one.process->stop();
   one.status = {};
   one.next_start = {};
-  if (const auto removed = offload([&] { return DiskOps().remove_file(path_of(name, ".vol")); }); !removed)
+  if (const auto removed = offload([&] { return DiskOps().remove_file(path_of(name, ".vol")); });
+      !removed)
     log_.warning("{}", describe(removed.error()));
 }
 
@@ -88,18 +94,28 @@ Result<Void> GeorepSupervisor::start(const std::string& name, Running& one) {
     TRY_VOID(disk.make_directory(settings_.run_directory + "/georep", 0700));
     return disk.write_unsynced(path_of(name, ".vol"), text, 0600);
   }));
-  std::vector<std::string> words = {settings_.client_program, "-f", path_of(name, ".vol"),
-                                    "-p", service.pid_file, "-l", service.log_file,
-                                    "-S", service.socket, "--process-name", "georep"};
+  std::vector<std::string> words = {settings_.client_program,
+                                    "-f",
+                                    path_of(name, ".vol"),
+                                    "-p",
+                                    service.pid_file,
+                                    "-l",
+                                    service.log_file,
+                                    "-S",
+                                    service.socket,
+                                    "--process-name",
+                                    "georep"};
   if (one.wanted.secondary.empty()) {
     const std::optional<std::uint16_t> port =
         offload_brief([&, taken = portmap_.ports(), first = lane_.random()] {
           return free_port(settings_.base_port, settings_.max_port, first % 65536, taken);
         });
-    if (!port) return fail(Errno::addrinuse, "glusterd", "no port between base-port and max-port is free");
+    if (!port)
+      return fail(Errno::addrinuse, "glusterd", "no port between base-port and max-port is free");
     words.insert(words.end(), {"--xlator-option", fmt::format("{}{}", port_option, *port)});
   } else {
-    words.push_back("--log-level=" + text.substr(0, text.find('\n')).substr(log_level_comment.size()));
+    words.push_back("--log-level=" +
+                    text.substr(0, text.find('\n')).substr(log_level_comment.size()));
   }
   log_.info("starting {}", service.label);
   return one.process->run(words);
@@ -121,10 +137,12 @@ void GeorepSupervisor::keep_running(const std::string& name, const Wanted& wante
   if (!wanted.secondary.empty()) {
     // The request also renews the worker's lease.
     one.status = one.process->ask(msg::xlator_op, {{"action", "georep"}}, std::chrono::seconds(3))
-                     .value_or(nlohmann::json{{"state", "Faulty"}, {"fault", "the worker does not respond"}});
+                     .value_or(nlohmann::json{{"state", "Faulty"},
+                                              {"fault", "the worker does not respond"}});
   } else if (const std::string key = georep_receiver_name(wanted.volume); !portmap_.port_of(key)) {
     const pid_t pid = offload_brief([&] { return one.process->find_pid().value_or(0); });
-    const std::string option = argument_after(offload_brief([&] { return process_arguments(pid); }), "--xlator-option");
+    const std::string option =
+        argument_after(offload_brief([&] { return process_arguments(pid); }), "--xlator-option");
     if (const auto port = option_text::parse_int(option.substr(option.find('=') + 1)))
       portmap_.sign_in(&one, key, static_cast<std::uint16_t>(*port), pid);
   }
@@ -181,7 +199,8 @@ std::vector<nlohmann::json> GeorepSupervisor::workers() const {
     if (one.wanted.secondary.empty()) continue;
     nlohmann::json status = one.status;
     if (!status.is_object())
-      status = {{"state", one.problem.empty() ? "Initializing..." : "Faulty"}, {"fault", one.problem}};
+      status = {{"state", one.problem.empty() ? "Initializing..." : "Faulty"},
+                {"fault", one.problem}};
     status["volume"] = one.wanted.volume;
     status["secondary"] = one.wanted.secondary;
     status["node_uuid"] = cluster_.state().node.text();

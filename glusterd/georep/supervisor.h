@@ -22,7 +22,8 @@ namespace ashlar::glusterd {
 class GeorepSupervisor {
  public:
   /// The arguments must outlive this object.
-  GeorepSupervisor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Portmap& portmap)
+  GeorepSupervisor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool,
+                   Portmap& portmap)
       : lane_(lane), settings_(settings), cluster_(cluster), pool_(pool), portmap_(portmap) {}
 
   /// Calls reconcile() every second while there are processes, until close(). Suspends.

@@ -21,7 +21,8 @@ class Monitor {
  public:
   /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas, const GeorepSupervisor& georep);
+          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas,
+          const GeorepSupervisor& georep);
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
-#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"

@@ -18,9 +18,10 @@ constexpr const char* read_only_option = "features.read-only";
 
 Outcome<Void> accept_primary(VolumeRecord& record, const ChangeGeorep& command) {
   if (is_enabled(record.volume, "features.worm"))
-    return refuse(fmt::format(
-        "a secondary is read-only, which excludes WORM; run 'gluster volume reset {} features.worm'",
-        command.volume));
+    return refuse(
+        fmt::format("a secondary is read-only, which excludes WORM; run 'gluster volume reset {} "
+                    "features.worm'",
+                    command.volume));
   GeorepAcceptance& acceptance = record.georep.acceptance;
   if (command.force || !record.georep.is_secondary())
     acceptance = {.id = command.token, .is_forced = command.force};
@@ -47,15 +48,18 @@ bool drop_classic_session(VolumeRecord& record, const ChangeGeorep& command) {
 
 Outcome<Void> create_session(VolumeRecord& record, const ChangeGeorep& command) {
   const GeorepSession fresh{.secondary = command.secondary};
-  if (command.secondary.id == record.volume.id) return refuse("a volume cannot be its own secondary");
+  if (command.secondary.id == record.volume.id)
+    return refuse("a volume cannot be its own secondary");
   std::vector<GeorepSession>& sessions = record.georep.sessions;
   const auto same = std::ranges::find_if(sessions, [&](const GeorepSession& one) {
-    return one.url() == fresh.url() || (!one.secondary.id.is_null() && one.secondary.id == command.secondary.id);
+    return one.url() == fresh.url() ||
+           (!one.secondary.id.is_null() && one.secondary.id == command.secondary.id);
   });
   const bool was_classic = drop_classic_session(record, command);
   if ((same != sessions.end() || was_classic) && !command.force)
-    return refuse(fmt::format("Session between {} and {} is already created. 'create force' replaces it",
-                              command.volume, same == sessions.end() ? fresh.url() : same->url()));
+    return refuse(
+        fmt::format("Session between {} and {} is already created. 'create force' replaces it",
+                    command.volume, same == sessions.end() ? fresh.url() : same->url()));
   if (same == sessions.end())
     sessions.push_back(fresh);
   else
@@ -68,11 +72,11 @@ Outcome<Void> switch_session(GeorepSession& session, const ChangeGeorep& command
   struct Transition {
     std::string_view verb, from, to, objection;
   };
-  constexpr Transition transitions[] = {
-      {"start", "Created Stopped", "Started", "is already started; 'resume' continues a paused one"},
-      {"stop", "Started Paused", "Stopped", "is not running"},
-      {"pause", "Started", "Paused", "is not running"},
-      {"resume", "Paused", "Started", "is not paused"}};
+  constexpr Transition transitions[] = {{"start", "Created Stopped", "Started",
+                                         "is already started; 'resume' continues a paused one"},
+                                        {"stop", "Started Paused", "Stopped", "is not running"},
+                                        {"pause", "Started", "Paused", "is not running"},
+                                        {"resume", "Paused", "Started", "is not paused"}};
   const auto* const transition = std::ranges::find(transitions, command.verb, &Transition::verb);
   if (transition == std::end(transitions))
     return refuse(fmt::format("geo-replication has no command {}", command.verb));
@@ -101,14 +105,16 @@ Outcome<Void> change_session(VolumeRecord& record, const ChangeGeorep& command) 
   if (command.verb == "start") set_option(record, journal_option, "on");
   if (command.verb == "delete") {
     if (session->state == "Started" || session->state == "Paused")
-      return refuse(fmt::format("Geo-replication session between {} and {} is still active. Stop it first.",
-                                command.volume, url));
+      return refuse(
+          fmt::format("Geo-replication session between {} and {} is still active. Stop it first.",
+                      command.volume, url));
     georep.sessions.erase(session);
   } else if (command.verb != "config") {
     return switch_session(*session, command);
   } else if (command.key == "checkpoint") {
     session->checkpoint_s = 0;
-    std::from_chars(command.value.data(), command.value.data() + command.value.size(), session->checkpoint_s);
+    std::from_chars(command.value.data(), command.value.data() + command.value.size(),
+                    session->checkpoint_s);
   } else if (command.value.empty()) {
     session->config.erase(command.key);
   } else {
@@ -129,10 +135,11 @@ std::map<std::string, GeorepSession> classic_georep_sessions(const Volume& volum
       continue;
     const std::string host = value.substr(scheme + 6, separator - scheme - 6);
     const std::string rest = value.substr(separator + 2);
-    sessions[key] = {.secondary = {.host = host.substr(host.find('@') + 1),
-                                   .volume = rest.substr(0, rest.find(':')),
-                                   .id = Gfid::parse(rest.substr(rest.find(':') + 1)).value_or(Gfid())},
-                     .state = "Stopped"};
+    sessions[key] = {
+        .secondary = {.host = host.substr(host.find('@') + 1),
+                      .volume = rest.substr(0, rest.find(':')),
+                      .id = Gfid::parse(rest.substr(rest.find(':') + 1)).value_or(Gfid())},
+        .state = "Stopped"};
   }
   return sessions;
 }
@@ -145,9 +152,10 @@ Outcome<Void> check_georep_options(const VolumeRecord& before, const VolumeRecor
     return refuse(fmt::format("geo-replication needs {}; delete the sessions of volume {} first",
                               journal_option, after.volume.name));
   if (after.georep.is_secondary() && is_switched_off(read_only_option))
-    return refuse(fmt::format("volume {0} is a geo-replication secondary; 'gluster volume "
-                              "geo-replication {0} promote' makes it writable",
-                              after.volume.name));
+    return refuse(
+        fmt::format("volume {0} is a geo-replication secondary; 'gluster volume "
+                    "geo-replication {0} promote' makes it writable",
+                    after.volume.name));
   return Void{};
 }
 
@@ -162,7 +170,8 @@ Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command) 
     next.georep.acceptance = {};
     drop_option(next, read_only_option);
   } else {
-    TRY_VOID(command.verb == "create" ? create_session(next, command) : change_session(next, command));
+    TRY_VOID(command.verb == "create" ? create_session(next, command)
+                                      : change_session(next, command));
   }
   ++next.volume.version;
   update_op_versions(next);

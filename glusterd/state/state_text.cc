@@ -47,9 +47,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepSession, secondary, state, config, checkpoint_s)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepSession, secondary, state, config,
+                                                checkpoint_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Georep, sessions, generations, acceptance)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeGeorep, volume, verb, secondary, key, value, token, force)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeGeorep, volume, verb, secondary, key, value,
+                                                token, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(QuotaLimit, account, is_objects, hard, soft_percent,
                                                 name)
@@ -69,7 +71,7 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
     "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot", "change-georep",    "switch-quota",   "set-quota-limits"};
+    "reset-uuid",    "set-bitrot",    "change-georep",  "switch-quota",         "set-quota-limits"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -113,7 +115,9 @@ Result<Command> decode_command(std::string_view text) {
 }
 
 std::string encode(const Georep& georep) { return text_of_value(georep); }
-Result<Georep> decode_georep(std::string_view text) { return value_of_text<Georep>(text, "geo-replication"); }
+Result<Georep> decode_georep(std::string_view text) {
+  return value_of_text<Georep>(text, "geo-replication");
+}
 std::string encode(const Brick& brick) { return text_of_value(brick); }
 Result<Brick> decode_brick(std::string_view text) { return value_of_text<Brick>(text, "brick"); }
 std::string encode(const Volume& volume) { return text_of_value(volume); }

@@ -36,7 +36,8 @@ class GeorepHistory {
       Shape shape = *std::ranges::find(shapes(), kinds[streams.options.below(4)], &Shape::name);
       shape.is_sharded = is_sharded;
       primary_.swap(secondary_);
-      secondary_ = std::make_unique<SimulatedSite>(name, shape, lane, network_, loader, streams.disks.fork());
+      secondary_ = std::make_unique<SimulatedSite>(name, shape, lane, network_, loader,
+                                                   streams.disks.fork());
     }
   }
 
@@ -56,8 +57,9 @@ class GeorepHistory {
       outcome = replicate();
     }
     if (!outcome)
-      outcome.error().detail.insert(0, fmt::format("{} to {}{}: ", primary_->shape().name, secondary_->shape().name,
-                                                   primary_->shape().is_sharded ? ", sharded" : ""));
+      outcome.error().detail.insert(
+          0, fmt::format("{} to {}{}: ", primary_->shape().name, secondary_->shape().name,
+                         primary_->shape().is_sharded ? ", sharded" : ""));
     primary_->stop();
     secondary_->stop();
     return outcome;
@@ -131,22 +133,26 @@ class GeorepHistory {
     TRY_VOID(describe_tree(primary_->client()));
     const std::int64_t checkpoint_s = lane_.wall_time().sec;
     for (int waited_s = 0; status().get_int("last_synced") <= checkpoint_s; ++waited_s) {
-      if (waited_s == 120) return fail(Errno::timedout, {}, "the worker is stuck: " + status_text());
+      if (waited_s == 120)
+        return fail(Errno::timedout, {}, "the worker is stuck: " + status_text());
       this_fiber::sleep_for(1s);
     }
     return compare();
   }
 
   Result<Void> check_durability() {
-    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick) secondary_->expect_power_loss(brick, 0);
+    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick)
+      secondary_->expect_power_loss(brick, 0);
     work(20);
     this_fiber::sleep_for(3s);
     TRY_VOID(converge());
     log_.info("the whole secondary loses power");
     primary_->kill(worker_name_, worker_);
     secondary_->kill(receiver_name_, receiver_);
-    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick) secondary_->cut_power(brick);
-    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick) secondary_->start_brick(brick);
+    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick)
+      secondary_->cut_power(brick);
+    for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick)
+      secondary_->start_brick(brick);
     this_fiber::sleep_for(20s);
     Result<Void> same = compare();
     if (!same) same.error().detail.insert(0, "after a power loss of the secondary, ");
@@ -161,7 +167,8 @@ class GeorepHistory {
     std::string differences;
     for (const auto& [path, text] : wanted)
       if (found[path] != text)
-        differences += fmt::format("\n{}\n  primary:   {}\n  secondary: {}", path, text, found[path]);
+        differences +=
+            fmt::format("\n{}\n  primary:   {}\n  secondary: {}", path, text, found[path]);
     if (differences.empty()) return Void{};
     return fail(Errno::io, {}, "the sites differ: " + status_text() + differences.substr(0, 1000));
   }
@@ -188,10 +195,15 @@ class GeorepHistory {
     if (auto old = std::move(worker_)) primary_->kill(worker_name_, old);
     worker_name_ = "worker" + std::to_string(++processes_);
     GraphSpec spec = primary_->cluster_spec(worker_name_);
-    spec.push_back({"link", "protocol/client",
-                    {{"transport-type", "sim"}, {"remote-host", "receiver@" + worker_name_},
-                     {"remote-subvolume", "receiver"}, {"ashlar.reconnect-wait", "0"}}, {}});
-    spec.push_back({"worker", "features/georep", {{"primary-id", id_of(*primary_)}}, {"vol-dht", "link"}});
+    spec.push_back({"link",
+                    "protocol/client",
+                    {{"transport-type", "sim"},
+                     {"remote-host", "receiver@" + worker_name_},
+                     {"remote-subvolume", "receiver"},
+                     {"ashlar.reconnect-wait", "0"}},
+                    {}});
+    spec.push_back(
+        {"worker", "features/georep", {{"primary-id", id_of(*primary_)}}, {"vol-dht", "link"}});
     worker_ = primary_->start_graph(spec);
   }
 
@@ -200,12 +212,17 @@ class GeorepHistory {
     receiver_name_ = "receiver" + std::to_string(++processes_);
     GraphSpec spec = secondary_->cluster_spec(receiver_name_);
     spec.push_back({"utime", "features/utime", {}, {"vol-dht"}});
-    spec.push_back({"receiver", "features/georep-receiver",
-                    {{"volume-id", id_of(*secondary_)}, {"acceptance", "1"}, {"force", "on"}}, {"utime"}});
+    spec.push_back({"receiver",
+                    "features/georep-receiver",
+                    {{"volume-id", id_of(*secondary_)}, {"acceptance", "1"}, {"force", "on"}},
+                    {"utime"}});
     for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick)
       spec.back().children.push_back(Volume::child(brick));
-    spec.push_back({"server", "protocol/server",
-                    {{"transport-type", "sim"}, {"transport.sim.name", "receiver"}, {"auth.addr.receiver.allow", "*"}},
+    spec.push_back({"server",
+                    "protocol/server",
+                    {{"transport-type", "sim"},
+                     {"transport.sim.name", "receiver"},
+                     {"auth.addr.receiver.allow", "*"}},
                     {"receiver"}});
     receiver_ = secondary_->start_graph(spec);
   }

@@ -9,14 +9,19 @@
 
 namespace ashlar::sim {
 
-SimulatedSite::SimulatedSite(std::string name, const Shape& shape, SimLane& lane, SimNetwork& network,
-                             XlatorLoader& loader, RandomStream random)
-    : name_(std::move(name)), lane_(lane), network_(network), loader_(loader), random_(random),
+SimulatedSite::SimulatedSite(std::string name, const Shape& shape, SimLane& lane,
+                             SimNetwork& network, XlatorLoader& loader, RandomStream random)
+    : name_(std::move(name)),
+      lane_(lane),
+      network_(network),
+      loader_(loader),
+      random_(random),
       volume_(shape, random_.fork()) {
   static const XlatorModule disk = {xlator_abi_hash(), "test/disk", &XlatorFactory<Disk>::make,
                                     &XlatorFactory<Disk>::options};
   loader_.add(disk);
-  for (std::size_t i = 0; i < volume_.bricks().size(); ++i) bricks_.push_back(std::make_unique<Brick>());
+  for (std::size_t i = 0; i < volume_.bricks().size(); ++i)
+    bricks_.push_back(std::make_unique<Brick>());
 }
 
 std::unique_ptr<Graph> SimulatedSite::start_graph(const GraphSpec& spec) {
@@ -29,7 +34,8 @@ std::unique_ptr<Graph> SimulatedSite::start_graph(const GraphSpec& spec) {
 
 void SimulatedSite::start() {
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) {
-    bricks_[brick]->file_system = std::make_unique<FileSystem>(bricks_[brick]->directory.path(), random_.fork());
+    bricks_[brick]->file_system =
+        std::make_unique<FileSystem>(bricks_[brick]->directory.path(), random_.fork());
     start_brick(brick);
   }
   healer_ = start_graph(cluster_spec("healer", Volume::User::healer));
@@ -40,7 +46,8 @@ void SimulatedSite::renew_client() {
   if (client_) client_->stop();
   GraphSpec spec = cluster_spec("client");
   if (shape().is_sharded)
-    spec.push_back({"shard", "features/shard", {{"shard-block-size", "65536"}}, {spec.back().name}});
+    spec.push_back(
+        {"shard", "features/shard", {{"shard-block-size", "65536"}}, {spec.back().name}});
   spec.push_back({"utime", "features/utime", {}, {spec.back().name}});
   client_ = start_graph(spec);
   this_fiber::sleep_for(std::chrono::seconds(2));
@@ -77,7 +84,9 @@ void SimulatedSite::start_brick(std::size_t brick) {
   lane_.set_boot_id(boot_id);
   GraphSpec spec = volume_.brick_graph(brick, path, boot_id);
   const auto locks = std::ranges::find(spec, "locks", &XlatorSpec::name);
-  XlatorSpec journal{"journal", "features/changelog", {{"changelog", "on"}, {"changelog-brick", path}},
+  XlatorSpec journal{"journal",
+                     "features/changelog",
+                     {{"changelog", "on"}, {"changelog-brick", path}},
                      std::exchange(locks->children, {"journal"})};
   spec.insert(locks, std::move(journal));
   OptionMap& server = spec.back().options;

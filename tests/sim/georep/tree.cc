@@ -39,7 +39,8 @@ Result<Void> change_data(Graph& client, RandomStream& random, const Loc& file) {
   if (random.one_in(4))
     TRY_VOID(send_as_user(client, Ftruncate{.fd = opened.fd, .offset = offset}));
   else
-    TRY_VOID(send_as_user(client, Write{.fd = opened.fd, .offset = offset, .data = Payload(IoBuf::copy_of(bytes))}));
+    TRY_VOID(send_as_user(
+        client, Write{.fd = opened.fd, .offset = offset, .data = Payload(IoBuf::copy_of(bytes))}));
   TRY_VOID(send_as_user(client, Flush{.fd = opened.fd}));
   return Void{};
 }
@@ -50,7 +51,9 @@ Result<Void> change_attributes(Graph& client, RandomStream& random, const Loc& o
   const Iatt wanted{.uid = static_cast<std::uint32_t>(random.below(3)),
                     .mode = static_cast<std::uint32_t>(0700 + random.below(0100))};
   if (random.one_in(2))
-    TRY_VOID(send_as_user(client, Setattr{.loc = object, .stbuf = wanted, .valid = setattr_valid::mode | setattr_valid::uid}));
+    TRY_VOID(send_as_user(client, Setattr{.loc = object,
+                                          .stbuf = wanted,
+                                          .valid = setattr_valid::mode | setattr_valid::uid}));
   else if (random.one_in(3))
     TRY_VOID(send_as_user(client, Removexattr{.loc = object, .name_ = "user.sim"}));
   else
@@ -65,9 +68,11 @@ Result<Void> try_change(Graph& client, RandomStream& random) {
     if (kind < 4)
       TRY_VOID(send_as_user(client, Mkdir{.loc = loc, .mode = 0755}));
     else if (kind < 5)
-      TRY_VOID(send_as_user(client, Symlink{.loc = loc, .linkname = std::to_string(random.next())}));
+      TRY_VOID(
+          send_as_user(client, Symlink{.loc = loc, .linkname = std::to_string(random.next())}));
     else
-      TRY_VOID(send_as_user(client, Create{.loc = loc, .flags = O_CREAT | O_RDWR | O_EXCL, .mode = 0644}));
+      TRY_VOID(send_as_user(client,
+                            Create{.loc = loc, .flags = O_CREAT | O_RDWR | O_EXCL, .mode = 0644}));
     return Void{};
   }
   if (kind < 4) {
@@ -91,15 +96,18 @@ Result<Void> try_change(Graph& client, RandomStream& random) {
 Result<std::string> describe_object(Graph& client, const Iatt& stat) {
   const Loc loc = Loc::of(client.inodes().intern(stat));
   std::string text = fmt::format("{} mode {:o} uid {}", stat.gfid.text(), stat.mode, stat.uid);
-  const Result<Getxattr::Reply> xattr = send_as_user(client, Getxattr{.loc = loc, .name_ = "user.sim"});
+  const Result<Getxattr::Reply> xattr =
+      send_as_user(client, Getxattr{.loc = loc, .name_ = "user.sim"});
   if (xattr) text += fmt::format(" xattr {}", xattr->dict.get_text("user.sim").value_or(""));
   if (stat.is_link()) {
     TRY(const Readlink::Reply link, send_as_user(client, Readlink{.loc = loc, .size = 100}));
     text += " to " + link.path;
   } else if (stat.is_regular()) {
     TRY(const Open::Reply opened, send_as_user(client, Open{.loc = loc}));
-    TRY(const Read::Reply read, send_as_user(client, Read{.fd = opened.fd, .size = file_bytes_max}));
-    text += fmt::format(" size {} data {:x}", stat.size, std::hash<std::string>()(read.data.to_string()));
+    TRY(const Read::Reply read,
+        send_as_user(client, Read{.fd = opened.fd, .size = file_bytes_max}));
+    text += fmt::format(" size {} data {:x}", stat.size,
+                        std::hash<std::string>()(read.data.to_string()));
   }
   return text;
 }
@@ -118,12 +126,16 @@ Result<std::map<std::string, std::string>> describe_tree(Graph& client) {
     const auto [path, directory] = directories.back();
     directories.pop_back();
     for (const char* name : {"a", "b", "c", "d"}) {
-      const Result<Lookup::Reply> found = send_as_user(client, Lookup{.loc = Loc::of(directory, name)});
+      const Result<Lookup::Reply> found =
+          send_as_user(client, Lookup{.loc = Loc::of(directory, name)});
       if (!found && found.error() == Errno::noent) continue;
-      Result<std::string> text = found ? describe_object(client, found->stat) : std::unexpected(found.error());
-      if (!text) return fail(text.error().code, {}, path + '/' + name + ": " + describe(text.error()));
+      Result<std::string> text =
+          found ? describe_object(client, found->stat) : std::unexpected(found.error());
+      if (!text)
+        return fail(text.error().code, {}, path + '/' + name + ": " + describe(text.error()));
       tree[path + '/' + name] = *std::move(text);
-      if (found->stat.is_dir()) directories.emplace_back(path + '/' + name, client.inodes().intern(found->stat));
+      if (found->stat.is_dir())
+        directories.emplace_back(path + '/' + name, client.inodes().intern(found->stat));
     }
   }
   return tree;

@@ -165,8 +165,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
-      "volume geo-replication <VOLNAME> promote [force]",
-      "volume set {help|help-xml}"};
+      "volume geo-replication <VOLNAME> promote [force]", "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",

@@ -101,8 +101,9 @@ bool Backlog::attempt(std::map<Key, Item>& items, const std::vector<Key>& keys, 
 
 Result<bool> Backlog::work(std::int64_t unchanged_before_s) {
   const std::uint64_t before = finished_;
-  attempt(directories_, due(directories_),
-          [this](const Gfid& gfid, const Item& item) { return compare_listings(gfid, item.origin); });
+  attempt(directories_, due(directories_), [this](const Gfid& gfid, const Item& item) {
+    return compare_listings(gfid, item.origin);
+  });
   std::size_t displaced = 0;
   const auto name_work = [&](const Name& name, const Item& item) {
     return make_name_equal(name, item.origin, displaced);
@@ -153,7 +154,8 @@ Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::size
   return done;
 }
 
-Result<Void> Backlog::make_object_equal(const Gfid& gfid, Item item, std::int64_t unchanged_before_s) {
+Result<Void> Backlog::make_object_equal(const Gfid& gfid, Item item,
+                                        std::int64_t unchanged_before_s) {
   TRY(const Site::Found source, primary_.find(gfid));
   if (!source) return Void{};
   TRY(Site::Found target, secondary_.find(gfid));
@@ -173,7 +175,8 @@ void Backlog::clean_parking(std::uint64_t round) {
     if (!may_proceed_()) return;
     const Result<std::vector<Name>> inside = names_.discard_if_obsolete(gfid);
     if (!inside)
-      return log_.debug("cannot examine the parked {} yet: {}", label_of(gfid), describe(inside.error()));
+      return log_.debug("cannot examine the parked {} yet: {}", label_of(gfid),
+                        describe(inside.error()));
     for (const Name& name : *inside)
       if (!dirty_names_.contains(name)) add_name(name, {.round = round, .is_scanned = true});
   });
@@ -205,7 +208,8 @@ Backlog::Summary Backlog::summary() const {
   count_failures(directories_);
   count_failures(dirty_names_);
   count_failures(objects_);
-  for (const auto& entry : objects_) ++(entry.second.ranges.ends().empty() ? out.attributes : out.data);
+  for (const auto& entry : objects_)
+    ++(entry.second.ranges.ends().empty() ? out.attributes : out.data);
   return out;
 }
 

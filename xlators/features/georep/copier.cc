@@ -30,7 +30,8 @@ std::vector<Extent> differing_extents(std::string_view data, std::string_view di
         digests.substr(std::min(chunk / chunk_bytes * digest_bytes, digests.size()), digest_bytes);
     const bool has_data = !is_zeros(theirs);
     if (has_data && theirs == digest_of(data.substr(chunk, chunk_bytes))) continue;
-    for (std::size_t at = chunk; at < std::min(chunk + chunk_bytes, data.size()); at += hole_bytes) {
+    for (std::size_t at = chunk; at < std::min(chunk + chunk_bytes, data.size());
+         at += hole_bytes) {
       const std::string_view block = data.substr(at, hole_bytes);
       const bool is_hole = is_zeros(block);
       if (is_hole && !has_data) continue;
@@ -57,12 +58,14 @@ bool is_copied_xattr(std::string_view name) {
       "trusted.glusterfs.", "trusted.afr",     "trusted.ec.",      "trusted.gfid",
       "trusted.pgfid.",     "trusted.ashlar.", "trusted.bit-rot.", "trusted.SGI_"};
   return name.starts_with("trusted.") && !name.contains(".stripe-") &&
-         std::ranges::none_of(internal, [&](std::string_view one) { return name.starts_with(one); });
+         std::ranges::none_of(internal,
+                              [&](std::string_view one) { return name.starts_with(one); });
 }
 
 Result<Void> Copier::copy(const Iatt& source, const Iatt& target, Ranges ranges) {
   if (source.type() != target.type())
-    return fail(Errno::inval, "georep", "the secondary has an object of another type with this gfid");
+    return fail(Errno::inval, "georep",
+                "the secondary has an object of another type with this gfid");
   bool is_changed = !has_same_attributes(source, target);
   if (source.is_regular()) {
     if (target.size < source.size) ranges.add(target.size, source.size);
@@ -71,8 +74,9 @@ Result<Void> Copier::copy(const Iatt& source, const Iatt& target, Ranges ranges)
   }
   using namespace setattr_valid;
   if (is_changed)
-    TRY_VOID(secondary_.send(Setattr{
-        .loc = secondary_.loc(target), .stbuf = source, .valid = mode | uid | gid | atime | mtime}));
+    TRY_VOID(secondary_.send(Setattr{.loc = secondary_.loc(target),
+                                     .stbuf = source,
+                                     .valid = mode | uid | gid | atime | mtime}));
   TRY_VOID(copy_xattrs(source));  // last, because a write or a chown removes file capabilities
   // An object that looks equal may have been changed by a worker that died before its sync.
   return source.is_regular() || source.is_dir() ? secondary_.sync(target) : Void{};
@@ -91,7 +95,8 @@ Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ran
     while (offset < std::min(end, source.size)) {
       const std::uint64_t left = std::min(end, source.size) - offset;
       const std::uint64_t chunks = (left + chunk_bytes - 1) / chunk_bytes;
-      const auto size = std::min<std::uint64_t>({chunks * chunk_bytes, window_bytes, source.size - offset});
+      const auto size =
+          std::min<std::uint64_t>({chunks * chunk_bytes, window_bytes, source.size - offset});
       const bool is_large = size > chunk_bytes;
       if (this_fiber::stopping() || (is_large && large_windows_.acquire() != Wake::signaled))
         return fail(Errno::canceled, "georep");
@@ -99,7 +104,8 @@ Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ran
       if (is_large) large_windows_.release();
       TRY(ends_with_data, std::move(copied));
       offset += size;
-      if (!ends_with_data && offset < std::min(end, source.size)) offset = skip_holes(files, offset);
+      if (!ends_with_data && offset < std::min(end, source.size))
+        offset = skip_holes(files, offset);
     }
   }
   if (target.size < source.size && !ends_with_data) TRY_VOID(secondary_.send(resize));

@@ -16,7 +16,9 @@ Iatt new_own_file() {
   return {.gfid = own_gfid(Lane::current().random() | std::uint64_t{1} << 63), .mode = S_IFREG};
 }
 
-Name promotion_marker(const std::string& acceptance) { return {home_gfid, "promoted-" + acceptance}; }
+Name promotion_marker(const std::string& acceptance) {
+  return {home_gfid, "promoted-" + acceptance};
+}
 
 }  // namespace
 
@@ -56,8 +58,9 @@ Result<Void> Home::store(const State& state) {
   if (left) TRY_VOID(site_.remove(*left, temporary));
   const Iatt file = new_own_file();
   TRY_VOID(site_.create(temporary, file));
-  TRY_VOID(site_.write(site_.fd(file, O_RDWR), 0,
-                       fmt::format("{} {}\n{}", state.primary.text(), state.acceptance, state.progress)));
+  TRY_VOID(site_.write(
+      site_.fd(file, O_RDWR), 0,
+      fmt::format("{} {}\n{}", state.primary.text(), state.acceptance, state.progress)));
   TRY_VOID(site_.sync(file));
   return site_.rename(file, temporary, {home_gfid, "state"});
 }
@@ -73,8 +76,8 @@ Result<std::uint64_t> Home::promote(const std::string& acceptance) {
   TRY_VOID(provide(promotion_marker(acceptance), new_own_file()));
   TRY(const Site::Listing parked, site_.list(parking_gfid));
   if (parked.empty()) return 0;
-  TRY(const Iatt found, provide({Gfid::root(), "georep-lost+found"},
-                                directory_of(Lane::current().new_gfid())));
+  TRY(const Iatt found,
+      provide({Gfid::root(), "georep-lost+found"}, directory_of(Lane::current().new_gfid())));
   for (const auto& entry : parked) {
     TRY(const Site::Found object, site_.find(Name{parking_gfid, entry.first}));
     if (object)

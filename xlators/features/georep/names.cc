@@ -104,7 +104,8 @@ Result<Iatt> Names::provide(const Iatt& source, std::vector<Gfid>& created) {
 Result<Void> Names::create(const Name& name, const Iatt& source, std::vector<Gfid>& created) {
   std::string target;
   if (source.is_link()) {
-    TRY(Readlink::Reply link, primary_.send(Readlink{.loc = primary_.loc(source), .size = PATH_MAX}));
+    TRY(Readlink::Reply link,
+        primary_.send(Readlink{.loc = primary_.loc(source), .size = PATH_MAX}));
     target = std::move(link.path);
   }
   created.push_back(source.gfid);

@@ -23,8 +23,8 @@ class Names {
 
   /// What make_equal() has done. It may have done a part of its work when it fails.
   struct Effects {
-    Gfid object;                ///< What the name leads to on the primary; null if nothing.
-    std::vector<Gfid> created;  ///< New, empty objects.
+    Gfid object;                 ///< What the name leads to on the primary; null if nothing.
+    std::vector<Gfid> created;   ///< New, empty objects.
     bool has_displaced = false;  ///< An object that may still be needed has lost the name.
   };
   /// errors  inprogress: another name must be made equal first

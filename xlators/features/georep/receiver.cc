@@ -128,8 +128,8 @@ class Receiver final : public EveryFopXlator<Receiver> {
     if (state || options_.is_forced) return std::string();
     TRY(Site::Listing listing, site_.list(Gfid::root()));
     std::erase_if(listing, [](const auto& entry) {
-      return entry.first == home_name || entry.first == ".trashcan" || entry.first == ".recycle-bin" ||
-             entry.first.starts_with(".glusterfs-");
+      return entry.first == home_name || entry.first == ".trashcan" ||
+             entry.first == ".recycle-bin" || entry.first.starts_with(".glusterfs-");
     });
     return listing.empty() ? "" : fmt::format("volume {} is not empty; {}", volume, remedy);
   }

@@ -59,7 +59,8 @@ Result<Site::Listing> Site::list(const Gfid& directory) {
 Result<std::string> Site::read(const FdPtr& file, std::uint64_t offset, std::size_t size) {
   std::string bytes;
   while (bytes.size() < size) {
-    const auto wanted = static_cast<std::uint32_t>(std::min(size - bytes.size(), transfer_bytes_max));
+    const auto wanted =
+        static_cast<std::uint32_t>(std::min(size - bytes.size(), transfer_bytes_max));
     TRY(const Read::Reply reply,
         send(Read{.fd = file, .offset = offset + bytes.size(), .size = wanted}));
     for (const IoBuf& buffer : reply.data.buffers()) bytes += buffer.text();

@@ -19,7 +19,8 @@ using journal::Ranges;
 /// The gfids of /.georep and of its own entries have a fixed prefix.
 constexpr Gfid own_gfid(std::uint64_t number) {
   Gfid gfid{.bytes = {'g', 'e', 'o', '-', 'r', 'e', 0x40, 'p'}};
-  for (std::size_t i = 0; i < 8; ++i) gfid.bytes[15 - i] = static_cast<std::uint8_t>(number >> 8 * i);
+  for (std::size_t i = 0; i < 8; ++i)
+    gfid.bytes[15 - i] = static_cast<std::uint8_t>(number >> 8 * i);
   return gfid;
 }
 bool is_own(const Gfid& gfid);

@@ -13,8 +13,8 @@
 #include <optional>
 #include <string>
 
-#include "core/leaf_offset.h"
 #include "core/graph.h"
+#include "core/leaf_offset.h"
 #include "protocol/georep.h"
 #include "xlators/features/georep/backlog.h"
 #include "xlators/features/georep/home.h"
@@ -98,8 +98,7 @@ class Worker final : public Xlator {
       const Nanos began = lane().now();
       TRY_VOID(check_lease());
       marks[round] = {reader.position(), reader.complete_until_s()};
-      const bool is_busy = backlog_->summary().failures < failures_max &&
-                           read(reader, round);
+      const bool is_busy = backlog_->summary().failures < failures_max && read(reader, round);
       TRY(const bool has_worked, backlog_->work(progress_.unchanged_before_s));
       if (!scan_progress_) backlog_->clean_parking(round);
       const std::set<std::uint64_t> open = backlog_->open_rounds();
@@ -149,8 +148,9 @@ class Worker final : public Xlator {
     std::int64_t oldest_s = 0;
     for (const Xlator* leaf : leaves_below(*children().front())) {
       Call call{.pid = pids::gsyncd};
-      Getxattr get{.loc = Loc::of(inodes().root()),
-                   .name_ = fmt::format("trusted.glusterfs.{}.{}.stime", options_.primary_id, secondary_id)};
+      Getxattr get{
+          .loc = Loc::of(inodes().root()),
+          .name_ = fmt::format("trusted.glusterfs.{}.{}.stime", options_.primary_id, secondary_id)};
       const Result<Getxattr::Reply> reply = graph().find(leaf->name())->fop(call, get);
       if (!reply && reply.error() == Errno::nodata) continue;
       if (!reply) return 0;
@@ -196,7 +196,8 @@ class Worker final : public Xlator {
     if (next.synced_s != 0) next.unchanged_before_s = 0;
     if (next.checkpoint_s != options_.checkpoint_s) next.checkpoint_reached_s = 0;
     next.checkpoint_s = options_.checkpoint_s;
-    if (next.checkpoint_s != 0 && next.checkpoint_reached_s == 0 && next.synced_s > next.checkpoint_s) {
+    if (next.checkpoint_s != 0 && next.checkpoint_reached_s == 0 &&
+        next.synced_s > next.checkpoint_s) {
       next.checkpoint_reached_s = lane().wall_time().sec;
       must_store = true;
     }
@@ -215,12 +216,15 @@ class Worker final : public Xlator {
     const Backlog::Summary summary = backlog_ ? backlog_->summary() : Backlog::Summary();
     const bool has_checkpoint = progress_.checkpoint_s == options_.checkpoint_s;
     Dict out;
-    out.set_text(DictKey("state"), !fault_.empty() ? "Faulty" : backlog_ ? "Active" : "Initializing...");
+    out.set_text(DictKey("state"), !fault_.empty() ? "Faulty"
+                                   : backlog_      ? "Active"
+                                                   : "Initializing...");
     out.set_text(DictKey("fault"), fault_);
     out.set_text(DictKey("errors"), fmt::format("{}", fmt::join(summary.errors, "\n")));
     out.set_int(DictKey("last_synced"), progress_.synced_s);
     out.set_int(DictKey("checkpoint_reached"), has_checkpoint ? progress_.checkpoint_reached_s : 0);
-    out.set_int(DictKey("scan_percent"), scan_progress_ ? static_cast<int>(*scan_progress_ * 100) : -1);
+    out.set_int(DictKey("scan_percent"),
+                scan_progress_ ? static_cast<int>(*scan_progress_ * 100) : -1);
     for (const auto& [name, count] : {std::pair("entry", summary.names),
                                       {"data", summary.data},
                                       {"meta", summary.attributes},
