@@ -52,6 +52,10 @@ Json georep_row(const Volume& volume, const GeorepSession& session,
               {"node_uuid", brick.node.text()},
               {"brick", brick.path},
               {"checkpoint", session.checkpoint_s}});
+  // The answer may come from a worker that does not know a new checkpoint yet.
+  if (row.contains("checkpoint_reached") &&
+      number_in(row, "last_synced") <= number_in(row, "checkpoint"))
+    row["checkpoint_reached"] = 0;
   for (const std::string key : {"last_synced", "checkpoint", "checkpoint_reached"})
     if (const auto time_s = static_cast<std::int64_t>(number_in(row, key)); time_s != 0)
       row[key + "_text"] = local_time_text(time_s);

@@ -86,7 +86,10 @@ bool Backlog::attempt(std::map<Key, Item>& items, const std::vector<Key>& keys, 
     if (done) done = work(key, item);
     if (done) {
       ++finished_;
-      if (!item.has_news) items.erase(key);
+      if (item.has_news)
+        item = {.origin = item.origin};
+      else
+        items.erase(key);
       return;
     }
     item.waits = done.error() == Errno::inprogress;
@@ -201,9 +204,12 @@ Backlog::Summary Backlog::summary() const {
               .bytes_sent = copier_.bytes_sent(),
               .errors = {}};
   const auto count_failures = [&](const auto& items) {
-    for (const auto& [key, item] : items)
-      if (!item.error.empty() && !item.waits && ++out.failures <= listed_errors_max)
+    for (const auto& [key, item] : items) {
+      if (item.error.empty()) continue;
+      out.failures += item.waits ? 0 : 1;
+      if (out.errors.size() < listed_errors_max)
         out.errors.push_back(label_of(key) + ": " + item.error);
+    }
   };
   count_failures(directories_);
   count_failures(dirty_names_);

@@ -55,13 +55,12 @@ Result<Void> Names::take_away(const Name& name, const Gfid& gfid, Effects& effec
   if (!present) return Void{};
   if (present->gfid != gfid) return fail(Errno::again, "georep");
   TRY(const Site::Found source, primary_.find(gfid));
+  const bool is_unlinked = !present->is_dir() && (present->nlink > 1 || !source);
+  if (!is_unlinked) parked_[gfid] = {};
+  TRY_VOID(is_unlinked ? secondary_.remove(*present, name)
+                       : move(*present, name, parking_name(gfid)));
   effects.has_displaced = source || present->is_dir();
-  if (!present->is_dir() && (present->nlink > 1 || !source)) {
-    if (parked_.contains(gfid)) parked_[gfid] = {};
-    return secondary_.remove(*present, name);
-  }
-  parked_[gfid] = {};
-  return move(*present, name, parking_name(gfid));
+  return Void{};
 }
 
 Result<Void> Names::give(const Name& name, const Iatt& source, Effects& effects) {
@@ -142,10 +141,7 @@ Result<std::vector<Name>> Names::discard_if_obsolete(const Gfid& gfid) {
   if (parked && parked->is_dir()) {
     TRY(const Site::Listing listing, secondary_.list(gfid));
     for (const auto& entry : listing) inside.push_back({gfid, entry.first});
-    if (!inside.empty()) {
-      parked_[gfid] = {};
-      return inside;
-    }
+    if (!inside.empty()) return inside;
   }
   if (parked) TRY_VOID(secondary_.remove(*parked, parking_name(gfid)));
   parked_.erase(gfid);
