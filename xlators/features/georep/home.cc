@@ -1,4 +1,4 @@
-// Reads and writes the files in /.georep (docs/internals/on-disk-format.md).
+// Reads and writes the files in /.georep (docs/internals/geo-replication.md).
 #include "xlators/features/georep/home.h"
 
 #include <fcntl.h>
