@@ -132,7 +132,7 @@ class Decoder {
     }
   }
   void get(std::optional<ReadReply::Gap>& gap) {
-    if (number() != 0) get(gap.emplace());
+    if (number() != 0) get(gap.emplace(ReadReply::Gap{}));
   }
 
   std::string_view rest_;
