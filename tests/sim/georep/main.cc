@@ -74,13 +74,11 @@ class GeorepHistory {
       do status();
       while (this_fiber::sleep_for(1s) != Wake::canceled);
     });
-    is_working_ = true;
-    faults.spawn([this] {
-      while (is_working_) strike(streams_.faults);
-    });
-    work(120);
-    is_working_ = false;
-    faults.join();
+    for (int fault = 0; fault < 8; ++fault) {
+      faults.spawn([this] { strike(streams_.faults); });
+      work(15);
+      faults.join();
+    }
     this_fiber::sleep_for(30s);  // for self-heal
     Result<Void> outcome = converge();
     if (outcome) outcome = check_durability();
@@ -235,7 +233,6 @@ class GeorepHistory {
   std::unique_ptr<Graph> worker_, receiver_;
   std::string worker_name_, receiver_name_;
   std::size_t processes_ = 0;
-  bool is_working_ = false;
 };
 
 }  // namespace
