@@ -55,8 +55,10 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
       snapshots_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_),
+      georep_(lane, settings, cluster_, pool_, portmap_),
       quotas_(lane, cluster_, pool_, bricks_),
-      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_),
+      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_,
+               georep_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
       graph_check_(lane, settings),
       portmap_program_(portmap_, [this](const std::string& path,
@@ -74,6 +76,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
                 .snapshots = snapshots_,
+                .georep = georep_,
                 .quotas = quotas_,
                 .monitor = monitor_,
                 .portmap = portmap_,
@@ -100,6 +103,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         bricks_.reconcile();
         nursery_.spawn([this] { rebalances_.supervise(); });
         nursery_.spawn([this] { snapshots_.supervise(); });
+        nursery_.spawn([this] { georep_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { recycle_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
@@ -125,6 +129,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   recycle_daemons_.close();
   self_heal_.close();
   rebalances_.close();
+  georep_.close();
   quotas_.close();
   nursery_.close();
   hooks_.stop();
@@ -149,6 +154,7 @@ Result<Void> Glusterd::bring_up() {
     self_heal_.wake();
     snapshots_.wake();
     recycle_daemons_.wake();
+    georep_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)

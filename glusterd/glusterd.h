@@ -52,6 +52,7 @@ class Glusterd {
   SelfHeal self_heal_;
   Rebalances rebalances_;
   Snapshots snapshots_;
+  GeorepSupervisor georep_;
   Quotas quotas_;
   VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
   Monitor monitor_;

@@ -21,6 +21,8 @@ void check_quota(Services& services, Findings& findings);
 void check_snapshots(Services& services, Findings& findings);
 /// Checks that the recycle bins expire, and only by age.
 void check_recycle(const NodeFacts& facts, Findings& findings);
+/// Checks that geo-replication sessions run and keep up, and that local receivers run.
+void check_georep(Services& services, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.

@@ -29,6 +29,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_quota(services, findings);
   check_snapshots(services, findings);
   check_recycle(facts, findings);
+  check_georep(services, findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

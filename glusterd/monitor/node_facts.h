@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -78,6 +79,7 @@ struct NodeFacts {
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
   std::vector<RecycleFacts> recycle_bins;
+  std::vector<nlohmann::json> georep_workers;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<SnapshotFacts> snapshots;
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/georep.h"
 #include "glusterd/state/quota_limit.h"
 #include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
@@ -155,6 +156,6 @@ using Command =
                  FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
                  RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
                  SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
-                 ResetUuid, SetBitrot, SwitchQuota, SetQuotaLimits>;
+                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits>;
 
 }  // namespace ashlar::glusterd

@@ -66,7 +66,7 @@ TEST(Options, AreNotLookedForInGeoReplicationConfig) {
       run({"volume", "geo-replication", "v", "h::s", "config", "rsync-options", "--xml"},
           {refusal("no")});
   ASSERT_EQ(ran.requests.size(), 1U);
-  EXPECT_EQ(ran.requests[0].args.at("words").back(), "--xml");
+  EXPECT_EQ(ran.requests[0].args.at("value"), "--xml");
 }
 
 TEST(Options, ShowPlacesAndHelp) {
@@ -164,7 +164,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   const std::vector<std::string> volume = {
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
-      "volume set {help|help-xml}"};
+      "volume geo-replication <VOLNAME> accept <NAMES> [force]",
+      "volume geo-replication <VOLNAME> promote [force]", "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",

@@ -41,8 +41,10 @@ struct Parts {
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
         snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
+        georep(lane, settings, cluster, pool, portmap),
         quotas(lane, cluster, pool, bricks),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
+        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas,
+                georep),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
         handshake(settings, cluster),
@@ -58,6 +60,7 @@ struct Parts {
                  .self_heal = self_heal,
                  .rebalances = rebalances,
                  .snapshots = snapshots,
+                 .georep = georep,
                  .quotas = quotas,
                  .monitor = monitor,
                  .portmap = portmap,
@@ -74,6 +77,7 @@ struct Parts {
     hooks.stop();
     self_heal.close();
     rebalances.close();
+    georep.close();
     quotas.close();
     bricks.disconnect();
   }
@@ -91,6 +95,7 @@ struct Parts {
   SelfHeal self_heal;
   Rebalances rebalances;
   Snapshots snapshots;
+  GeorepSupervisor georep;
   Quotas quotas;
   Monitor monitor;
   Hooks hooks;
