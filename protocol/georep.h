@@ -1,5 +1,5 @@
-// The requests to the two translators of geo-replication: the worker on the primary and the receiver
-// on the secondary (docs/internals/geo-replication.md).
+// The requests to the two translators of geo-replication: the worker on the primary and the
+// receiver on the secondary (docs/internals/geo-replication.md).
 #pragma once
 
 #include <cstdint>

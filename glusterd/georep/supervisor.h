@@ -1,8 +1,8 @@
 // GeorepSupervisor: runs this node's workers and receivers of geo-replication.
 //
-// A receiver runs on every node that has a brick of a secondary. The worker of a session runs on the
-// node of the primary's first reachable brick, while that node has the pool's majority. A process is
-// restarted when its volfile changes.
+// A receiver runs on every node that has a brick of a secondary. The worker of a session runs on
+// the node of the primary's first reachable brick, while that node has the pool's majority. A
+// process is restarted when its volfile changes.
 #pragma once
 
 #include <map>

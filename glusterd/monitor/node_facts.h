@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/monitor/recycle_facts.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
-#include "glusterd/monitor/recycle_facts.h"
 
 namespace ashlar::glusterd {
 

@@ -1,4 +1,4 @@
-// VolumeDaemons: supervises one kind of daemon, of which this node runs at most one for each volume.
+// VolumeDaemons: supervises one kind of daemon, of which this node runs at most one per volume.
 #pragma once
 
 #include <sys/types.h>

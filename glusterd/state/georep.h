@@ -25,8 +25,8 @@ struct GeorepSession {
 
 struct Georep {
   std::vector<GeorepSession> sessions;
-  /// By the name of a secondary volume: a new value makes the worker compare everything. It outlives
-  /// the session, as the progress on the secondary does.
+  /// By the name of a secondary volume: a new value makes the worker compare everything. It
+  /// outlives the session, as the progress on the secondary does.
   std::map<std::string, Gfid> generations;
   GeorepAcceptance acceptance;
 

@@ -96,8 +96,8 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "activate-snapshot",   "restore-snapshot",   "finish-snapshot-bricks",
     "configure-snapshots", "schedule-snapshots", "set-options",
     "reset-options",       "profile-volume",     "switch-granular-heal",
-    "barrier-volume",      "reset-uuid",         "set-bitrot", "change-georep",
-    "switch-quota",        "set-quota-limits"};
+    "barrier-volume",      "reset-uuid",         "set-bitrot",
+    "change-georep",       "switch-quota",       "set-quota-limits"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -302,7 +302,8 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
   if (groups_.size() > 1 || shape_.grows)
     spec.push_back({"vol-dht", "cluster/distribute", distribute_options(user, tops), tops});
   if (user != User::client) return spec;
-  if (shape_.has_journal) spec.push_back({"journal-tap", "test/journal-tap", {}, {spec.back().name}});
+  if (shape_.has_journal)
+    spec.push_back({"journal-tap", "test/journal-tap", {}, {spec.back().name}});
   if (shape_.is_sharded)
     spec.push_back({"vol-shard",
                     "features/shard",

@@ -112,8 +112,8 @@ Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ran
   return Void{};
 }
 
-/// Returns whether the secondary's file now reaches the end of the window, as far as that is certain
-/// from a write to its last block.
+/// Returns whether the secondary's file now reaches the end of the window, as far as that is
+/// certain from a write to its last block.
 Result<bool> Copier::copy_window(const Files& files, std::uint64_t offset, std::size_t size) {
   // If the file has shrunk meanwhile, the journal reports it again.
   TRY(const std::string data, primary_.read(files.source, offset, size));

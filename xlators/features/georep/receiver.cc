@@ -1,7 +1,7 @@
 // features/georep-receiver: the secondary's end of a geo-replication session.
 //
-// Place     below protocol/server. The first child is the volume's cluster graph; the others are its
-//           protocol/client translators, whose events it watches.
+// Place     below protocol/server. The first child is the volume's cluster graph; the others are
+//           its protocol/client translators, whose events it watches.
 // Promise   only the worker that sent the last `begin` is served. It is dismissed when a brick
 //           reconnects, because that brick may have lost changes that the worker has not synced.
 // source    docs/internals/geo-replication.md

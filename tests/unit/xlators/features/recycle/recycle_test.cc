@@ -55,7 +55,9 @@ class RecycleTest : public delegation_test::VolumeTest {
               app.send(Unlink{.loc = Loc::of(loc.parent, loc.name)});
           });
         }));
-        if (times.size() == 2) { EXPECT_EQ(kept(app).size(), 65U); }
+        if (times.size() == 2) {
+          EXPECT_EQ(kept(app).size(), 65U);
+        }
         unmount(app);
       }
     });
