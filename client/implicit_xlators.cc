@@ -59,7 +59,7 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
   return OptionMap{};
 }
 
-/// A subdirectory mount cannot reach the bin. The daemon also runs while the bin is off, to empty it.
+/// A subdirectory mount cannot reach the bin. With the bin off, the daemon empties it.
 std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spec,
                                          const Arguments& arguments) {
   constexpr std::string_view prefix = "ashlar.recycle-";
@@ -97,7 +97,9 @@ std::span<const ImplicitXlator> implicit_xlators() {
        .options = &client_delegation_options,
        .talks_to_bricks = true},
       {.type = "features/recycle", .anchor_type = "features/shard", .options = &recycle_options},
-      {.type = "features/recycle", .anchor_type = "cluster/distribute", .options = &recycle_options},
+      {.type = "features/recycle",
+       .anchor_type = "cluster/distribute",
+       .options = &recycle_options},
       {.type = "features/recycle", .anchor_type = "cluster/nufa", .options = &recycle_options},
       {.type = "performance/sequential-read",
        .anchor_type = "performance/write-behind",

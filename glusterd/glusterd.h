@@ -11,10 +11,10 @@
 #include "glusterd/services/handshake_program.h"
 #include "glusterd/services/hooks.h"
 #include "glusterd/services/portmap_program.h"
+#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
-#include "glusterd/services/recycle_daemon.h"
 
 namespace ashlar::glusterd {
 

@@ -76,7 +76,8 @@ Result<Charge> read_directory_handle(const std::string& path) {
   if (!parent) return Charge{};
   const std::string name = text.substr(parent_at + Gfid::text_length + 1);
   charge.parent = *parent;
-  charge.is_internal = parent->is_root() && (name == ".shard" || name == recycle::root_name || name.starts_with(".glusterfs-"));
+  charge.is_internal = parent->is_root() && (name == ".shard" || name == recycle::root_name ||
+                                             name.starts_with(".glusterfs-"));
   return charge;
 }
 

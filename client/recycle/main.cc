@@ -135,7 +135,8 @@ Result<Place> locate(const std::string& given) {
   if (!path.has_filename()) path = path.parent_path();
   for (fs::path at = path;; at = at.parent_path()) {
     Result<Directory> directory = Directory::open(at);
-    if (!directory && directory.error() == Errno::notconn) return std::unexpected(directory.error());
+    if (!directory && directory.error() == Errno::notconn)
+      return std::unexpected(directory.error());
     if (directory && directory->gfid() == Gfid::root()) {
       const std::string mount_path = at == "/" ? "" : at.string();
       return Place{.mount = *std::move(directory),

@@ -118,7 +118,8 @@ Result<Directory> Restore::make_directory(const Item& removal) {
   if (is_new && ::mkdirat(parent->fd(), name.c_str(), unfinished_mode) != 0)
     return system_error(name);
   if (is_new) directory = parent->child(name);
-  if (!directory) return directory.error() == Errno::notdir ? name_is_taken() : std::move(directory);
+  if (!directory)
+    return directory.error() == Errno::notdir ? name_is_taken() : std::move(directory);
   struct stat now{};
   if (::fstat(directory->fd(), &now) != 0) return system_error(name);
   const bool has_old_owner = now.st_uid == removal.record.stat.uid;

@@ -16,7 +16,8 @@ void check_recycle(const NodeFacts& facts, Findings& findings) {
       findings.warning(
           "recycle",
           fmt::format("volume {} was short of space within the last day, so deleted files "
-                      "expire early", bin.volume),
+                      "expire early",
+                      bin.volume),
           "Free space or add bricks, or lower features.recycle-min-free");
   }
   if (!facts.recycle_bins.empty())

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
-#include "glusterd/quota/survey.h"
 #include "glusterd/monitor/recycle_facts.h"
+#include "glusterd/quota/survey.h"
 
 namespace ashlar::glusterd {
 

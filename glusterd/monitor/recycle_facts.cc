@@ -13,8 +13,9 @@ std::vector<RecycleFacts> collect_recycle_facts(const VolumeDaemons& daemons) {
   return parallel(daemons.volumes(), [&](const std::string& volume) -> RecycleFacts {
     const std::shared_ptr<ServiceProcess> process = daemons.find(volume);
     const Result<nlohmann::json> status =
-        process ? process->ask(msg::brick_operation, {{"action", "recycle"}}, std::chrono::seconds(1))
-                : fail(Errno::notconn);
+        process
+            ? process->ask(msg::brick_operation, {{"action", "recycle"}}, std::chrono::seconds(1))
+            : fail(Errno::notconn);
     if (!status) return {.volume = volume};
     const auto day_ago = static_cast<std::uint64_t>(Lane::current().wall_time().sec) - 86400;
     return {.volume = volume,
@@ -34,7 +35,8 @@ void add_recycle_metrics(MetricsText& out, const std::vector<RecycleFacts>& bins
   out.family("ashlar_recycle_expired_total", "counter", "Entries removed from the recycle bin.");
   for (const RecycleFacts& bin : bins) {
     if (!bin.is_up) continue;
-    out.sample({{"volume", bin.volume}, {"reason", "age"}}, static_cast<double>(bin.removed_by_age));
+    out.sample({{"volume", bin.volume}, {"reason", "age"}},
+               static_cast<double>(bin.removed_by_age));
     out.sample({{"volume", bin.volume}, {"reason", "space"}},
                static_cast<double>(bin.removed_for_space));
   }

@@ -21,15 +21,22 @@ void VolumeDaemons::start(const Volume& volume) {
   const Nanos now = lane_.now();
   if (daemon.process->is_online() || now < daemon.started + daemon.backoff) return;
   const bool was_steady = now > daemon.started + 2 * backoff_max;
-  daemon.backoff = was_steady ? backoff_min : std::clamp(2 * daemon.backoff, backoff_min, backoff_max);
+  daemon.backoff =
+      was_steady ? backoff_min : std::clamp(2 * daemon.backoff, backoff_min, backoff_max);
   daemon.started = now;
   if (daemon.process->adopt()) return;
   const ServiceNames& names = daemon.process->service();
   std::vector<std::string> words = {
       settings_.client_program,
-      "-s", settings_.bind_address.empty() ? "localhost" : settings_.bind_address,
+      "-s",
+      settings_.bind_address.empty() ? "localhost" : settings_.bind_address,
       fmt::format("--volfile-server-port={}", settings_.listen_port),
-      "-p", names.pid_file, "-l", names.log_file, "-S", names.socket};
+      "-p",
+      names.pid_file,
+      "-l",
+      names.log_file,
+      "-S",
+      names.socket};
   for (const auto& [option, value] : names.identity) words.insert(words.end(), {option, value});
   for (std::string& word : kind_.arguments(volume)) words.push_back(std::move(word));
   if (const std::string* level = find_value(cluster_.state().options, "cluster.daemon-log-level"))

@@ -1,4 +1,4 @@
-// VolumeDaemons: supervises one kind of daemon, of which this node runs at most one for each volume.
+// VolumeDaemons: supervises one kind of daemon, with at most one for each volume on this node.
 #pragma once
 
 #include <sys/types.h>

@@ -245,7 +245,8 @@ def test_deleting_makes_room_under_a_quota(box):
 @timeout(600)
 def test_old_entries_make_room_and_the_daemon_empties_the_bin(box):
     node = box.node()
-    options = (("features.recycle-days", "7"), ("features.recycle-min-free", str(min(3 * CHURN_MIB_PER_S, 80))), *SHARDS)
+    min_free = min(3 * CHURN_MIB_PER_S, 80)  # 15 seconds of writing
+    options = (("features.recycle-days", "7"), ("features.recycle-min-free", str(min_free)), *SHARDS)
     volume = DiskVolume.on_disks(node, "single", options=options, size_mib=500)
     mount = other_mount(volume)
     count, began = 200, time.monotonic()

@@ -5,11 +5,11 @@
 #include <cstring>
 #include <optional>
 
+#include "protocol/recycle.h"
 #include "tests/sim/copies.h"
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/distribute/layout/layout.h"
 #include "xlators/cluster/distribute/layout/name_rules.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::sim {
 namespace {

@@ -27,7 +27,7 @@ struct Shape {
   std::size_t redundancy = 0;  ///< So many of them may be lost where they have fragments.
   bool grows = false;          ///< Groups join and leave, and files move meanwhile.
   bool is_sharded = false;
-  bool has_bin = false;  ///< Clients keep what they delete in the recycle bin.
+  bool has_bin = false;        ///< Clients keep what they delete in the recycle bin.
   bool has_bad_disks = false;  ///< And clocks.
   bool has_links = false;      ///< Files of replicas get further names.
   bool has_shares = false;     ///< Several processes move files at once.

@@ -7,10 +7,10 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/disperse/disperse.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::disperse {
 

@@ -1,11 +1,11 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "protocol/recycle.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::distribute {
 namespace {

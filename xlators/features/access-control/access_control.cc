@@ -19,8 +19,8 @@
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
-#include "rules.h"
 #include "protocol/recycle.h"
+#include "rules.h"
 
 namespace ashlar {
 namespace {
@@ -340,7 +340,8 @@ Result<Rename::Reply> AccessControl::fop(Call& call, Rename& op) {
   Lookup ask{.loc = Loc::of(op.from.parent, op.from.name)};
   TRY(const Lookup::Reply moved, next(call, ask));
   if (recycle::is_bin(moved.stat.gfid)) return raise(Errno::perm);
-  if (moved.stat.is_dir() && !is_in_place) TRY_VOID(check_rights(call, inodes().intern(moved.stat), acl::write));
+  if (moved.stat.is_dir() && !is_in_place)
+    TRY_VOID(check_rights(call, inodes().intern(moved.stat), acl::write));
   return next(call, op);
 }
 

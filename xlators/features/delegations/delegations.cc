@@ -164,7 +164,8 @@ void BrickDelegations::recall_by_name(HolderId sender, const Loc& name) {
 }
 
 /// A logged unlink that arrives after its delegation has ended must not remove another file.
-Result<Void> BrickDelegations::check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender) {
+Result<Void> BrickDelegations::check_expected(Call& call, const Loc& name, const Dict& xdata,
+                                              HolderId sender) {
   const std::optional<Gfid> expected = xdata.get_gfid(expected_key);
   if (!expected || table_.holds_for_writing(sender, object_key(name.pargfid()))) return Void{};
   Lookup look{.loc = Loc::of(name.parent, name.name)};

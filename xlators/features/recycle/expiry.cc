@@ -115,7 +115,8 @@ Expiry::Shortage Expiry::measure() {
   for (const auto& answer : answers) {
     if (!answer) continue;
     const Statvfs& disk = answer->statfs;
-    most.bytes = std::max(most.bytes, lacking(disk.bavail * disk.frsize, disk.blocks * disk.frsize));
+    most.bytes =
+        std::max(most.bytes, lacking(disk.bavail * disk.frsize, disk.blocks * disk.frsize));
     most.inodes = std::max(most.inodes, lacking(disk.ffree, disk.files));
   }
   return most;

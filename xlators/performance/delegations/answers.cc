@@ -41,7 +41,8 @@ bool is_ordinary_name(const Loc& loc) {
   if (!loc.parent || !loc.is_named() || loc.name.size() > name_bytes_max || is_dot(loc.name) ||
       loc.name.contains('/'))
     return false;
-  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") || loc.name == ".landfill" || loc.name == recycle::root_name);
+  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") ||
+                                     loc.name == ".landfill" || loc.name == recycle::root_name);
 }
 
 Object* Answers::current(const Gfid& gfid) {

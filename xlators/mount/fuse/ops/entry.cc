@@ -5,9 +5,9 @@
 
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::fuse {
 namespace {

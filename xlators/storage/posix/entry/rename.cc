@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "protocol/entry_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::posix {
 namespace {

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "protocol/inode_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -100,8 +101,10 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
       reply.poststat = reply.prestat;
       return reply;
     }
-    const std::uint32_t mode = target.is_dir() ? settings.directory_mode(op.stbuf.mode & 07777)
-                                               : settings.file_mode(op.stbuf.mode & 07777);
+    std::uint32_t mode = op.stbuf.mode & 07777;
+    // A forced mode must not open the recycle bin or its records to other users.
+    if (!recycle::is_bin(target.gfid()) && call.pid != pids::trash)
+      mode = target.is_dir() ? settings.directory_mode(mode) : settings.file_mode(mode);
     const Errno changed = change(target.node(), target.before(), op.stbuf, op.valid, mode);
     if (changed != Errno::ok) return fail(changed, name());
     if (settings.options.ctime) {

@@ -55,8 +55,9 @@ class RecycleTest : public delegation_test::VolumeTest {
               app.send(Unlink{.loc = Loc::of(loc.parent, loc.name)});
           });
         }));
-        if (times.size() == 2) { EXPECT_EQ(kept(app).size(), 65U); }
-        unmount(app);
+        if (times.size() == 2) {
+          EXPECT_EQ(kept(app).size(), 65U);
+        }
       }
     });
     RecordProperty("round trips", fmt::format("{} and {}", times[0] / 1ms, times[1] / 1ms));
