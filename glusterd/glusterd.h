@@ -51,6 +51,7 @@ class Glusterd {
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;
+  Snapshots snapshots_;
   Quotas quotas_;
   VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
   Monitor monitor_;

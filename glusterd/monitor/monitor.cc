@@ -101,6 +101,7 @@ NodeFacts Monitor::collect() {
   ask_for_checksums(facts);
   if (recycle_daemons_ != nullptr) facts.recycle_bins = collect_recycle_facts(*recycle_daemons_);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
+  facts.snapshots = snapshot_facts(cluster_.state());
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;

@@ -9,6 +9,7 @@
 
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/recycle_facts.h"
+#include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
 
 namespace ashlar::glusterd {
@@ -71,6 +72,7 @@ struct NodeFacts {
   std::vector<BrickFacts> bricks;
   std::vector<RecycleFacts> recycle_bins;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
+  std::vector<SnapshotFacts> snapshots;
 };
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.
