@@ -9,7 +9,7 @@ command_table = custom_target('command table',
 cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
-  'commands/check_classic.cc',
+  'commands/check_classic.cc', 'commands/snapshot_diff.cc',
   'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
@@ -27,7 +27,8 @@ cli_lib = static_library('ashlar-cli', cli_sources, command_table,
   override_options: off_data_path,
   include_directories: root_inc,
   dependencies: cli_deps,
-  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version())])
+  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
+    '-DASHLAR_LIBEXEC_DIR="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: root_inc,
   dependencies: cli_deps)
 

@@ -80,9 +80,8 @@ std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, cons
                                                    const Arguments& arguments) {
   const XlatorSpec* distribute = find_type(spec, "cluster/distribute");
   if (!distribute || utime.children != std::vector{distribute->name} ||
-      find_type(spec, "cluster/stripe") || find_type(spec, "features/snapview-client") ||
-      find_type(spec, "protocol/server") || !find_type(spec, "protocol/client") ||
-      arguments.mount.client_pid.value_or(0) < 0)
+      find_type(spec, "cluster/stripe") || find_type(spec, "protocol/server") ||
+      !find_type(spec, "protocol/client") || arguments.mount.client_pid.value_or(0) < 0)
     return {};
   OptionMap options;
   for (const auto& [name, own_name] :

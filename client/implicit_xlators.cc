@@ -131,7 +131,7 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
       for (const XlatorSpec& one : spec)
-        if (rule.talks_to_bricks && one.type == "protocol/client")
+        if (rule.talks_to_bricks && one.type == "protocol/client" && !leads_to_snapd(one))
           added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {

@@ -38,6 +38,9 @@ std::span<const ImplicitXlator> implicit_xlators();
 void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
                           std::span<const ImplicitXlator> rules = implicit_xlators());
 
+/// Whether this protocol/client leads to the snapshot daemon instead of a brick.
+inline bool leads_to_snapd(const XlatorSpec& leaf) { return leaf.name.ends_with("-snapd-client"); }
+
 /// Returns the topmost translator of this type, or null.
 const XlatorSpec* find_type(const GraphSpec& spec, std::string_view type);
 

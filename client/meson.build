@@ -14,4 +14,6 @@ volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependenc
 
 subdir('mount')
 subdir('recycle')
+subdir('snapview-server')
 subdir('libgfapi')
+subdir('snapshot-diff')

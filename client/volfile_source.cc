@@ -292,6 +292,14 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   // has to carry it.
   for (XlatorSpec& one : spec) {
     if (one.type != "protocol/client") continue;
+    if (leads_to_snapd(one)) {
+      const bool is_remote =
+          !arguments.volfile_servers.empty() && arguments.volfile_server_transport != "unix";
+      one.options.emplace("remote-host",
+                          is_remote ? arguments.volfile_servers.front() : "localhost");
+      one.options["transport-type"] = "tcp";
+      one.options["ashlar.reconnect-wait"] = "0";  // lookups of stale handles come here too
+    }
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;
     // The handshake carries every option to the brick, which compares this one with its own.

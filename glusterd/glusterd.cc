@@ -102,6 +102,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         nursery_.spawn([this] { snapshots_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { recycle_daemons_.supervise(); });
+        nursery_.spawn([this] { snapshot_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
         self_heal_.supervise();
@@ -123,6 +124,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   bricks_.close();
   quorum_.close();
   recycle_daemons_.close();
+  snapshot_daemons_.close();
   self_heal_.close();
   rebalances_.close();
   quotas_.close();
@@ -147,6 +149,7 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
+    snapshot_daemons_.wake();
     snapshots_.wake();
     recycle_daemons_.wake();
     quorum_.wake();

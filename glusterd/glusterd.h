@@ -13,6 +13,7 @@
 #include "glusterd/services/portmap_program.h"
 #include "glusterd/services/recycle_daemon.h"
 #include "glusterd/services/server_quorum.h"
+#include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
@@ -54,6 +55,7 @@ class Glusterd {
   Snapshots snapshots_;
   Quotas quotas_;
   VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
+  VolumeDaemons snapshot_daemons_{lane_, settings_, cluster_, snapshot_daemon(settings_, portmap_)};
   Monitor monitor_;
   Hooks hooks_;
   GraphCheck graph_check_;

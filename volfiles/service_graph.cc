@@ -140,7 +140,14 @@ Volfile snapd_volfile(const Volume& volume) {
   const std::string name = "snapd-" + volume.name;
   add_io_stats(graph, name, {graph.top()}, GraphSide::client);
   VolumeBlock& server = add_server(graph, name, transport_text(default_transport(volume)));
-  server.set("auth.addr." + name + ".allow", "*");
+  // The daemon has the volume's credentials, so it must admit clients as the bricks do.
+  server.set("auth.addr." + name + ".allow", graph.value("auth.allow"));
+  graph.copy_if_set(server, "auth.reject", "auth.addr." + name + ".reject");
+  graph.copy_if_set(server, "auth.ssl-allow", "auth.login." + name + ".ssl-allow");
+  graph.copy_if_set(server, "server.ssl", "transport.socket.ssl-enabled");
+  graph.copy_if_set(server, "server.allow-insecure", "rpc-auth-allow-insecure");
+  for (const std::string key : {"root-squash", "all-squash", "anonuid", "anongid", "manage-gids"})
+    graph.copy_if_set(server, "server." + key, key);
   return graph.take_finished();
 }
 

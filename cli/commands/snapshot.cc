@@ -11,6 +11,7 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/commands/snapshot_diff.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/shell/session.h"
@@ -195,6 +196,7 @@ std::span<const Command> snapshot_commands() {
                        parse_snapshot_deactivate, show_snapshot_activate),
       snapshot_command("snapshot delete", pattern::snapshot_delete, parse_snapshot_delete,
                        show_snapshot_delete),
+      {.words = "snapshot diff", .usage = pattern::snapshot_diff, .local = diff_snapshots},
       snapshot_command("snapshot info", pattern::snapshot_info, parse_snapshot_info,
                        show_snapshot_info),
       snapshot_command("snapshot list", pattern::snapshot_list, parse_snapshot_list,

@@ -7,6 +7,7 @@
 #include "glusterd/commands/peer.h"
 #include "glusterd/commands/volume_get.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/volume_options.h"
 
@@ -155,8 +156,9 @@ void add_rebalance(StateText& out, const Services& services, const Volume& volum
 
 // This release runs no snapshot or geo-replication daemons, so their lines are constant.
 void add_daemons(StateText& out, const Services& services, const Volume& volume) {
-  out.value("snapd_svc.online_status", "Offline");
-  out.value("snapd_svc.inited", "False");
+  const bool has_snapd = services.portmap.port_of(snapshot_daemon_name(volume.name)).has_value();
+  out.value("snapd_svc.online_status", has_snapd ? "Online" : "Offline");
+  out.value("snapd_svc.inited", has_snapd ? "True" : "False");
   add_rebalance(out, services, volume);
   const bool heals = services.self_heal.facts_of(volume.name).is_online;
   out.value("shd_svc.online_status", heals ? "Online" : "Offline");

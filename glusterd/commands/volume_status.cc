@@ -7,6 +7,7 @@
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/services/snapshot_daemon.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -101,6 +102,17 @@ void add_bitrot_nodes(Services& services, const Volume& volume, const std::strin
   }
 }
 
+Json snapshot_daemon_node(Services& services, const Volume& volume) {
+  const std::string name = snapshot_daemon_name(volume.name);
+  const std::optional<std::uint16_t> port = services.portmap.port_of(name);
+  Json node = self_heal_node(services, volume);
+  node.update({{"kind", "snapd"},
+               {"online", port.has_value()},
+               {"port", port.value_or(0)},
+               {"pid", services.portmap.pid_of(name)}});
+  return node;
+}
+
 bool is_daemon(const std::string& process) {
   static constexpr std::string_view daemons[] = {"nfs", "shd", "quotad", "snapd", "bitd", "scrub"};
   return std::ranges::find(daemons, process) != std::end(daemons);
@@ -131,6 +143,7 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
   if (is_daemon(query.process)) {
     TRY_VOID(check_daemon(volume, query.process));
     if (query.process == "shd") nodes.push_back(daemon_node(services, volume, query.what));
+    if (query.process == "snapd") nodes.push_back(snapshot_daemon_node(services, volume));
     if (query.what.empty()) add_bitrot_nodes(services, volume, query.process, nodes);
     return nodes;
   }
@@ -146,6 +159,8 @@ Outcome<Json> nodes_of(Services& services, const Volume& volume, const Query& qu
     if (!answers.empty()) add_answer(node, answers[i]);
     nodes.push_back(std::move(node));
   }
+  if (query.what.empty() && query.process.empty() && is_enabled(volume, "features.uss"))
+    nodes.push_back(snapshot_daemon_node(services, volume));
   const bool heals = is_self_heal_enabled(volume) && !services.bricks.local_bricks(volume).empty();
   if (query.what.empty() && query.process.empty() && heals)
     nodes.push_back(self_heal_node(services, volume));

@@ -5,9 +5,11 @@
 
 #include <cerrno>
 
+#include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "volfiles/volfile_names.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -43,6 +45,10 @@ Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_truste
                          is_trusted, cluster.state().node, cluster.directory());
     return text ? Spec(*text) : std::unexpected(static_cast<std::int32_t>(text.error().code));
   }
+  if (const Result<VolfileId> id = parse_volfile_id(key); id && id->kind == VolfileKind::snapd)
+    if (const VolumeRecord* record = cluster.state().find(id->volume);
+        is_trusted && record != nullptr && is_enabled(record->volume, "features.uss"))
+      return snapshot_daemon_volfile(cluster.state(), record->volume);
   const std::vector<VolfilePlace> places = volfile_places(cluster.state().volumes, key, is_trusted);
   const std::string directory = cluster.directory();
   return offload([&]() -> Spec {
@@ -125,7 +131,7 @@ void HandshakeProgram::volume_info(IncomingCall& call) {
   call.reply_message(reply);
 }
 
-// Snapshots are not served, so the list is always empty.
+// Only GlusterFS's snapshot daemon asks. Ashlar's finds the list in its volfile.
 void HandshakeProgram::snapshot_info(IncomingCall& call) {
   msg::GetInfoReply reply;
   reply.dict.dict.set_int(DictKey("snap-count"), 0);

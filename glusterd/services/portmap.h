@@ -24,6 +24,11 @@ class Portmap {
   void connection_lost(Owner owner);
 
   std::optional<std::uint16_t> port_of(const std::string& brick) const;
+  /// -1 if the brick is not registered.
+  std::int32_t pid_of(const std::string& brick) const {
+    const auto found = entries_.find(brick);
+    return found == entries_.end() ? -1 : found->second.pid;
+  }
   std::vector<std::uint16_t> ports() const;
 
  private:

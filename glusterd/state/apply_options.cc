@@ -16,8 +16,7 @@ bool is_on(std::string_view value) { return parse_boolean(value).value_or(false)
 
 // Rejects options that enable a feature this release lacks: accepting them would have no effect.
 Outcome<Void> check_is_served(const OptionSetting& setting) {
-  static constexpr std::string_view daemons[] = {"features.uss", "config.gfproxyd",
-                                                 "cluster.brick-multiplex"};
+  static constexpr std::string_view daemons[] = {"config.gfproxyd", "cluster.brick-multiplex"};
   if (std::ranges::find(daemons, setting.key) == std::end(daemons)) return Void{};
   if (!is_on(setting.value)) return Void{};
   return refuse(fmt::format("{} {} is not supported by this version of glusterd yet", setting.key,

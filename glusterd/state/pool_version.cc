@@ -28,8 +28,8 @@ constexpr std::string_view keys_of_version_2[] = {
     "performance.read-ahead-size", "storage.linux-aio",        "storage.linux-io_uring",
     "features.recycle-days",       "features.recycle-exclude", "features.recycle-min-free"};
 /// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
-constexpr std::string_view features_of_version_2[] = {"cluster.enable-shared-storage",
-                                                      "cluster.nufa", "features.worm-file-level"};
+constexpr std::string_view features_of_version_2[] = {
+    "cluster.enable-shared-storage", "cluster.nufa", "features.uss", "features.worm-file-level"};
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
   return is_key_in(keys_of_version_2, setting.first) ||

@@ -103,7 +103,7 @@ def test_a_volume_that_carries_unbuilt_options_mounts(box):
     node = volume.node
     node.kill_glusterd(signal.SIGTERM)
     with open(node.state / "vols/vol/info", "a") as info:
-        info.write("cluster.halo-enabled=yes\ndiagnostics.fop-sample-interval=1\nfeatures.uss=on\n")
+        info.write("cluster.halo-enabled=yes\ndiagnostics.fop-sample-interval=1\n")
     node.start_glusterd()
     volume.start()
     (node.mount(node, "vol") / "file").write_text("data")

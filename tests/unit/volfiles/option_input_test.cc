@@ -71,7 +71,7 @@ TEST(OptionSupport, OnlyOptionsThatDoNotWorkHaveAReason) {
 
 TEST(OptionSupport, AStoredUnbuiltOptionIsIgnoredOnlyIfThatIsSafe) {
   Volume volume{.name = "v"};
-  volume.options = {{"cluster.halo-enabled", "yes"}, {"features.uss", "on"}};
+  volume.options = {{"cluster.halo-enabled", "yes"}, {"config.gfproxyd", "on"}};
   EXPECT_TRUE(with_effective_options(volume).options.empty());
   EXPECT_TRUE(check_may_serve(volume));
   volume.options = {{"network.compression", "on"}};

@@ -1,0 +1,74 @@
+// Runs client/snapshot-diff, because only a client of the snapshots can compare them.
+#include "cli/commands/snapshot_diff.h"
+
+#include <fmt/format.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <vector>
+
+#include "cli/shell/session.h"
+
+namespace ashlar::cli {
+namespace {
+
+Output diff_failure(const Session& session, const std::string& why) {
+  if (!session.options().json)
+    return {.err = "snapshot diff: failed: " + why + "\n", .exit_code = 1};
+  const nlohmann::json document = {{"opRet", -1}, {"opErrno", EINVAL}, {"opErrstr", why}};
+  return {.out = document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n",
+          .exit_code = 1};
+}
+
+/// The name of the volume of an active snapshot, or why there is none.
+std::expected<std::string, std::string> origin_of(Session& session, const std::string& name) {
+  const Result<Reply> reply =
+      session.call(request(cli_protocol::op::snapshot_info, {{"name", name}, {"volname", ""}}));
+  if (!reply) return std::unexpected(describe(reply.error()));
+  const auto snapshots = reply->data.find("snapshots");
+  if (reply->op_ret != 0 || snapshots == reply->data.end() || snapshots->size() != 1)
+    return std::unexpected(fmt::format("Snapshot ({}) does not exist", name));
+  if (!snapshots->front().value("is_active", false))
+    return std::unexpected(
+        fmt::format("Snapshot ({0}) is not active; run 'gluster snapshot activate {0}'", name));
+  return snapshots->front().value("volume", "");
+}
+
+}  // namespace
+
+Output diff_snapshots(Session& session, Args args) {
+  const Options& options = session.options();
+  if (args.size() != 2 || args[0].empty() || args[1].empty())
+    return diff_failure(session, "name two snapshots, the older one first");
+  if (options.xml && !options.json) return diff_failure(session, "use --json instead of --xml");
+  const bool is_remote = !options.remote_host.empty();
+  std::vector<std::string> words = {ASHLAR_LIBEXEC_DIR "/snapshot-diff",
+                                    options.json ? "json" : "text", is_remote ? "tcp" : "unix",
+                                    is_remote ? options.remote_host : options.socket_path};
+  std::string volume;
+  for (const std::string& name : args) {
+    const auto origin = origin_of(session, name);
+    if (!origin) return diff_failure(session, origin.error());
+    if (!volume.empty() && volume != *origin)
+      return diff_failure(session, "the snapshots are of different volumes");
+    volume = *origin;
+    words.push_back(fmt::format("/snaps/{}/{}", name, volume));
+  }
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t child = 0;
+  if (const int error = ::posix_spawn(&child, argv[0], nullptr, nullptr, argv.data(), environ))
+    return diff_failure(session, fmt::format("cannot run {}: {}", words[0], std::strerror(error)));
+  int status = 0;
+  while (::waitpid(child, &status, 0) < 0)
+    if (errno != EINTR) return diff_failure(session, std::strerror(errno));
+  return {.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 1};
+}
+
+}  // namespace ashlar::cli

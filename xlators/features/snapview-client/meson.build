@@ -1,0 +1,2 @@
+shared_module('snapview-client', 'snapview_client.cc', name_prefix: '', dependencies: core_dep,
+  cpp_args: xlator_cpp_args, link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'features')
