@@ -59,7 +59,7 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
   return OptionMap{};
 }
 
-/// A subdirectory mount cannot reach the bin. The daemon also runs to empty a bin that is off.
+/// A subdirectory mount cannot reach the bin. With the bin off, the daemon empties it.
 std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spec,
                                          const Arguments& arguments) {
   constexpr std::string_view prefix = "ashlar.recycle-";
@@ -131,7 +131,7 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
       for (const XlatorSpec& one : spec)
-        if (rule.talks_to_bricks && one.type == "protocol/client")
+        if (rule.talks_to_bricks && one.type == "protocol/client" && !leads_to_snapd(one))
           added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {

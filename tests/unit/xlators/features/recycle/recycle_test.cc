@@ -58,7 +58,6 @@ class RecycleTest : public delegation_test::VolumeTest {
         if (times.size() == 2) {
           EXPECT_EQ(kept(app).size(), 65U);
         }
-        unmount(app);
       }
     });
     RecordProperty("round trips", fmt::format("{} and {}", times[0] / 1ms, times[1] / 1ms));
