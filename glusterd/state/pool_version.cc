@@ -30,8 +30,8 @@ constexpr std::string_view keys_of_version_2[] = {
     "features.recycle-exclude",    "features.recycle-min-free"};
 /// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
 constexpr std::string_view features_of_version_2[] = {
-    "cluster.enable-shared-storage", "cluster.nufa", "features.uss", "features.worm-file-level",
-    "changelog.changelog", "geo-replication.indexing"};
+    "cluster.enable-shared-storage", "cluster.nufa",        "features.uss",
+    "features.worm-file-level",      "changelog.changelog", "geo-replication.indexing"};
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
   return is_key_in(keys_of_version_2, setting.first) ||
