@@ -1,6 +1,6 @@
 // features/snapview-client: shows the snapshots of each directory in a virtual subdirectory.
 //
-// Place     client graph, at the top. The first child is the volume, the second the snapshot daemon.
+// Place     top of the client graph. Its children are the volume and the snapshot daemon.
 // Promise   fops on the virtual directory and below it go to the daemon, which refuses changes. All
 //           others go to the volume unchanged, whether or not the daemon runs.
 // source    docs/guide/previous-versions.md
