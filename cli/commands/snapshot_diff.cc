@@ -27,7 +27,7 @@ Output diff_failure(const Session& session, const std::string& why) {
 /// The name of the volume of an active snapshot, or why there is none.
 std::expected<std::string, std::string> origin_of(Session& session, const std::string& name) {
   const Result<Reply> reply =
-      session.call(request(cli_protocol::op::snapshot_info, {{"name", name}, {"volname", ""}}));
+      session.call(request(cli_protocol::op::snapshot_list, {{"name", name}, {"volname", ""}}));
   if (!reply) return std::unexpected(describe(reply.error()));
   const auto snapshots = reply->data.find("snapshots");
   if (reply->op_ret != 0 || snapshots == reply->data.end() || snapshots->size() != 1)

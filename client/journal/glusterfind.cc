@@ -135,20 +135,22 @@ Result<Void> generate(const FindArguments& arguments, SessionState& state) {
     return refusal("--type can only be used with --full");
   OutputFile out(arguments);
   TRY_VOID(out.file().write(""));
-  TRY_VOID(with_volume(arguments.volume, arguments.is_debug, [&](Xlator& top) -> Result<Void> {
-    VolumeTree tree(top);
-    Reader reader(top, state.position,
-                  {.until_s = arguments.end_s > 0 ? arguments.end_s : Cursor::latest_s});
-    const bool has_session = arguments.command == "pre";
-    if (arguments.is_full && has_session) TRY_VOID(start_now(reader, arguments.volume));
-    TRY_VOID(arguments.is_full ? list_everything(arguments, tree, out)
-                               : list_changes(arguments, reader, tree, state, out));
-    if (has_session && (arguments.is_full || !state.top_names))
-      TRY_VOID(add_top_names(tree, state));
-    state.position = reader.position();
-    state.time_s = reader.complete_until_s();
-    return Void{};
-  }));
+  const auto listed =
+      with_volume(arguments.volume, arguments.is_debug, [&](Xlator& top) -> Result<Void> {
+        VolumeTree tree(top);
+        Reader reader(top, state.position,
+                      {.until_s = arguments.end_s > 0 ? arguments.end_s : Cursor::latest_s});
+        const bool has_session = arguments.command == "pre";
+        if (arguments.is_full && has_session) TRY_VOID(start_now(reader, arguments.volume));
+        TRY_VOID(arguments.is_full ? list_everything(arguments, tree, out)
+                                   : list_changes(arguments, reader, tree, state, out));
+        if (has_session && (arguments.is_full || !state.top_names))
+          TRY_VOID(add_top_names(tree, state));
+        state.position = reader.position();
+        state.time_s = reader.complete_until_s();
+        return Void{};
+      });
+  TRY_VOID(listed);
   return out.file().commit();
 }
 
@@ -174,13 +176,15 @@ Result<Void> run_create(const FindArguments& arguments, Session& session) {
   if (session.exists() && !arguments.is_forced)
     return refusal(fmt::format("Session {} already created", arguments.session));
   SessionState state;
-  TRY_VOID(with_volume(arguments.volume, arguments.is_debug, [&](Xlator& top) -> Result<Void> {
-    Reader reader(top, {.since_s = top.lane().wall_time().sec});
-    TRY_VOID(start_now(reader, arguments.volume));
-    state = {.time_s = reader.complete_until_s(), .position = reader.position()};
-    VolumeTree tree(top);
-    return add_top_names(tree, state);
-  }));
+  const auto connected =
+      with_volume(arguments.volume, arguments.is_debug, [&](Xlator& top) -> Result<Void> {
+        Reader reader(top, {.since_s = top.lane().wall_time().sec});
+        TRY_VOID(start_now(reader, arguments.volume));
+        state = {.time_s = reader.complete_until_s(), .position = reader.position()};
+        VolumeTree tree(top);
+        return add_top_names(tree, state);
+      });
+  TRY_VOID(connected);
   TRY_VOID(session.lock());
   if (!session.exists() || arguments.resets_time) {
     TRY_VOID(session.store_next(state));

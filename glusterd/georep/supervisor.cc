@@ -89,11 +89,12 @@ void GeorepSupervisor::stop(const std::string& name) {
 Result<Void> GeorepSupervisor::start(const std::string& name, Running& one) {
   const ServiceNames& service = one.process->service();
   const std::string& text = one.wanted.volfile;
-  TRY_VOID(offload([&]() -> Result<Void> {
+  const auto outcome = offload([&]() -> Result<Void> {
     DiskOps disk;
     TRY_VOID(disk.make_directory(settings_.run_directory + "/georep", 0700));
     return disk.write_unsynced(path_of(name, ".vol"), text, 0600);
-  }));
+  });
+  TRY_VOID(outcome);
   std::vector<std::string> words = {settings_.client_program,
                                     "-f",
                                     path_of(name, ".vol"),

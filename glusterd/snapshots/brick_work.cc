@@ -102,10 +102,11 @@ Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& 
   // A node that missed `volume stop` still runs the brick and the self-heal daemon.
   bricks_.interrupt(volume, brick);
   self_heal_.restart(volume.name);
-  TRY_VOID(offload([&]() -> Outcome<Void> {
+  const auto restored = offload([&]() -> Outcome<Void> {
     TRY_VOID(restore_directory(snapshot, volume, brick));
     return or_refuse(DiskOps().sync_directory(brick.path));
-  }));
+  });
+  TRY_VOID(restored);
   Outcome<Void> done = remove(snapshot, brick);
   bricks_.follow({volume.name});
   return done;
