@@ -1,5 +1,6 @@
 // glusterfind: lists the changes of a volume for incremental backups. Its messages on standard
 // output are GlusterFS's, because scripts match them. See docs/guide/incremental-backups.md.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -44,7 +45,7 @@ Result<Void> switch_journal_on(const std::string& volume) {
   std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+  ::posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
   pid_t child = 0;
   const int failed =
       ::posix_spawn(&child, arguments[0], &actions, nullptr, arguments.data(), environ);

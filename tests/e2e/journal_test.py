@@ -14,7 +14,7 @@ from lib import rebalance
 from lib.case import as_user, only_ashlar, timeout
 from lib.disks import FORMS, SHARDS
 from lib.manual import Site
-from lib.random_ops import Draw, Side
+from lib.random_ops import Comparison, Draw, Side
 from lib.shell import run
 
 ROUNDS = int(os.environ.get("JOURNAL_ROUNDS", "4"))
@@ -69,9 +69,9 @@ class Backup:
                 self.copies = {key: kept for key, kept in self.copies.items() if not f"{key}/".startswith(f"{path}/")}
             else:
                 assert tag in ("NEW", "MODIFY") and os.path.dirname(path) in ("", *self.copies), (line, lines)
-                self.copies[path] = content(f"{mount}/{path}")
-        paths = [os.path.join(top, name) for top, *names in os.walk(str(mount)) for name in sum(names, [])]
-        expected = {os.path.relpath(path, str(mount)): content(path) for path in paths}
+                self.copies[path] = content(f"{mount.path}/{path}")
+        paths = [os.path.join(top, name) for top, *names in os.walk(mount.path) for name in sum(names, [])]
+        expected = {os.path.relpath(path, mount.path): content(path) for path in paths}
         mount.unmount()
         wrong = sorted(key for key in {*expected, *self.copies} if expected.get(key) != self.copies.get(key))
         assert not wrong, (wrong, lines)
@@ -80,12 +80,9 @@ class Backup:
 
 def check_random_backups(box, form, options=()):
     volume, mount = start(box, form, options)
-    backup, side, draw = Backup(volume), Side([mount]), Draw(1)
+    backup, local, draw = Backup(volume), box.local("expected"), Draw(1)
     for _ in range(ROUNDS):
-        for _ in range(STEPS):
-            side.perform(draw.next())
-        for slot in list(side.open):
-            side.close_slot(slot)
+        Comparison(Side([local]), Side([mount.path]), 1).run(draw, STEPS)
         assert backup.update()
     return volume, mount, backup
 
@@ -202,17 +199,17 @@ def audit(volume, *words):
 
 def check_audit(box, form, options=()):
     volume, mount = start(box, form, options)
-    os.chmod(mount / ".", 0o777)
+    os.chmod(mount.path, 0o777)
     files = [f"/old/tree/{directory}/{number}" for directory in "ab" for number in range(5)]
 
     def work():
         for path in files:
-            os.makedirs(os.path.dirname(f"{mount}{path}"), exist_ok=True)
-            os.close(os.open(f"{mount}{path}", os.O_CREAT | os.O_WRONLY))
-        run(["rm", "-rf", f"{mount}/old/tree"])
+            os.makedirs(os.path.dirname(f"{mount.path}{path}"), exist_ok=True)
+            os.close(os.open(f"{mount.path}{path}", os.O_CREAT | os.O_WRONLY))
+        run(["rm", "-rf", f"{mount.path}/old/tree"])
         (mount / "old/0").touch()
         for number in range(8):
-            old, new = f"{mount}/old/{number}", f"{mount}/old/{number + 1}"
+            old, new = f"{mount.path}/old/{number}", f"{mount.path}/old/{number + 1}"
             run(["mv", old, new]) if number % 2 else os.rename(old, new)
 
     as_user(1000, work)

@@ -115,12 +115,13 @@ class File {
   const Errno open_error_;
 };
 
-ReadReply gap_reply(const Cursor& from, Cursor to) {
+ReadReply gap_reply(const Cursor& from, Cursor to, Cursor after_scan) {
   to.reported_segment = std::max(to.reported_segment, from.reported_segment);
+  after_scan.reported_segment = std::max(after_scan.reported_segment, to.reported_segment);
   return {
       .cursor = to,
       .gap = ReadReply::Gap{
-          .since_s = std::max<std::int64_t>(from.time_s, 1), .until_s = to.time_s, .rewound = to}};
+          .since_s = std::max<std::int64_t>(from.time_s, 1), .until_s = to.time_s, .rewound = after_scan}};
 }
 
 }  // namespace
@@ -274,18 +275,16 @@ Cursor Segments::seek(std::int64_t time_s) const {
 /// A scan cannot find a change that a power loss has undone, because the object has its old ctime
 /// again. The reader therefore repeats the records since the checkpoint.
 ReadReply Segments::gap_before(const Segment& segment, const Cursor& cursor) const {
-  ReadReply reply = gap_reply(cursor, cursor_at(segment, first_offset, segment.start_s));
   Cursor rewound = seek(std::min(segment.checkpoint_s, segment.start_s));
   rewound.segment = std::max(rewound.segment, list_.front().number);
-  rewound.reported_segment = reply.cursor.reported_segment;
-  if (reply.gap) reply.gap->rewound = rewound;
-  return reply;
+  return gap_reply(cursor, cursor_at(segment, first_offset, segment.start_s), rewound);
 }
 
 ReadReply Segments::damage_in(const Segment& segment, const Cursor& cursor,
                               std::int64_t now_s) const {
   const Segment* next = first_from(segment.number + 1);
-  return gap_reply(cursor, cursor_at(segment, segment.bytes, next ? next->start_s : now_s));
+  const Cursor behind = cursor_at(segment, segment.bytes, next ? next->start_s : now_s);
+  return gap_reply(cursor, behind, behind);
 }
 
 ReadReply Segments::read(const ReadRequest& request, std::int64_t now_s) const {
@@ -302,8 +301,11 @@ ReadReply Segments::read(const ReadRequest& request, std::int64_t now_s) const {
   const auto before = [&](const ReadReply& gap) { return reply.records.empty() ? gap : reply; };
   while (at.time_s <= request.until_s) {
     const Segment& segment = *first_from(at.segment);
-    if (segment.number != at.segment)
-      return before(gap_reply(at, cursor_at(segment, first_offset, segment.start_s)));
+    if (segment.number != at.segment) {
+      // The scan covers the remaining records too, and the oldest could expire while it runs.
+      const Cursor oldest = cursor_at(segment, first_offset, segment.start_s);
+      return before(gap_reply(at, oldest, at.segment < list_.front().number ? end : oldest));
+    }
     if (at.offset == 0) {
       if (segment.follows_gap && segment.number > at.reported_segment)
         return before(gap_before(segment, at));
