@@ -121,7 +121,7 @@ def test_a_backup_survives_restarts_lost_records_and_a_rebalance(box):
     volume.start()
     rebalance.add_brick(volume)
     volume.node.gluster("volume", "rebalance", "vol", "start", "force")
-    rebalance.wait_until_done(volume)
+    rebalance.wait_until_done(volume, "rebalance", "vol")
     volume.wait_for_bricks(mount, 3)
     assert not [line for line in backup.update() if line.startswith("DELETE") or "/" in line]
 
