@@ -121,7 +121,7 @@ class GeorepHistory {
     }
     pause(random);
     site.start_brick(brick);
-    if (kind > 3) this_fiber::sleep_for(12s);  // the next disk fails after this one has recovered
+    this_fiber::sleep_for(12s);  // the next brick fails after this one has recovered
   }
 
   /// Waits until the worker has synced all changes so far, and compares the sites.
