@@ -13,7 +13,9 @@ import time
 from e2e.monitoring_test import metrics
 from lib import network, rebalance, trees
 from lib.case import expect_errno, timeout
+from lib.certificates import Authority
 from lib.georep import Session, change_randomly, gluster, manifest
+from lib.pool import PoolVolume, kill_host, make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -144,6 +146,42 @@ def test_processes_are_killed_and_the_link_is_cut(box):
     change_randomly(session.source, 3 * SECONDS, meanwhile=strike)
     session.set_link("up")
     session.assert_equal()
+
+
+@timeout(300)
+def test_another_node_takes_over_from_a_lost_one(box):
+    """The volume types are those that the other tests lack: arbiter and stripe."""
+    authority, nodes, far = Authority(box), make_pool(box, 3), box.node()
+    for node in (*nodes, far):
+        authority.equip(node)
+    primary = PoolVolume.across(nodes, "replica", "3", "arbiter", "1", name="data")
+    primary.node = nodes[1]
+    primary.set("network.ping-timeout", "5")
+    session = Session(primary, Volume.create(far, "copy", form=("stripe", "2"), bricks=2))
+    gluster(session.secondary, "accept", ",".join(node.name for node in nodes))
+    session.command("create")
+    session.command("start")
+    write_mebibytes(session.source / "large", 1)
+    session.assert_equal()
+    assert session.status()["primary_node"] == nodes[0].address
+    kill_host(nodes[0])
+    (session.source / "large").rename(session.source / "moved")
+    wait_for("the rename", (session.target / "moved").exists, timeout_s=90)
+    assert session.status()["primary_node"] == nodes[1].address
+    nodes[0].start_glusterd()
+    session.wait_for("the first node", lambda status: status["primary_node"] == nodes[0].address)
+    session.assert_equal()
+
+
+def test_promote_keeps_a_file_that_has_no_name(box):
+    """The trash keeps a deleted file alive on the primary, so it stays parked like one in the middle of a rename."""
+    session = Session.between_new_sites(box, {"options": (("features.trash", "on"),)})
+    (session.source / "file").write_text("data")
+    session.assert_equal()
+    (session.source / "file").unlink()
+    session.assert_equal()
+    assert "/georep-lost+found: 1" in gluster(session.secondary, "promote").stdout
+    assert [path.read_text() for path in (session.target / "georep-lost+found").iterdir()] == ["data"]
 
 
 def test_an_unreachable_brick_deletes_nothing(box):
