@@ -27,7 +27,7 @@ def make(box, file_system, size_mib):
     node = box.node()
     only_ashlar(node, "needs thin LVM for snapshots")
     volume = DiskVolume.on_disks(node, "single", file_system, size_mib=size_mib)
-    return volume, node.mount(node, volume.name)
+    return volume, node.mount(node, volume.name, "acl")
 
 
 def create(volume, name="snap", check=True):
