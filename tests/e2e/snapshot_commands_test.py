@@ -10,6 +10,7 @@ from pathlib import Path
 from e2e.monitoring_test import metrics
 from lib.case import expect_errno, timeout
 from lib.pool import PoolVolume, make_pool
+from lib.quota import MIB, quota, used
 from lib.shell import CommandFailed, wait_for
 from lib.snapshots import copies, mount_snapshot, names, snapshot, take, wait_for_copies
 from lib.trees import assert_same, make_rich_tree, make_tree, manifest
@@ -31,7 +32,8 @@ def masked(text):
 def replay(node, samples):
     for name in samples.split():
         head, _, expected = (SAMPLES / (name if "." in name else name + ".txt")).read_text().partition("\n")
-        command, status, answer = re.fullmatch(r"\$ gluster (.*)   \[node=\w+ exit=(\d+)(?: stdin='(.).*)?\]", head).groups()
+        parts = re.fullmatch(r"\$ gluster (.*)   \[node=\w+ exit=(\d+)(?: stdin='(.).*)?\]", head)
+        command, status, answer = parts.groups()
         done = node.gluster(*shlex.split(command), check=False, options=(), stdin=f"{answer}\n" if answer else "")
         printed = done.stdout + ("--- stderr\n" + done.stderr if done.stderr else "")
         assert (masked(printed), done.returncode) == (masked(expected), int(status)), f"{name}:\n{printed}"
@@ -69,7 +71,8 @@ def test_the_output_equals_that_of_glusterfs(box):
         config-prompt-soft config-set-hard config-set-soft config-soft-range config-set-both config-set-both.xml
         config-vol-activate config-vol-autodelete config-vol-soft config-vol-hard-over config-vol-hard
         config-vol-hard.xml config-activate config-autodelete config-autodelete.xml config-vol config-vol.xml""")
-    for setting in ("auto-delete disable", "activate-on-create disable", "snap-max-soft-limit 50", "snapv snap-max-hard-limit 5"):
+    for setting in ("auto-delete disable", "activate-on-create disable", "snap-max-soft-limit 50",
+                    "snapv snap-max-hard-limit 5"):
         snapshot(node, "config", *setting.split())
     replay(node, """create-desc-xml.xml create-l2 create-softlimit create-softlimit2 create-softlimit-xml.xml
         create-hardlimit create-hardlimit.xml delete config-autodelete create-autodelete""")
@@ -164,7 +167,8 @@ def test_three_nodes_take_one_scheduled_snapshot_per_interval(box):
     seen = set()
     wait_for("four snapshots", lambda: seen.update(names(node)) or len(seen) == 5, timeout_s=90, poll_s=0.5)
     assert snapshot(node, "schedule").stdout.startswith("vol: every 3s keep last 2 (last snapshot: 20")
-    assert json.loads(snapshot(node, "schedule", "--json").stdout)["snapSchedule"]["schedule"][0]["intervalSeconds"] == 3
+    listed = json.loads(snapshot(node, "schedule", "--json").stdout)
+    assert listed["snapSchedule"]["schedule"][0]["intervalSeconds"] == 3
     intervals = [(name[:-2], int(name[-2:]) // 3) for name in seen - {"manual"}]
     assert len(set(intervals)) == len(intervals), seen
 
@@ -173,6 +177,30 @@ def test_three_nodes_take_one_scheduled_snapshot_per_interval(box):
     snapshot(node, "schedule", "vol", "off")
     wait_for_copies(volume, 3)
     assert names(node)[0] == "manual" and len(names(node)) == 3
+
+
+@timeout(240)
+def test_a_restored_volume_keeps_its_quota_and_checksums(box):
+    node = box.node()
+    volume = Volume.create(node, form=("replica", "2"), bricks=2)
+    node.gluster("volume", "bitrot", volume.name, "enable")
+    quota(volume, "enable")
+    mount = node.mount(node, volume.name)
+    (mount / "d").mkdir()
+    quota(volume, "limit-usage", "/d", "10MB")
+    (mount / "d/file").write_bytes(b"a" * MIB)
+    os.sync()
+    take(volume, "s", activate=True)
+    (mount / "d/file").write_bytes(b"b" * 3 * MIB)
+    os.sync()
+    volume.stop()
+    snapshot(node, "restore", "s")
+    volume.start()
+    expect_errno((errno.ENOTCONN, errno.ESTALE), (mount / "through-the-old-mount").mkdir)
+    mount = node.mount(node, volume.name)
+    assert (mount / "d/file").read_bytes() == b"a" * MIB
+    wait_for("the count", lambda: used(volume, "/d") == MIB)
+    expect_errno(errno.EDQUOT, os.truncate, mount / "d/file", 11 * MIB)
 
 
 def test_metrics_count_snapshots(box):
