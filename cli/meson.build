@@ -6,16 +6,20 @@ command_table = custom_target('command table',
   output: ['command_patterns.inc', 'command_help.inc'],
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
+configure_file(output: 'audit_program.h', configuration: {
+  'ASHLAR_AUDIT_PROGRAM': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar' / 'audit')})
+
 cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
-  'commands/check_classic.cc',
+  'commands/check_classic.cc', 'commands/snapshot_diff.cc',
   'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
   'commands/volume_view.cc',
-  'commands/volume_bitrot.cc',
+  'commands/volume_audit.cc', 'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
+  'render/georep.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'commands/snapshot_config.cc', 'render/snapshot.cc',
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
@@ -27,7 +31,8 @@ cli_lib = static_library('ashlar-cli', cli_sources, command_table,
   override_options: off_data_path,
   include_directories: root_inc,
   dependencies: cli_deps,
-  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version())])
+  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
+    '-DASHLAR_LIBEXEC_DIR="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: root_inc,
   dependencies: cli_deps)
 

@@ -27,6 +27,7 @@ const Operation* find_operation(std::string_view name) {
       snapshot_view_operations,
       volume_bitrot_operations,
       volume_quota_operations,
+      georep_operations,
   };
   for (const Group group : groups)
     for (const Operation& operation : group())

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/monitor/recycle_facts.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
 
@@ -32,6 +34,12 @@ struct ChecksumFacts {
   std::uint64_t last_scrub_s = 0;
 };
 
+/// Available only while the change journal is on.
+struct JournalFacts {
+  bool is_failing = false;
+  std::uint64_t records = 0, gaps = 0, bytes = 0, bytes_max = 0, age_s = 0;
+};
+
 /// A brick of this node whose volume is started.
 struct BrickFacts {
   std::string volume;
@@ -42,6 +50,7 @@ struct BrickFacts {
   std::optional<DiskFacts> disk;
   std::optional<ProfileFacts> profile;
   std::optional<ChecksumFacts> checksums;
+  std::optional<JournalFacts> journal;
 };
 
 struct VolumeFacts {
@@ -69,6 +78,8 @@ struct NodeFacts {
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
+  std::vector<RecycleFacts> recycle_bins;
+  std::vector<nlohmann::json> georep_workers;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<SnapshotFacts> snapshots;
 };

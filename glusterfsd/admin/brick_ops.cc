@@ -9,12 +9,15 @@
 
 #include "glusterfsd/admin/brick_bitrot.h"
 #include "glusterfsd/admin/brick_files.h"
+#include "glusterfsd/admin/brick_journal.h"
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
+#include "glusterfsd/admin/georep_ops.h"
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
@@ -45,6 +48,19 @@ Result<Void> await_barrier(const Graph& graph, bool is_up) {
     if (this_fiber::sleep_for(pause) == Wake::canceled) return fail(Errno::canceled);
   }
   return Void{};
+}
+
+Result<Json> recycle_status(Graph& graph) {
+  Call call;
+  Ipc op{.op = recycle::status_ipc};
+  TRY(const Ipc::Reply reply, graph.top().fop(call, op));
+  Json status = Json::object();
+  for (const auto& [key, value] : reply.xdata) {
+    const auto* text = std::get_if<DictText>(&value);
+    status[std::string(key.text())] =
+        text ? Json(text->text) : Json(reply.xdata.get_int(key.text()).value_or(0));
+  }
+  return status;
 }
 
 }  // namespace
@@ -100,11 +116,13 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
   try {
     switch (procedure) {
       case msg::brick_status:
+        if (question.at("what") == "journal") return journal_status(*graph);
         return brick_status(*graph, question.at("what"));
       case msg::xlator_info:
         return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
                                               : brick_profile(*graph, question);
       case msg::xlator_op:
+        if (question.at("action") == "georep") return answer_georep_question(*graph);
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
       case msg::node_bitrot:
@@ -132,6 +150,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
   }
   if (question.at("action") == "quota") return answer_quota_question(graph, question);
   if (question.at("action") == "snapshot") return answer_snapshot_question(graph, question);
+  if (question.at("action") == "recycle") return recycle_status(graph);
   if (question.at("action") == "blame") {
     TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
     return Json{{"has_noted", true}};

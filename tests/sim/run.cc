@@ -7,6 +7,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/quota_audit.h"
 #include "tests/sim/syncing_worker.h"
 #include "tests/sim/worker.h"
 
@@ -30,10 +31,15 @@ class Run {
 
   void all() {
     if (cluster_.start()) {
+      Nursery reader;
+      if (cluster_.shape().has_journal) reader.spawn([this] { follow_journal(); });
       if (cluster_.shape().guarantee == Guarantee::durability)
         test_durability();
       else
         test_against_model();
+      reader.close();
+      if (cluster_.shape().has_journal && !read_journal())
+        trace_.wrong("in the end the journal cannot be read");
     }
     cluster_.stop();
   }
@@ -41,8 +47,22 @@ class Run {
  private:
   std::uint64_t draw(std::uint64_t bound) { return cluster_.streams().phases.below(bound); }
 
+  /// Reads seldom, because a read makes the bricks sync their journals.
+  void follow_journal() {
+    do {
+      const Shield shield;
+      read_journal();
+    } while (this_fiber::sleep_for(std::chrono::milliseconds(draw(20000))) != Wake::canceled);
+  }
+  bool read_journal() {
+    const Using process(cluster_.client(0));
+    return cluster_.journal.read(*process->graph->find("journal-tap"));
+  }
+
   void test_against_model() {
     const Shape& shape = cluster_.shape();
+    Nursery recounts;
+    if (shape.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (!shape.delegations.empty()) share_delegations();
     if (shape.has_disk_faults() && shape.grows)
       change([&] { fail_redundant_disks(bursts); });
@@ -54,12 +74,14 @@ class Run {
       take_turns();
     else
       for (int round = 0; round < rounds(); ++round) disturb(bursts, {});
+    recounts.close();
     if (shape.has_bad_disks) renew_a_disk();
     if (!settle() && shape.has_disk_faults()) trace_.wrong("recovery does not finish");
     const std::set<std::string> seen = look();
     // Locks that were kept for more are given back, and shards of files that were removed go.
     this_fiber::sleep_for(shape.is_sharded ? 300s : 20s);
     check_bricks(cluster_, seen);
+    if (shape.has_quota) check_ledgers(cluster_);
   }
 
   /// First nothing fails. Then all bricks restart while a client that has delegations is cut off.
