@@ -128,7 +128,8 @@ def test_the_difference_of_two_snapshots_is_exact(box):
             renamed_back.add(f"M {new[0]}")
     lines = node.gluster("snapshot", "diff", "one", "two").stdout.splitlines()
     assert set(lines) - renamed_back == expected and {"+", "-", "R"} <= {line[0] for line in lines}, lines
-    assert len(json.loads(node.gluster("snapshot", "diff", "one", "two", "--json").stdout)["snapDiff"]["change"]) == len(lines)
+    document = json.loads(node.gluster("snapshot", "diff", "one", "two", "--json").stdout)
+    assert len(document["snapDiff"]["change"]) == len(lines)
     assert node.gluster("snapshot", "diff", "two", "two").stdout == ""
     node.gluster("snapshot", "deactivate", "one")
     for name, why in (("one", "not active"), ("none", "does not exist")):
