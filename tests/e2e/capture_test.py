@@ -83,7 +83,7 @@ def attributes_and_holes_survive(box, file_system):
     os.mkfifo(mount / "dir/pipe")
     os.chown(mount / "link", 1000, 1000)
     os.setxattr(mount / "link", "system.posix_acl_access", ACL)
-    os.setxattr(mount / "link", "security.capability", struct.pack("<5I", 0x02000000, 1, 0, 0, 0))
+    os.setxattr(volume.bricks[0] / "link", "security.capability", struct.pack("<5I", 0x02000000, 1, 0, 0, 0))
     os.setxattr(mount / "dir", "system.posix_acl_default", ACL)
     os.chmod(mount / "link", 0o4750)
     os.utime(mount / "link", ns=(1, 1_000_000_002))
