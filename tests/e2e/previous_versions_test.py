@@ -33,8 +33,8 @@ def wait_for_snapshots(directory, names):
     wait_for(f"the snapshots {names}", are_listed, poll_s=0.3)
 
 
-def check_snaps(volume, mount):
-    """Works with a client of either product."""
+def check_snaps(volume, mount, write_error=errno.EROFS):
+    """Works with a client of either product. `write_error` is that of an open for writing."""
     top = mount / "top"
     top.mkdir()
     trees.make_tree(top, 60)
@@ -55,9 +55,9 @@ def check_snaps(volume, mount):
         assert (old / "public").read_text() == "public"
         expect_errno(errno.EACCES, (old / "secret").read_text)
     for change in ((old / "new").touch, (old / "public").unlink, (old / "new").mkdir, lambda: (old / "public").chmod(0),
-                   lambda: (old / "public").write_text("new"), lambda: (old / "public").rename(top / "public"),
-                   (top / ".snaps").rmdir):
+                   lambda: (old / "public").rename(top / "public"), (top / ".snaps").rmdir):
         expect_errno(errno.EROFS, change)
+    expect_errno(write_error, (old / "public").write_text, "new")
     run(["cp", "-a", old / "public", top])
     assert (top / "public").read_text() == "public"
     return top

@@ -1,5 +1,7 @@
 """.snaps directories with GlusterFS's client and with Samba."""
 
+import errno
+
 from e2e.previous_versions_test import USS, check_snaps, take, wait_for_snapshots
 from lib.case import timeout
 from lib.reexport import Samba
@@ -15,7 +17,7 @@ shadow:format = _GMT-%Y.%m.%d-%H.%M.%S
 
 @timeout(300)
 def test_their_client_reads_snapshots(box):
-    check_snaps(*box.mounted_volume("acl", USS, client=box.theirs))
+    check_snaps(*box.mounted_volume("acl", USS, client=box.theirs), write_error=errno.EINVAL)
 
 
 @timeout(300)
