@@ -6,8 +6,8 @@ command_table = custom_target('command table',
   output: ['command_patterns.inc', 'command_help.inc'],
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
-configure_file(output: 'audit_program.h', configuration: {
-  'ASHLAR_AUDIT_PROGRAM': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar' / 'audit')})
+configure_file(output: 'libexec_dir.h', configuration: {
+  'ASHLAR_LIBEXEC_DIR': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')})
 
 cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
@@ -31,8 +31,7 @@ cli_lib = static_library('ashlar-cli', cli_sources, command_table,
   override_options: off_data_path,
   include_directories: root_inc,
   dependencies: cli_deps,
-  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
-    '-DASHLAR_LIBEXEC_DIR="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')])
+  cpp_args: ['-DASHLAR_VERSION="@0@"'.format(meson.project_version())])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: root_inc,
   dependencies: cli_deps)
 

@@ -62,11 +62,14 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
 /// A subdirectory mount cannot reach the bin. With the bin off, the daemon empties it.
 std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spec,
                                          const Arguments& arguments) {
-  constexpr std::string_view prefix = "ashlar.recycle-";
+  // Geo-replication copies the bin like any other directory, so it must not be hidden.
+  if (arguments.process_name == "georep") return {};
   OptionMap options;
   for (const XlatorSpec& one : spec)
-    for (const auto& [key, value] : one.options)
-      if (key.starts_with(prefix)) options[key.substr(prefix.size())] = value;
+    for (const auto& [key, own_key] : {std::pair("ashlar.recycle-days", "days"),
+                                       {"ashlar.recycle-exclude", "exclude"},
+                                       {"ashlar.recycle-min-free", "min-free"}})
+      if (one.options.contains(key)) options[own_key] = one.options.at(key);
   if (arguments.process_name == recycle::daemon_name) {
     options["expires"] = "on";
     return options;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/libexec_dir.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {

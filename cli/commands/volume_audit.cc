@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/audit_program.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/libexec_dir.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -25,7 +25,7 @@ Output run_audit(Session& session, Args args) {
     return {.err = "volume audit: failed: run the command on a node of the pool\n", .exit_code = 1};
   if (options.xml && !options.json)
     return {.err = "volume audit: failed: there is no XML form; use --json\n", .exit_code = 1};
-  Words words = {ASHLAR_AUDIT_PROGRAM, options.json ? "json" : "text"};
+  Words words = {ASHLAR_LIBEXEC_DIR "/audit", options.json ? "json" : "text"};
   words.insert(words.end(), args.begin(), args.end());
   std::vector<char*> arguments(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();

@@ -52,8 +52,11 @@ Result<std::int64_t> parse_time(const std::string& text, std::int64_t now_s) {
   for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
     std::tm parts{};
     parts.tm_isdst = -1;
-    if (const char* end = ::strptime(text.c_str(), format, &parts); end != nullptr && *end == '\0')
-      return std::max<std::int64_t>(std::mktime(&parts), 1);
+    const char* const end = ::strptime(text.c_str(), format, &parts);
+    if (end == nullptr || *end != '\0') continue;
+    const int day = parts.tm_mday;
+    const std::time_t time = std::mktime(&parts);
+    if (parts.tm_mday == day) return std::max<std::int64_t>(time, 1);  // the month has that day
   }
   return fail(Errno::ok, {},
               text + " is no time; use an age such as 30m, 12h or 2d, or YYYY-MM-DD[THH:MM[:SS]]");
@@ -79,6 +82,8 @@ Result<AuditFilter> parse_filter(std::span<const std::string> words) {
     } else if (word == "path" && value.starts_with('/')) {
       filter.path = std::filesystem::path(value).lexically_normal().relative_path();
       if (filter.path.ends_with('/')) filter.path.pop_back();
+    } else if (word == "path") {
+      return fail(Errno::ok, {}, "give the path from the volume's root, beginning with /");
     } else {
       break;
     }

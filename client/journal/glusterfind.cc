@@ -39,8 +39,8 @@ bool is_plain_name(std::string_view name) {
 
 /// Blocks.
 Result<Void> switch_journal_on(const std::string& volume) {
-  std::array<std::string, 6> words = {ASHLAR_GLUSTER,        "volume", "set", volume,
-                                      "changelog.changelog", "on"};
+  std::array<std::string, 6> words = {ASHLAR_SBINDIR "/gluster", "volume", "set", volume,
+                                      "changelog.changelog",     "on"};
   std::array<char*, 7> arguments{};
   std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
   posix_spawn_file_actions_t actions;

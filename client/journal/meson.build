@@ -4,7 +4,7 @@ journal_tools_lib = static_library('ashlar-journal-tools', 'audit_trail.cc', 'ch
   'find_arguments.cc', 'session.cc', 'volume_tree.cc', places_h,
   override_options: off_data_path, dependencies: journal_tools_deps)
 executable('glusterfind', 'glusterfind.cc', link_with: journal_tools_lib, dependencies: journal_tools_deps,
-  cpp_args: pic_args + ['-DASHLAR_GLUSTER="@0@"'.format(get_option('prefix') / get_option('sbindir') / 'gluster')],
+  cpp_args: pic_args + ['-DASHLAR_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir'))],
   override_options: off_data_path, install: true, install_rpath: get_option('prefix') / get_option('libdir'))
 executable('audit', 'audit.cc', link_with: journal_tools_lib, dependencies: [journal_tools_deps, nlohmann_json_dep],
   cpp_args: pic_args, override_options: off_data_path,

@@ -64,7 +64,9 @@ Result<std::uint64_t> parse_time(const char* text, bool is_end) {
     time.tm_isdst = -1;
     const char* const end = ::strptime(text, format, &time);
     if (end == nullptr || *end != '\0') continue;
+    const int day = time.tm_mday;
     const auto seconds = std::clamp<std::time_t>(std::mktime(&time), 0, 10'000'000'000);
+    if (time.tm_mday != day) break;  // the month has no such day
     return static_cast<std::uint64_t>(seconds) * ns_per_second +
            (is_end ? length_s * ns_per_second - 1 : 0);
   }
@@ -174,8 +176,8 @@ struct Row {
   const Item* top = nullptr;
 };
 
-/// One row for each tree that the run has removed. Records outlast a restore, so those whose name
-/// is in use again are left out.
+/// One row for each tree that the run has removed. Records whose name is in use again are left
+/// out.
 std::map<std::string, Row> rows_of(const Request& request, const Place& place,
                                    const Contents& contents, const Items& run) {
   std::map<std::string, Row> rows;
@@ -219,6 +221,32 @@ std::string counted(std::size_t files, std::size_t directories) {
                      directories == 1 ? "directory" : "directories");
 }
 
+/// Keeps the record of a directory that a remaining entry needs for its path.
+Restore::Counts remove_entries(const Place& place, const Contents& contents, const Items& items) {
+  std::map<Gfid, std::size_t> children;
+  for (const Item& item : contents.items()) ++children[item.entry.parent];
+  Restore::Counts counts;
+  Progress progress("removing entries", items.size());
+  for (const Item* item : items) {
+    progress.step();
+    if (item->is_directory() && children[item->record.stat.gfid] != 0) continue;
+    const auto remove = [&](const std::string& name) {
+      const std::string path = item->hour + "/" + name;
+      return name.empty() || ::unlinkat(contents.bin().fd(), path.c_str(), 0) == 0 ||
+             errno == ENOENT;
+    };
+    if (remove(item->name) && remove(item->long_name)) {
+      --children[item->entry.parent];
+      ++(item->is_directory() ? counts.directories : counts.files);
+    } else {
+      const Error error = system_error().error();
+      complain(place.mount_path + item->path, error);
+      ++counts.failures;
+    }
+  }
+  return counts;
+}
+
 Result<int> restore(const Request& request, const Place& place, const Contents& contents,
                     const Items& items) {
   Restore::Plan plan{.mount_path = place.mount_path,
@@ -232,36 +260,16 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
   }
   const Restore::Counts counts = Restore(place.mount, contents, std::move(plan))
                                      .run(request.has_since ? items : runs_of(items).back());
+  // A later restore would use these records again, and bring back old names and modes.
+  const std::size_t leftovers = remove_entries(place, contents, counts.restored).failures;
   fmt::print("restored {}\n", counted(counts.files, counts.directories));
-  return counts.failures == 0 ? 0 : 1;
+  return counts.failures + leftovers == 0 ? 0 : 1;
 }
 
-/// Keeps the record of a directory that a remaining entry needs for its path.
 int purge(const Place& place, const Contents& contents, const Items& items) {
-  std::map<Gfid, std::size_t> children;
-  for (const Item& item : contents.items()) ++children[item.entry.parent];
-  std::size_t files = 0, directories = 0, failures = 0;
-  Progress progress("purging", items.size());
-  for (const Item* item : items) {
-    progress.step();
-    if (item->is_directory() && children[item->record.stat.gfid] != 0) continue;
-    const auto remove = [&](const std::string& name) {
-      const std::string path = item->hour + "/" + name;
-      return name.empty() || ::unlinkat(contents.bin().fd(), path.c_str(), 0) == 0 ||
-             errno == ENOENT;
-    };
-    if (remove(item->name) && remove(item->long_name)) {
-      --children[item->entry.parent];
-      ++(item->is_directory() ? directories : files);
-    } else {
-      const Error error = system_error().error();
-      complain(place.mount_path + item->path, error);
-      ++failures;
-    }
-  }
-  Progress::clear();
-  fmt::print("purged {}\n", counted(files, directories));
-  return failures == 0 ? 0 : 1;
+  const Restore::Counts counts = remove_entries(place, contents, items);
+  fmt::print("purged {}\n", counted(counts.files, counts.directories));
+  return counts.failures == 0 ? 0 : 1;
 }
 
 Result<int> run(const Request& request) {

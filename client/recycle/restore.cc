@@ -64,10 +64,15 @@ Restore::Counts Restore::run(const std::vector<const Item*>& items) {
     ++counts_.directories;
     attributes.step();
   }
+  for (const Item& item : contents_.items())
+    if (const auto found = has_succeeded_.find(&item);
+        found != has_succeeded_.end() && found->second)
+      counts_.restored.push_back(&item);
   return counts_;
 }
 
 void Restore::report(const Item& item, const Result<Void>& outcome) {
+  has_succeeded_.try_emplace(&item, true).first->second &= outcome.has_value();
   if (outcome) return;
   complain(plan_.mount_path + item.path, outcome.error());
   ++counts_.failures;

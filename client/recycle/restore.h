@@ -26,6 +26,7 @@ class Restore {
   };
   struct Counts {
     std::size_t files = 0, directories = 0, failures = 0;
+    std::vector<const Item*> restored;  ///< The oldest first. Their records are obsolete.
   };
 
   Restore(const Directory& mount, const Contents& contents, Plan plan)
@@ -53,6 +54,7 @@ class Restore {
   std::map<Gfid, Shared> open_;
   /// The directories that still need their attributes, by path.
   std::map<std::string, const Item*> unfinished_;
+  std::map<const Item*, bool> has_succeeded_;
   Counts counts_;
 };
 

@@ -210,7 +210,12 @@ int run(char** words) {
 }  // namespace ashlar
 
 int main(int argc, char** argv) {
-  if (argc == 6) return ashlar::run(argv);
-  fmt::print(stderr, "This program is for gluster; use 'gluster snapshot diff'.\n");
+  try {
+    if (argc == 6) return ashlar::run(argv);
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "snapshot diff: failed: %s\n", error.what());
+    return 1;
+  }
+  std::fputs("This program is for gluster; use 'gluster snapshot diff'.\n", stderr);
   return 2;
 }

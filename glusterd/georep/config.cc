@@ -34,8 +34,10 @@ Outcome<std::string> checkpoint_value(const std::string& typed, std::int64_t now
   std::tm parts{};
   const char* end = ::strptime(typed.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
   parts.tm_isdst = -1;
+  const int day = parts.tm_mday;
   const std::time_t time = end != nullptr && *end == '\0' ? std::mktime(&parts) : 0;
-  if (time <= 0) return refuse("Invalid Checkpoint label. Use format \"Y-m-d H:M:S\", or now");
+  if (time <= 0 || parts.tm_mday != day)
+    return refuse("Invalid Checkpoint label. Use format \"Y-m-d H:M:S\", or now");
   return std::to_string(time);
 }
 

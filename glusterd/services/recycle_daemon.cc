@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/options.h"
 #include "protocol/recycle.h"
 #include "volfiles/volume_options.h"
 

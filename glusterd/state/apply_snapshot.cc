@@ -131,7 +131,7 @@ Outcome<std::string> check_snapshot_setting(const SnapshotSettings& now, const s
   const char* word = is_auto_delete ? "auto-delete" : "activate-on-create";
   const std::optional<bool> is_on = parse_boolean(value);
   if (!is_on) return refuse(fmt::format("Please enter a valid boolean value for {}", word), EINVAL);
-  const std::string stored = *is_on ? "enable" : "disable";
+  std::string stored = *is_on ? "enable" : "disable";
   if (*is_on == (is_auto_delete ? now.auto_delete : now.activate_on_create))
     return refuse(fmt::format("{} is already {}d", word, stored), EINVAL);
   return stored;

@@ -16,6 +16,7 @@ from lib.case import expect_errno, timeout
 from lib.certificates import Authority
 from lib.georep import Session, change_randomly, gluster, manifest
 from lib.pool import PoolVolume, kill_host, make_pool
+from lib.recycle import ON, recycle
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -280,3 +281,19 @@ def test_a_distant_secondary_keeps_up(box):
     print(f"{rate:.0f} files a second; idle lag {lag} s")
     assert not os.environ.get("ASHLAR_GEOREP_TIMING") or (rate >= 100 and lag < 5)
     session.assert_equal()
+
+
+def test_the_recycle_bin_survives_a_fail_over(box):
+    session = Session.between_new_sites(box, {"options": ON}, {"options": ON}, start=False)
+    (session.source / "file").write_text("data")
+    (session.source / "file").unlink()
+    session.set_up()
+    session.wait_until_synced()
+    session.command("stop")
+    gluster(session.secondary, "promote")
+    session.unmount()
+    target = session.target
+    assert sorted(os.listdir(target.path)) == [".georep"]
+    assert (target / ".georep").stat().st_ino != target.path.stat().st_ino
+    recycle(target, "restore", target / "file")
+    assert (target / "file").read_text() == "data"

@@ -264,3 +264,18 @@ def test_old_entries_make_room_and_the_daemon_empties_the_bin(box):
     volume.set("features.recycle-days", "0")
     wait_for("the daemon's end", lambda: not is_alive(daemon))
     assert not (volume.brick / BIN).exists()
+
+
+def test_a_restore_leaves_no_records_behind(box):
+    _, mount = with_bin(box)
+    top = mount / "home" / "top"
+    with ALICE.acting():
+        top.mkdir()
+        (top / "one").write_text("data")
+        os.link(top / "one", top / "two")
+    remove(mount, "home/top")
+    recycle(mount, "restore", top, uid=ALICE.uid)
+    (top / "one").rename(top / "three")
+    assert recycle(mount, "restore", top, uid=ALICE.uid, check=False).returncode == 1
+    assert sorted(os.listdir(top)) == ["three", "two"]
+    assert "not a time" in recycle(mount, "list", "--since", "2030-02-30", top, check=False).stderr

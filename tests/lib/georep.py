@@ -62,7 +62,8 @@ class Session:
         authority, nodes = Authority(box), (box.node(), box.node())
         for node in nodes:
             authority.equip(node)
-        session = cls(Volume.create(nodes[0], "data", **primary or {}), Volume.create(nodes[1], "copy", **secondary or {}))
+        session = cls(Volume.create(nodes[0], "data", **primary or {}),
+                      Volume.create(nodes[1], "copy", **secondary or {}))
         session.authority = authority
         if start:
             session.set_up()

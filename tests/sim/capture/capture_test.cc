@@ -14,6 +14,7 @@
 #include <fstream>
 #include <functional>
 #include <optional>
+#include <sstream>
 #include <string>
 
 #include "glusterd/snapshots/brick_copies.h"
@@ -261,9 +262,9 @@ extern "C" [[gnu::visibility("default")]] dirent64* readdir64(DIR* directory) {
 int main(int count, char** words) {
   ::umask(0);
   testing::InitGoogleTest(&count, words);
-  if (count != 1 && (count != 3 || std::string(words[1]) != "--seeds" ||
-                     std::sscanf(words[2], "%llu-%llu", &ashlar::sim::first_seed,
-                                 &ashlar::sim::last_seed) != 2)) {
+  std::istringstream seeds(count == 3 && std::string(words[1]) == "--seeds" ? words[2] : "");
+  if (count != 1 && !(seeds >> ashlar::sim::first_seed && seeds.get() == '-' &&
+                      seeds >> ashlar::sim::last_seed)) {
     std::fputs("usage: capture_sim [--seeds FIRST-LAST] [options of GoogleTest]\n", stderr);
     return 2;
   }

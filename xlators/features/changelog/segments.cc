@@ -118,10 +118,10 @@ class File {
 ReadReply gap_reply(const Cursor& from, Cursor to, Cursor after_scan) {
   to.reported_segment = std::max(to.reported_segment, from.reported_segment);
   after_scan.reported_segment = std::max(after_scan.reported_segment, to.reported_segment);
-  return {
-      .cursor = to,
-      .gap = ReadReply::Gap{
-          .since_s = std::max<std::int64_t>(from.time_s, 1), .until_s = to.time_s, .rewound = after_scan}};
+  return {.cursor = to,
+          .gap = ReadReply::Gap{.since_s = std::max<std::int64_t>(from.time_s, 1),
+                                .until_s = to.time_s,
+                                .rewound = after_scan}};
 }
 
 }  // namespace

@@ -16,7 +16,8 @@ namespace ashlar::georep {
 using journal::Name;
 using journal::Ranges;
 
-/// The gfids of /.georep and of its own entries have a fixed prefix.
+/// The gfids of /.georep and of its own entries have a fixed prefix. `number` becomes the inode
+/// number, so it must not be small like that of the root.
 constexpr Gfid own_gfid(std::uint64_t number) {
   Gfid gfid{.bytes = {'g', 'e', 'o', '-', 'r', 'e', 0x40, 'p'}};
   for (std::size_t i = 0; i < 8; ++i)
@@ -25,9 +26,9 @@ constexpr Gfid own_gfid(std::uint64_t number) {
 }
 bool is_own(const Gfid& gfid);
 inline constexpr const char* home_name = ".georep";
-inline constexpr Gfid home_gfid = own_gfid(1);
+inline constexpr Gfid home_gfid = own_gfid(0x6765'6f72'6570'0001);
 /// /.georep/parked has the objects that have no other name at the moment, named by their gfids.
-inline constexpr Gfid parking_gfid = own_gfid(2);
+inline constexpr Gfid parking_gfid = own_gfid(0x6765'6f72'6570'0002);
 
 /// All members suspend.
 class Site {
