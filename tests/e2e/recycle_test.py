@@ -134,7 +134,7 @@ def test_nothing_is_missing_after_kills(box):
         time.sleep(3 * duration * (moment + 0.5) / KILLS)
         interrupted.kill()
         interrupted.wait()
-        recycle(mount, *again, mount / "home", uid=ALICE.uid)
+        recycle(mount, *again, mount / "home", uid=ALICE.uid, check=False)  # the first may have restored everything
         found = trees.manifest(mount / "home/thesis")
         assert {name: one["content"] for name, one in found.items()} == expected
         assert not [name for name, one in found.items() if int(one["mode"], 8) & 0o1000]
