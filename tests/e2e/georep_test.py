@@ -41,7 +41,8 @@ def write_mebibytes(path, count):
 def test_the_commands_of_a_session(box):
     session = Session.between_new_sites(box, start=False)
     node = session.primary.node
-    assert gluster(session.primary, "status", check=False).stdout.startswith("No active geo-replication sessions for data")
+    status = gluster(session.primary, "status", check=False).stdout
+    assert status.startswith("No active geo-replication sessions for data")
     assert "does not exist" in refusal(session.command("start", check=False))
     assert "accept" in refusal(session.command("create", check=False))
     gluster(session.secondary, "accept", node.name)
@@ -238,7 +239,8 @@ def test_the_primary_changes_its_bricks(box):
     change_randomly(session.source, SECONDS / 3, seed=2)
     rebalance.wait_until_done(volume, *leaving)
     node.gluster("volume", *leaving, "commit")
-    node.gluster("volume", "replace-brick", "data", volume.brick_name(2), volume.brick_name(2) + "-new", "commit", "force")
+    old = volume.brick_name(2)
+    node.gluster("volume", "replace-brick", "data", old, old + "-new", "commit", "force")
     change_randomly(session.source, SECONDS / 3, seed=3)
     session.assert_equal()
 
