@@ -162,6 +162,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "peer accept [<HOSTNAME>]", "peer probe <HOSTNAME> token <TOKEN>",
       "peer replace <HOSTNAME> [token <TOKEN>]", "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
+      "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
@@ -179,10 +180,11 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
-  const std::string schedule =
+  const std::vector<std::string> snapshot = {
+      "snapshot diff <snapname> <snapname>",
       "snapshot schedule [<volname> [off | every <interval> keep "
-      "{last|hourly|daily|weekly|monthly} <count> ...]]";
-  all.push_back(schedule);
+      "{last|hourly|daily|weekly|monthly} <count> ...]]"};
+  all.insert(all.end(), snapshot.begin(), snapshot.end());
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);
   expect_help_syntax("peer-help.txt", peer);
@@ -192,7 +194,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "system:: export-classic <directory>"});
   expect_help_syntax("bitrot-help.txt", {"volume bitrot <VOLNAME> accept <PATH>"});
   expect_help_syntax("quota-help.txt", quota);
-  expect_help_syntax("snapshot-help.txt", {schedule});
+  expect_help_syntax("snapshot-help.txt", snapshot);
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

@@ -79,7 +79,7 @@ Result<std::optional<ObjectCopy>> Copier::begin_copy(const Gfid& gfid, const Nod
 Result<Copier::ItemPtr> Copier::begin(const Gfid& gfid, const Node* named) {
   ItemPtr& listed = items_[gfid];
   if (!listed) listed = std::make_shared<Item>();
-  const ItemPtr item = listed;
+  ItemPtr item = listed;
   // An object that was only missing its handle is found by its name.
   const auto is_known = [&] { return item->copy || (item->is_new && !named); };
   if (is_known()) return item;
