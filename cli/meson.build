@@ -6,19 +6,23 @@ command_table = custom_target('command table',
   output: ['command_patterns.inc', 'command_help.inc'],
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
+configure_file(output: 'libexec_dir.h', configuration: {
+  'ASHLAR_LIBEXEC_DIR': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')})
+
 cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
-  'commands/check_classic.cc',
+  'commands/check_classic.cc', 'commands/snapshot_diff.cc',
   'commands/health.cc', 'render/health.cc',
   'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
   'commands/volume_view.cc',
-  'commands/volume_bitrot.cc',
+  'commands/volume_audit.cc', 'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
+  'render/georep.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
-  'render/snapshot.cc',
+  'commands/snapshot_config.cc', 'render/snapshot.cc',
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',

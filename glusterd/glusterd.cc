@@ -56,8 +56,11 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       quorum_(lane, cluster_, pool_, bricks_),
       self_heal_(lane, settings, cluster_),
       rebalances_(lane, settings, cluster_, pool_, disk_),
+      snapshots_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_),
+      georep_(lane, settings, cluster_, pool_, portmap_),
       quotas_(lane, cluster_, pool_, bricks_),
-      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_),
+      monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_,
+               georep_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
       graph_check_(lane, settings),
       portmap_program_(portmap_, [this](const std::string& path,
@@ -75,6 +78,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .quorum = quorum_,
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
+                .snapshots = snapshots_,
+                .georep = georep_,
                 .quotas = quotas_,
                 .monitor = monitor_,
                 .health = health_,
@@ -101,7 +106,11 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
       nursery_.spawn([this] {
         bricks_.reconcile();
         nursery_.spawn([this] { rebalances_.supervise(); });
+        nursery_.spawn([this] { snapshots_.supervise(); });
+        nursery_.spawn([this] { georep_.supervise(); });
         nursery_.spawn([this] { bricks_.supervise(); });
+        nursery_.spawn([this] { recycle_daemons_.supervise(); });
+        nursery_.spawn([this] { snapshot_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
         self_heal_.supervise();
@@ -121,10 +130,14 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   health_.close();
   monitor_.close();
   orphan_rollback_.close();
+  snapshots_.close();
   bricks_.close();
   quorum_.close();
+  recycle_daemons_.close();
+  snapshot_daemons_.close();
   self_heal_.close();
   rebalances_.close();
+  georep_.close();
   quotas_.close();
   nursery_.close();
   hooks_.stop();
@@ -147,12 +160,18 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     self_heal_.wake();
+    snapshot_daemons_.wake();
+    snapshots_.wake();
+    recycle_daemons_.wake();
+    georep_.wake();
     quorum_.wake();
     quotas_.wake();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
+  monitor_.watch_recycle(recycle_daemons_);
   pool_.on_peer_change([this] {
+    recycle_daemons_.wake();
     quorum_.wake();
     quotas_.wake();
   });

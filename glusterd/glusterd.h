@@ -14,7 +14,9 @@
 #include "glusterd/services/handshake_program.h"
 #include "glusterd/services/hooks.h"
 #include "glusterd/services/portmap_program.h"
+#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/services/server_quorum.h"
+#include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
@@ -54,7 +56,11 @@ class Glusterd {
   ServerQuorum quorum_;
   SelfHeal self_heal_;
   Rebalances rebalances_;
+  Snapshots snapshots_;
+  GeorepSupervisor georep_;
   Quotas quotas_;
+  VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
+  VolumeDaemons snapshot_daemons_{lane_, settings_, cluster_, snapshot_daemon(settings_, portmap_)};
   Monitor monitor_;
   Health health_{services_};
   Dashboard dashboard_{settings_,

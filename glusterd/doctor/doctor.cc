@@ -64,7 +64,11 @@ Outcome<Json> doctor(Services& services, const Fields&) {
 void check_node(Services& services, const NodeFacts& facts, Findings& findings) {
   check_space(services, facts, findings);
   check_checksums(facts, findings);
+  check_journals(facts, findings);
   check_quota(services, findings);
+  check_snapshots(services, findings);
+  check_recycle(facts, findings);
+  check_georep(services, findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
 #include "glusterd/monitor/node_facts.h"
@@ -22,12 +23,15 @@ class Monitor {
  public:
   /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
+          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas,
+          const GeorepSupervisor& georep);
 
   /// Adds the text that `source` returns to /metrics. It may suspend.
   void set_pool_metrics(std::function<std::string()> source) { pool_metrics_ = std::move(source); }
   /// Passes the requests for all other paths to `pages`.
   void set_pages(HttpServer::Answer pages) { pages_ = std::move(pages); }
+  /// Also reports on these recycle daemons, which must outlive this object.
+  void watch_recycle(const VolumeDaemons& daemons) { recycle_daemons_ = &daemons; }
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
@@ -49,6 +53,7 @@ class Monitor {
   void ask_for_traffic(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
+  void ask_for_journals(NodeFacts& facts);
 
   Lane& lane_;
   const Settings& settings_;
@@ -59,6 +64,8 @@ class Monitor {
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
   const Quotas& quotas_;
+  const GeorepSupervisor& georep_;
+  const VolumeDaemons* recycle_daemons_ = nullptr;
   std::function<std::string()> pool_metrics_;
   HttpServer::Answer pages_;
   DiskWatch disks_;

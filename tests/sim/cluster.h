@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,6 +13,7 @@
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"
+#include "tests/sim/journal_check.h"
 #include "tests/sim/progress.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/trace.h"
@@ -84,6 +87,8 @@ class Cluster {
   /// A new disk takes the place of the brick's. Its group heals it from then on. False: that cannot
   /// be now.
   bool renew_brick(std::size_t brick);
+  /// Calls `use` unless the brick is down. The brick is not killed meanwhile.
+  void with_running_brick(std::size_t brick, const std::function<void(Graph&)>& use);
   std::size_t locks(std::size_t brick) const;
   /// Files and directories that clients have open there.
   std::size_t open_fds(std::size_t brick) const;
@@ -121,9 +126,12 @@ class Cluster {
 
   SimNetwork network;
   Progress progress;
+  JournalCheck journal;
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;
+  /// How many entries the recycle bin must have, by the end of their names.
+  std::map<std::string, std::size_t> deletions;
 
  private:
   struct Brick {
