@@ -18,6 +18,12 @@ std::string_view word_at(const Command& command, std::size_t depth) {
   return rest.substr(0, rest.find(' '));
 }
 
+/// Commands that were added when scripts could already abbreviate others with the same first
+/// letters. Such an abbreviation keeps its meaning: "volume a" is "volume add-brick".
+constexpr std::string_view later_commands[] = {
+    "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
+    "volume audit", "volume qos",   "volume spare"};
+
 }  // namespace
 
 /// The result of matching one more word.
@@ -29,14 +35,15 @@ struct WordTree::Step {
 WordTree::Step WordTree::step(std::span<const Command* const> candidates, std::size_t depth,
                               std::string_view word) const {
   Step result;
-  std::set<std::string_view> matching;
+  std::set<std::string_view> matching, earlier;
   for (const Command* command : candidates) {
     const std::string_view next = word_at(*command, depth);
-    if (next.empty())
-      result.complete = command;
-    else if (!word.empty() && next.starts_with(word))
-      matching.insert(next);
+    if (next.empty()) result.complete = command;
+    if (word.empty() || !next.starts_with(word)) continue;
+    matching.insert(next);
+    if (std::ranges::count(later_commands, command->words) == 0) earlier.insert(next);
   }
+  if (!matching.contains(word) && !earlier.empty()) matching = earlier;
   std::string_view chosen;
   if (matching.contains(word)) chosen = word;
   // Where an argument may follow, abbreviations do not count: a volume may be called "h".

@@ -100,3 +100,26 @@ groups:
         annotations:
           summary: "{{ $labels.name }} on volume {{ $labels.volume }} is over its soft limit"
           description: "Remove files, or raise the limit."
+      - alert: AshlarSnapshotOverdue
+        expr: >-
+          max by (job, volume) (time() - (ashlar_snapshot_newest_timestamp_seconds > 0)
+          > 2 * (ashlar_snapshot_schedule_interval_seconds > 0))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} has missed a scheduled snapshot"
+          description: "'gluster health' shows the cause."
+      - alert: AshlarGeoReplicationBehind
+        expr: ashlar_georep_active == 0 or time() - (ashlar_georep_last_synced_timestamp_seconds > 0) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.secondary }} does not keep up with volume {{ $labels.volume }}"
+          description: "See 'gluster volume geo-replication {{ $labels.volume }} {{ $labels.secondary }} status detail'."
+      - alert: AshlarPoolDegraded
+        expr: max by (job) (ashlar_pool_problems{severity!="warning"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The pool has had a problem for an hour"
+          description: "'gluster health' lists it. This rule also covers the checks that have no rule of their own."

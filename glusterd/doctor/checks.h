@@ -6,9 +6,14 @@
 
 namespace ashlar::glusterd {
 
-/// Runs the checks whose findings the pool's health report also lists. The report derives what
-/// check_bricks() and check_connections() find from the nodes' current facts instead.
-void check_node(Services& services, const NodeFacts& facts, Findings& findings);
+// The pool's health report repeats these two groups of checks, so they must change nothing. It
+// derives what check_bricks() and check_connections() find from the nodes' current facts instead.
+
+/// Runs the checks of free space and of the volumes' features, whose results can change any time.
+void check_operation(Services& services, const NodeFacts& facts, Findings& findings);
+/// Runs the checks of clocks, names, ports, certificates and options. Their results seldom change,
+/// and they may wait long for the network.
+void check_setup(Services& services, Findings& findings);
 
 /// Checks that the volumes can be served, and that local bricks are on the right disks.
 void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings);

@@ -53,15 +53,16 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   Findings findings;
   const NodeFacts facts = services.monitor.collect();
   check_bricks(services, facts, findings);
+  check_operation(services, facts, findings);
   check_connections(services, findings);
-  check_node(services, facts, findings);
+  check_setup(services, findings);
   check_other_nodes(services, findings);
   return findings_json(findings);
 }
 
 }  // namespace
 
-void check_node(Services& services, const NodeFacts& facts, Findings& findings) {
+void check_operation(Services& services, const NodeFacts& facts, Findings& findings) {
   check_space(services, facts, findings);
   check_checksums(facts, findings);
   check_journals(facts, findings);
@@ -69,6 +70,9 @@ void check_node(Services& services, const NodeFacts& facts, Findings& findings) 
   check_snapshots(services, findings);
   check_recycle(facts, findings);
   check_georep(services, findings);
+}
+
+void check_setup(Services& services, Findings& findings) {
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

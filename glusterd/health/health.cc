@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <functional>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <utility>
@@ -26,9 +28,12 @@ constexpr Nanos checks_wait = milliseconds(2000), polled_checks_wait = milliseco
 constexpr Nanos member_wait = milliseconds(2700);
 // How long polling callers reuse each result.
 constexpr Nanos member_age_max = seconds(1), backlog_age_max = seconds(3),
-                findings_age_max = seconds(30);
-// A node that is late is represented by its previous report for this long.
-constexpr Nanos late_report_age_max = seconds(5);
+                operation_age_max = seconds(10);
+// The checks of the setup connect to every brick of the pool, so they are repeated seldom.
+constexpr Nanos setup_age_max = seconds(300), faulty_setup_age_max = seconds(30);
+// While a query is late, its previous result is reported up to this age.
+constexpr Nanos late_report_age_max = seconds(5), late_backlog_age_max = seconds(120),
+                late_findings_age_max = setup_age_max + seconds(120);
 constexpr std::size_t events_per_node_max = 30;
 
 Nanos unless_fresh(Health::Age age, Nanos max_age) {
@@ -163,12 +168,13 @@ void Health::add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeRepor
     return std::ranges::find(volumes, entry.first, &Volume::name) == volumes.end();
   });
   parallel(volumes, [&](const Volume& volume) {
+    const Cached<std::optional<HealBacklog>> cached = backlogs_[volume.name];
     const std::optional<HealBacklog> backlog =
-        backlogs_[volume.name]
+        cached
             .get(nursery_, unless_fresh(age, backlog_age_max), wait,
                  [this, volume] { return inspect_backlog(services_.self_heal, volume); })
             .value_or(std::nullopt);
-    if (!backlog) return Void{};
+    if (!backlog || cached.age() > late_backlog_age_max) return Void{};
     VolumeReport& one = report.volumes[volume.name];
     one.is_inspected = true;
     one.heal_files = backlog->files;
@@ -179,20 +185,38 @@ void Health::add_backlogs(const NodeFacts& facts, Age age, Nanos wait, NodeRepor
 
 // The checks run again when a brick or peer comes or goes, because their findings depend on that.
 void Health::add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeReport& report) {
-  std::vector<std::string> state = problems_of(facts);
-  state.insert(state.end(), report.lost_peers.begin(), report.lost_peers.end());
-  const Nanos max_age = state == checked_state_ ? unless_fresh(age, findings_age_max) : Nanos{0};
-  auto findings = findings_.get(nursery_, max_age, wait, [this, facts, state] {
-    checked_state_ = state;
-    Findings all;
-    check_brick_directories(services_, facts, all);
-    check_node(services_, facts, all);
-    std::vector<Finding> bad = all.list();
-    std::erase_if(bad, [](const Finding& one) { return one.state == Finding::State::good; });
-    return bad;
+  std::vector<std::string> faults = problems_of(facts);
+  faults.insert(faults.end(), report.lost_peers.begin(), report.lost_peers.end());
+  const auto run = [&](Checks& checks, Nanos max_age, const std::function<void(Findings&)>& check) {
+    max_age = faults == checks.faults ? unless_fresh(age, max_age) : Nanos{0};
+    auto findings = checks.findings.get(nursery_, max_age, wait, [&checks, faults, check] {
+      checks.faults = faults;
+      Findings all;
+      check(all);
+      std::vector<Finding> bad = all.list();
+      std::erase_if(bad, [](const Finding& one) { return one.state == Finding::State::good; });
+      return bad;
+    });
+    return checks.findings.age() <= late_findings_age_max ? findings : std::nullopt;
+  };
+  std::optional<std::vector<Finding>> of_operation, of_setup;
+  Nursery beside;
+  beside.spawn([&] {
+    of_operation = run(operation_checks_, operation_age_max, [this, facts](Findings& all) {
+      check_brick_directories(services_, facts, all);
+      check_operation(services_, facts, all);
+    });
   });
-  report.is_checked = findings.has_value();
-  if (findings) report.findings = *std::move(findings);
+  of_setup = run(setup_checks_, is_setup_faulty_ ? faulty_setup_age_max : setup_age_max,
+                 [this](Findings& all) {
+                   check_setup(services_, all);
+                   is_setup_faulty_ =
+                       std::ranges::count(all.list(), Finding::State::problem, &Finding::state) > 0;
+                 });
+  beside.join();
+  report.is_checked = of_operation && of_setup;
+  for (const auto* group : {&of_operation, &of_setup})
+    if (*group) std::ranges::copy(**group, std::back_inserter(report.findings));
 }
 
 std::span<const Operation> health_operations() {

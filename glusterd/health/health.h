@@ -36,6 +36,12 @@ class Health {
   void close() { nursery_.close(); }
 
  private:
+  /// A group of doctor's checks.
+  struct Checks {
+    Cached<std::vector<Finding>> findings;  // without the good ones
+    std::vector<std::string> faults;        // the bricks and peers that were down at the last run
+  };
+
   Result<NodeReport> report_from(const Pool::Node& member, Age age);
   Result<NodeReport> ask(const Pool::Node& member, Age age);
   void add_loads(const NodeFacts& facts, NodeReport& report);
@@ -46,8 +52,8 @@ class Health {
   std::map<Gfid, Cached<Result<NodeReport>>> reports_;
   std::map<std::string, Cached<std::optional<HealBacklog>>> backlogs_;  // by volume
   std::map<std::string, LoadMeter> meters_;                             // by brick
-  Cached<std::vector<Finding>> findings_;
-  std::vector<std::string> checked_state_;  // what was wrong when findings_ was last requested
+  Checks operation_checks_, setup_checks_;
+  bool is_setup_faulty_ = false;
   Nursery nursery_;
 };
 

@@ -154,6 +154,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   Json bricks = Json::array();
   std::vector<bool> is_online;
   std::uint64_t uninspected = 0;
+  bool has_unknown = false;  // such a brick still serves if only its glusterd is down
   for (const Brick& brick : set) {
     const BrickReport report =
         is_started ? find_brick_report(members_, volume_, brick) : BrickReport{.state = "stopped"};
@@ -162,6 +163,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
     if (there != nullptr && !there->is_inspected)
       uninspected = std::max(uninspected, report.heal_pending);
     judge_brick(brick, report.state);
+    has_unknown = has_unknown || report.state == "unknown";
     is_online.push_back(report.state == "online");
     bricks.push_back({{"name", brick_name(brick)},
                       {"node", host == nullptr ? brick.host : host->name},
@@ -180,9 +182,9 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   add_capacity(set);
   if (left < 0)
     add(Severity::critical, "quorum",
-        fmt::format("volume {} cannot serve the files of set {}: {} of its {} bricks are known to "
-                    "be online",
-                    volume_.name, number, online, set.size()),
+        fmt::format("volume {} {} the files of set {}: {} of its {} bricks are {}online",
+                    volume_.name, has_unknown ? "may be unable to serve" : "cannot serve", number,
+                    online, set.size(), has_unknown ? "known to be " : ""),
         fmt::format("Bring its bricks back; 'gluster volume status {}' lists them", volume_.name));
   return {{"redundancy_left", left}, {"bricks", std::move(bricks)}};
 }

@@ -119,15 +119,20 @@ std::string HttpServer::reply_to(std::string_view request, bool is_over_tcp) con
 Result<Void> HttpServer::listen(const Endpoint& endpoint) {
   TRY(std::unique_ptr<Listener> listener, listen_transport(lane_, endpoint, {}));
   if (nursery_.size() == 0) nursery_.spawn([this] { pending_connections_.watch(); });
-  nursery_.spawn([this, listener = std::move(listener)]() mutable { accept_all(*listener); });
+  nursery_.spawn([this, listener = std::move(listener),
+                  is_over_tcp = endpoint.kind != Endpoint::Kind::unix_socket] {
+    accept_all(*listener, is_over_tcp);
+  });
   return Void{};
 }
 
-void HttpServer::accept_all(Listener& listener) {
+void HttpServer::accept_all(Listener& listener, bool is_over_tcp) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
     if (accepted) {
-      nursery_.spawn([this, transport = std::move(*accepted)]() mutable { serve(*transport); });
+      nursery_.spawn([this, transport = std::move(*accepted), is_over_tcp] {
+        serve(*transport, is_over_tcp);
+      });
       continue;
     }
     if (accepted.error() == Errno::canceled) return;
@@ -137,7 +142,7 @@ void HttpServer::accept_all(Listener& listener) {
 }
 
 // Incomplete requests have a limit of their own. Only complete ones count against answers_max.
-void HttpServer::serve(Transport& transport) {
+void HttpServer::serve(Transport& transport, bool is_over_tcp) {
   PendingConnections::TicketPtr ticket = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);
   if (!request || request->empty()) return;
@@ -146,7 +151,7 @@ void HttpServer::serve(Transport& transport) {
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;
   send_all(transport, is_crowded ? print_error(503, "too many requests at once")
-                                 : reply_to(*request, transport.peer().port != 0));
+                                 : reply_to(*request, is_over_tcp));
   --answering_;
 }
 

@@ -43,8 +43,8 @@ class HttpServer {
   std::string reply_to(std::string_view request, bool is_over_tcp = true) const;
 
  private:
-  void accept_all(Listener& listener);
-  void serve(Transport& transport);
+  void accept_all(Listener& listener, bool is_over_tcp);
+  void serve(Transport& transport, bool is_over_tcp);
 
   Lane& lane_;
   const Answer answer_;

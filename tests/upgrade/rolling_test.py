@@ -6,8 +6,10 @@ import time
 from lib import product, trees
 from lib.case import Skipped, timeout
 from lib.pool import PoolVolume, connected, probe
+from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
+from lib.volume import Volume
 
 # A client retries a lost connection only every few seconds; see docs/guide/installing.md.
 RECONNECT_S = 10
@@ -115,3 +117,23 @@ def test_a_standalone_node_keeps_its_volume(box):
     serve([node], [volume])
     assert definitions(node) == before
     trees.assert_same(expected, trees.manifest(node.mount(node, volume.name, "acl") / "tree"))
+
+
+@timeout(120)
+def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
+    nodes = [box.node(previous_release()) for _ in range(3)]
+    for other in nodes[1:]:
+        probe(nodes[0], other)
+    volume = PoolVolume.across(nodes, "replica", "3")
+    # The brick of this node keeps running the previous release.
+    nodes[0].kill_glusterd()
+    nodes[0].run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
+    nodes[0].start_glusterd()
+
+    def states():
+        return [brick["state"] for brick in health(nodes[0])[1]["volumes"][0]["sets"][0]["bricks"]]
+
+    wait_for("three bricks", lambda: states() == ["online"] * 3, poll_s=0.5)
+    assert "it runs an older release" in nodes[0].gluster("health").stdout
+    Volume(nodes[1], volume.name, volume.bricks[1]).kill_brick()
+    wait_for("the dead brick", lambda: states() == ["online", "offline", "online"], poll_s=0.5)

@@ -198,6 +198,37 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   expect_help_syntax("snapshot-help.txt", snapshot);
 }
 
+// A new command that fails this test belongs in later_commands of cli/shell/words.cc.
+TEST(Words, KeepTheAbbreviationsOfTheFirstRelease) {
+  const std::vector<std::pair<Words, std::string>> first_release = {
+      {{}, "doctor exit get-state global help nfs-ganesha peer pool quit snapshot system:: volume"},
+      {{"peer"}, "accept detach help probe recover status"},
+      {{"snapshot"},
+       "activate clone config create deactivate delete help info list restore status"},
+      {{"system::"}, "copy execute export-classic fsm getspec getwd help mount umount uuid"},
+      {{"volume"},
+       "add-brick barrier bitrot clear-locks create delete geo-replication get heal help info "
+       "inode-quota list log profile quota rebalance remove-brick replace-brick reset reset-brick "
+       "set start statedump status stop sync top"}};
+  const auto meaning = [](Words words, const std::string& last) {
+    words.push_back(last);
+    const auto found = WordTree::grammar().find(words);
+    return found ? std::string(found->command->words)
+                 : (found.error().incomplete ? "the start of a command" : "unknown");
+  };
+  for (const auto& [before, line] : first_release) {
+    const Words words = split_words(line);
+    for (const std::string& word : words) {
+      for (std::string prefix = word; !prefix.empty(); prefix.pop_back()) {
+        const auto matches = [&](const std::string& one) { return one.starts_with(prefix); };
+        if (std::ranges::count_if(words, matches) > 1) break;
+        EXPECT_EQ(meaning(before, prefix), meaning(before, word)) << prefix;
+      }
+    }
+  }
+  EXPECT_EQ(meaning({}, "hea"), "health");
+}
+
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {
   std::set<std::string_view> listed;
   for (const std::string& line :
