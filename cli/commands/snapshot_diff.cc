@@ -52,11 +52,11 @@ Output diff_snapshots(Session& session, Args args) {
                                     is_remote ? options.remote_host : options.socket_path};
   std::string volume;
   for (const std::string& name : args) {
-    const auto origin = origin_of(session, name);
-    if (!origin) return diff_failure(session, origin.error());
-    if (!volume.empty() && volume != *origin)
+    const auto source = origin_of(session, name);
+    if (!source) return diff_failure(session, source.error());
+    if (!volume.empty() && volume != *source)
       return diff_failure(session, "the snapshots are of different volumes");
-    volume = *origin;
+    volume = *source;
     words.push_back(fmt::format("/snaps/{}/{}", name, volume));
   }
   std::vector<char*> argv;
