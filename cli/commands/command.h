@@ -73,6 +73,7 @@ struct Command {
 std::span<const Command> doctor_commands();
 std::span<const Command> global_commands();
 std::span<const Command> peer_commands();
+std::span<const Command> peer_setting_commands();
 std::span<const Command> snapshot_commands();
 std::span<const Command> system_commands();
 std::span<const Command> volume_bitrot_commands();

@@ -28,6 +28,7 @@ constexpr List lists[] = {
     {"doctor/checks/check"},
     {"healInfo/bricks/brick"},
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
+    {"peerLabels/peer"},
     {"peerStatus/peer"},
     {"peerStatus/peer/hostnames/hostname"},
     {"snapDelete/snapshots/snapshot"},

@@ -36,6 +36,10 @@ Json drop_own_options(ClusterState& state) {
     }
     if (is_changed) update_op_versions(record);
   }
+  for (const auto& option : state.options)
+    if (is_own_option(option.first))
+      dropped.push_back({{"volume", "all"}, {"option", option.first}});
+  std::erase_if(state.options, [](const auto& option) { return is_own_option(option.first); });
   return dropped;
 }
 

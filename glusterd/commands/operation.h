@@ -80,6 +80,7 @@ std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
+std::span<const Operation> peer_setting_operations();
 std::span<const Operation> snapshot_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();

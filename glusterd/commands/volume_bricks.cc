@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/checks/brick_rules.h"
+#include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/commands/peer.h"
@@ -88,6 +89,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
         "Volume name {} rebalance is in progress. Please retry after completion", command.volume));
   if (is_raise && !command.force) TRY_VOID(check_all_online(services, before));
   TRY_VOID(check_brick_count(before.bricks.size() + command.bricks.size()));
+  TRY_VOID(check_placement(services.cluster.state(), command));
   const bool force = command.force;
   command.force = force || is_well_placed_stripe(before, command.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));
@@ -207,6 +209,18 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command) {
   return Void{};
 }
 
+// The syntax of replace-brick requires `force`, so the word cannot override this check.
+Outcome<Void> check_new_domain(const ClusterState& state, const ReplaceBrick& command,
+                               const Brick& old) {
+  if (failure_domain(state) == "host") return Void{};
+  Outcome<Void> placed =
+      check_replacement_place(state, state.find(command.volume)->volume, old, command.target);
+  if (!placed)
+    placed.error().text +=
+        " To accept the risk, set cluster.failure-domain to host while you run this command.";
+  return placed;
+}
+
 Outcome<Json> replace(Services& services, const Fields& fields) {
   ReplaceBrick command;
   TRY(command.volume, fields.text("volname"));
@@ -227,6 +241,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   TRY(const ClusterState next, services.cluster.preview(command));
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
+  TRY_VOID(check_new_domain(services.cluster.state(), command, old));
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
   TRY_VOID(put_in_place(services, command));
   return replaced_with(services, "replace-brick commit force", old, command.target);

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/commands/checks/brick_rules.h"
+#include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/new_bricks.h"
 
 namespace ashlar::glusterd {
@@ -63,6 +64,7 @@ Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force)
 Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY(CreateVolume command, read_request(services, fields));
   command.node_names = locate_bricks(services, command.volume.bricks);
+  TRY_VOID(check_placement(services.cluster.state(), command));
   const bool force = command.force;
   command.force = force || is_well_placed_stripe(command.volume, command.volume.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));

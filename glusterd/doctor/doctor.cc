@@ -26,6 +26,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_space(services, facts, findings);
   check_checksums(facts, findings);
   check_quota(services, findings);
+  check_failure_domains(services.cluster.state(), findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

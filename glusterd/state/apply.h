@@ -25,6 +25,7 @@ Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command)
 Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
+Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
 
 /// errors  the volume is not started, or bitrot is not as `must_be_on` says
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/pool_settings.h"
 #include "glusterd/state/quota_limit.h"
 #include "volfiles/volume.h"
 
@@ -152,6 +153,6 @@ using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
                  ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits>;
+                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode>;
 
 }  // namespace ashlar::glusterd

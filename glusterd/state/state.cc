@@ -21,6 +21,7 @@ void Change::add(const Change& other) {
   identity = identity || other.identity;
   peers = peers || other.peers;
   snapshots = snapshots || other.snapshots;
+  settings = settings || other.settings;
 }
 
 const VolumeRecord* ClusterState::find(std::string_view volume) const {

@@ -56,11 +56,12 @@ struct Change {
   bool identity = false;  // uuid or op-version
   bool peers = false;
   bool snapshots = false;
+  bool settings = false;
   bool is_from_pool = false;  // committed by the pool: this node must update its bricks
   std::string message;        // text to print in addition to "success"
 
   bool is_empty() const {
-    return volumes.empty() && !cluster_options && !identity && !peers && !snapshots;
+    return volumes.empty() && !cluster_options && !identity && !peers && !snapshots && !settings;
   }
   /// Merges the changed parts of `other` into this change.
   void add(const Change& other);
@@ -78,6 +79,7 @@ struct ClusterState {
   std::map<std::string, std::uint32_t> snapshots;  // number of snapshots, by volume
   /// The names of the snapshots whose records each node must remove from snaps/.
   std::set<std::string> deleted_snapshots;
+  PoolSettings settings = {};
 
   /// Applies the command. On error it changes nothing and returns GlusterFS's text.
   Outcome<Change> apply(const Command& command);

@@ -52,6 +52,9 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchQuota, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_version, limits,
                                                 is_import)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
                                                 quota_limits, has_quota_limits)
 
@@ -64,7 +67,7 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
     "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits"};
+    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "label-node"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -89,9 +92,10 @@ struct Common {
   std::uint64_t options_version = 0;
   std::map<std::string, std::uint32_t> snapshots;
   std::set<std::string> deleted_snapshots;
+  PoolSettings settings;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
-                                                options_version, snapshots, deleted_snapshots)
+                                                options_version, snapshots, deleted_snapshots, settings)
 
 }  // namespace
 
@@ -114,13 +118,19 @@ Result<Volume> decode_volume(std::string_view text) {
   return value_of_text<Volume>(text, "volume");
 }
 
+std::string encode(const PoolSettings& settings) { return text_of_value(settings); }
+Result<PoolSettings> decode_settings(std::string_view text, std::string_view source) {
+  return value_of_text<PoolSettings>(text, source);
+}
+
 std::string encode(const ClusterState& state) {
   return text_of_value(Common{.op_version = state.op_version,
                               .volumes = state.volumes,
                               .options = state.options,
                               .options_version = state.options_version,
                               .snapshots = state.snapshots,
-                              .deleted_snapshots = state.deleted_snapshots});
+                              .deleted_snapshots = state.deleted_snapshots,
+ .settings = state.settings});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {
@@ -131,6 +141,7 @@ Result<Void> decode(std::string_view text, ClusterState& state) {
   state.options_version = common.options_version;
   state.snapshots = std::move(common.snapshots);
   state.deleted_snapshots = std::move(common.deleted_snapshots);
+  state.settings = std::move(common.settings);
   return Void{};
 }
 

@@ -16,6 +16,9 @@ std::string encode(const Brick& brick);
 Result<Brick> decode_brick(std::string_view text);
 std::string encode(const Volume& volume);
 Result<Volume> decode_volume(std::string_view text);
+std::string encode(const PoolSettings& settings);
+/// `source` is the name of the file, for the error.
+Result<PoolSettings> decode_settings(std::string_view text, std::string_view source);
 
 /// Encodes the replicated part of the state: everything except this node's UUID and its peer list.
 std::string encode(const ClusterState& state);

@@ -48,6 +48,7 @@ Change Cluster::difference_to(const ClusterState& next) const {
           .identity = state_.op_version != next.op_version || state_.node != next.node,
           .peers = state_.peers != next.peers,
           .snapshots = state_.deleted_snapshots != next.deleted_snapshots,
+          .settings = state_.settings != next.settings,
           .is_from_pool = true};
 }
 
@@ -76,6 +77,7 @@ void Cluster::save(const ClusterState& next, Change change) {
   if (change.peers) write({.peers = true});
   if (change.snapshots) write({.snapshots = true});
   for (const std::string& name : change.volumes) write({.volumes = {name}});
+  if (change.settings) write({.settings = true});
 }
 
 Outcome<ClusterState> Cluster::preview(const Command& command) const {

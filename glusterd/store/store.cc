@@ -37,6 +37,7 @@ Result<Void> Store::save(const ClusterState& after, const Change& change) {
   if (change.peers) TRY_VOID(save_peers(after));
   if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
+  if (change.settings) TRY_VOID(save_settings(after));
   return Void{};
 }
 

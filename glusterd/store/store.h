@@ -74,6 +74,7 @@ class Store {
   Result<Void> complete_files(ClusterState& state, const Gfid& fresh_node);
   Result<Void> load_options(ClusterState& state);
   Result<Void> load_peers(ClusterState& state);
+  Result<Void> load_settings(ClusterState& state);
   Result<Void> load_snapshots(ClusterState& state);
   Result<Void> load_volume(ClusterState& state, const std::string& name);
   Result<Void> leave_to_journal(const std::string& volume, const Error& damage) const;
@@ -82,6 +83,7 @@ class Store {
   Result<Void> save_identity(const ClusterState& state);
   Result<Void> save_options(const ClusterState& state);
   Result<Void> save_peers(const ClusterState& state);
+  Result<Void> save_settings(const ClusterState& state);
   Result<Void> remove_snapshots(const ClusterState& state);
   Result<Void> save_volume(const ClusterState& state, const std::string& name);
   Result<Void> create_volume(const ClusterState& state, const VolumeRecord& record);

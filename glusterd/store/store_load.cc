@@ -51,6 +51,7 @@ Result<ClusterState> Store::read() {
   TRY_VOID(load_identity(state));
   TRY_VOID(load_options(state));
   TRY_VOID(load_peers(state));
+  TRY_VOID(load_settings(state));
   TRY_VOID(load_snapshots(state));
   TRY(const std::vector<std::string> names, list_directory(path("vols")));
   for (const std::string& name : names) {
