@@ -10,7 +10,7 @@ cli_sources = files(
   'connection.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
   'commands/check_classic.cc',
-  'commands/peer_settings.cc',
+  'commands/peer_settings.cc', 'commands/volume_spare.cc',
   'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',

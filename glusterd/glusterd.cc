@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
+#include "glusterd/server/pool_metrics.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -75,6 +76,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .self_heal = self_heal_,
                 .rebalances = rebalances_,
                 .quotas = quotas_,
+                .spares = spares_,
                 .monitor = monitor_,
                 .portmap = portmap_,
                 .handshake = handshake_,
@@ -102,6 +104,10 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         nursery_.spawn([this] { bricks_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
+        if (!is_ending_)
+          spares_.start(services_, [this](const cli_protocol::Request& request) {
+            return cli_.answer(request, false);
+          });
         self_heal_.supervise();
       });
       nursery_.spawn([this] {
@@ -115,6 +121,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   const Shield shield;
   pool_.close();
   listener_.stop();
+  spares_.close();
   monitor_.close();
   orphan_rollback_.close();
   bricks_.close();
@@ -153,6 +160,7 @@ Result<Void> Glusterd::bring_up() {
     quotas_.wake();
   });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
+  monitor_.add_metrics([this](MetricsText& out) { add_pool_metrics(out, services_); });
   forward_hooks();
   listen_to_signals();
   return listen();

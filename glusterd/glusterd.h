@@ -13,6 +13,7 @@
 #include "glusterd/services/hooks.h"
 #include "glusterd/services/portmap_program.h"
 #include "glusterd/services/server_quorum.h"
+#include "glusterd/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
@@ -53,6 +54,7 @@ class Glusterd {
   SelfHeal self_heal_;
   Rebalances rebalances_;
   Quotas quotas_;
+  Spares spares_;
   Monitor monitor_;
   Hooks hooks_;
   GraphCheck graph_check_;

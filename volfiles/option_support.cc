@@ -49,6 +49,9 @@ std::string option_note(const VolumeOption& option, const Volume* volume) {
     return fmt::format("{} has no effect. Volume {} is not dispersed.", option.key, volume->name);
   if (option.xlators == "cluster/replicate" && volume->type != VolumeType::replicate)
     return fmt::format("{} has no effect. Volume {} is not replicated.", option.key, volume->name);
+  if (option.key == "cluster.spare-after" &&
+      parse_time_s(effective_value(*volume, option.key)).value_or(0) > 0)
+    return "cluster.spare-after also turns on server quorum for this volume.";
   if (option.key == "cluster.quorum-type" && lacks_quorum_count(*volume))
     return "cluster.quorum-type fixed has no effect until cluster.quorum-count is set.";
   return "";

@@ -84,6 +84,7 @@ std::span<const Command> volume_lifecycle_commands();
 std::span<const Command> volume_option_commands();
 std::span<const Command> volume_profile_commands();
 std::span<const Command> volume_quota_commands();
+std::span<const Command> volume_spare_commands();
 std::span<const Command> volume_maintenance_commands();
 std::span<const Command> volume_view_commands();
 

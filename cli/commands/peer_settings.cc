@@ -41,6 +41,7 @@ Output xml_peer_labels(const Reply& reply) {
     xml.begin("peer");
     for (const char* name : {"uuid", "hostname", "rack", "zone"})
       xml.element(name, text(node, name));
+    xml.element("maintenance", flag(node, "maintenance") ? 1 : 0);
     xml.end();
   }
   return document(xml.finish());
@@ -51,14 +52,14 @@ Output text_peer_labels(const Json& nodes) {
     for (const Json& node : nodes) least = std::max(least, text(node, name).size());
     return least;
   };
-  const std::size_t host = width("hostname", 4), rack = width("rack", 4);
-  std::string lines = fmt::format("{:<{}}  {:<{}}  ZONE\n", "NODE", host, "RACK", rack);
+  const std::size_t host = width("hostname", 4), rack = width("rack", 4), zone = width("zone", 4);
+  std::string lines = fmt::format("{:<{}}  {:<{}}  {:<{}}  MAINTENANCE\n", "NODE", host, "RACK", rack, "ZONE", zone);
   for (const Json& node : nodes) {
     const auto label = [&](const char* name) {
       return text(node, name).empty() ? std::string("-") : text(node, name);
     };
-    lines += fmt::format("{:<{}}  {:<{}}  {}\n", text(node, "hostname"), host, label("rack"), rack,
-                         label("zone"));
+    lines += fmt::format("{:<{}}  {:<{}}  {:<{}}  {}\n", text(node, "hostname"), host, label("rack"), rack,
+                         label("zone"), zone, flag(node, "maintenance") ? "on" : "off");
   }
   return success(lines);
 }
@@ -70,6 +71,17 @@ Output show_peer_label(const Exchange& exchange) {
   return show_simple(exchange, {"peer label", "peerLabel", "success", ""});
 }
 
+Parsed parse_peer_maintenance(Session&, Args args) {
+  if (args.size() != 2 || (args[1] != "on" && args[1] != "off"))
+    return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::peer_maintenance,
+                 {{"hostname", args[0]}, {"on", args[1] == "on"}});
+}
+
+Output show_peer_maintenance(const Exchange& exchange) {
+  return show_simple(exchange, {"peer maintenance", "peerMaintenance", "success", ""});
+}
+
 }  // namespace
 
 std::span<const Command> peer_setting_commands() {
@@ -78,6 +90,10 @@ std::span<const Command> peer_setting_commands() {
        .usage = pattern::peer_label,
        .parse = parse_peer_label,
        .show = show_peer_label},
+      {.words = "peer maintenance",
+       .usage = pattern::peer_maintenance,
+       .parse = parse_peer_maintenance,
+       .show = show_peer_maintenance},
   };
   return commands;
 }

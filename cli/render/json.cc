@@ -50,6 +50,8 @@ constexpr List lists[] = {
     {"volQuota/limit"},
     {"volRebalance/node"},
     {"volRemoveBrick/node"},
+    {"volSpare/offline"},
+    {"volSpare/spare"},
     {"volStatus/volumes/volume"},
     {"volStatus/volumes/volume/node"},
     {"volStatus/volumes/volume/node/callpoolStatus/callStack"},
@@ -148,6 +150,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "snapRemaining",
     "snapshotCount",
     "soft_limit_value",
+    "spareAfter",
     "state",
     "status",
     "tcp",
@@ -171,7 +174,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
 });
 static_assert(std::ranges::is_sorted(numbers));
 
-constexpr std::string_view booleans[] = {"connected", "isArbiter"};
+constexpr std::string_view booleans[] = {"connected", "isArbiter", "maintenance"};
 // Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "maxOpenTime"};
 // Elements that become an object even when they are empty.

@@ -53,6 +53,12 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
   return names;
 }
 
+std::vector<Brick> directories_in_use(const Services& services, const Volume& volume) {
+  std::vector<Brick> bricks = services.cluster.state().local_directories(volume.id);
+  for (Brick& brick : services.bricks.local_bricks(volume)) bricks.push_back(std::move(brick));
+  return bricks;
+}
+
 bool is_claimed(Services& services, const Brick& brick) {
   if (services.bricks.is_local(brick)) return offload([&] { return has_volume_id(brick.path); });
   const auto answers = services.bricks.run_on_peers(brick_action::has_volume_id, Volume{}, {brick});

@@ -1,6 +1,7 @@
 // Preparation of new bricks, shared by volume create, add-brick, replace-brick and reset-brick.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,16 @@ bool is_claimed(Services& services, const Brick& brick);
 Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
                                 std::vector<Brick>& bricks, bool force);
 
+/// The directories on this node that a rollback must not release: the bricks of `volume`, and the
+/// bricks and spares that it has now. Another node may have committed a command meanwhile.
+std::vector<Brick> directories_in_use(const Services& services, const Volume& volume);
+
+/// Replaces the source brick by the empty directory `command.target` and starts healing it. The
+/// caller has previewed the command. Suspends.
+/// to_commit  returns the command that commits the replacement, once `command.target` is filled in
+Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
+                           const std::function<Command()>& to_commit);
+
 /// Runs `change`, which claims directories for new bricks and commits a command, under the
 /// CreationJournal. If it fails, the directories are released on all nodes. If its outcome is
 /// unknown, OrphanRollback decides later. Suspends.
@@ -45,7 +56,7 @@ Outcome<Void> journaled(Services& services, const Volume& volume, const std::vec
         volume.id);  // the peers do the same by themselves
     return done;
   }
-  const std::vector<Brick> own = services.bricks.local_bricks(volume);
+  const std::vector<Brick> own = directories_in_use(services, volume);
   offload([&] {
     if (done)
       services.journal.keep(volume.id, here);

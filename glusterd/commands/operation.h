@@ -22,6 +22,7 @@
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
+#include "glusterd/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"
@@ -42,6 +43,7 @@ struct Services {
   SelfHeal& self_heal;
   Rebalances& rebalances;
   Quotas& quotas;
+  Spares& spares;
   Monitor& monitor;
   Portmap& portmap;
   HandshakeProgram& handshake;
@@ -82,6 +84,7 @@ std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> peer_setting_operations();
 std::span<const Operation> snapshot_operations();
+std::span<const Operation> spare_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();

@@ -42,7 +42,7 @@ Outcome<Json> claim(Services& services, RemoteBrickOp& remote_op) {
   TRY_VOID(or_refuse(offload([&] { return journal.begin(id, remote_op.bricks); })));
   if (const auto claimed = claim_directories(services, id, remote_op.bricks, remote_op.force);
       !claimed) {
-    const std::vector<Brick> own = services.bricks.local_bricks(remote_op.volume);
+    const std::vector<Brick> own = directories_in_use(services, remote_op.volume);
     offload([&] { journal.undo(id, remote_op.bricks, own); });
     return std::unexpected(claimed.error());
   }
@@ -89,7 +89,7 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
   } else if (remote_op.action == brick_action::keep) {
     offload([&] { services.journal.keep(volume.id, remote_op.bricks); });
   } else if (remote_op.action == brick_action::undo) {
-    const std::vector<Brick> own = services.bricks.local_bricks(volume);
+    const std::vector<Brick> own = directories_in_use(services, volume);
     offload([&] { services.journal.undo(volume.id, remote_op.bricks, own); });
   } else {
     return refuse(fmt::format("{} is not supported yet by this release", remote_op.action));

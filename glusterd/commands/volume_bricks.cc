@@ -169,46 +169,6 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
                   brick, volume.name));
 }
 
-/// Replaces the source brick by the empty directory `command.target` and starts healing it.
-Outcome<Void> put_in_place(Services& services, ReplaceBrick& command) {
-  const Volume before = services.cluster.state().find(command.volume)->volume;
-  const Brick source = *find_brick(before, command.source);
-  const bool is_replicated = before.type == VolumeType::replicate;
-  const bool was_online = services.bricks.is_online(before.name, source);
-  std::vector<Brick> target = {command.target};
-  const auto exchange = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before.id, target, true));
-    command.target = target.front();
-    // Stop the old brick first. It has the same client name as the new one, so self-heal would
-    // clear the blame as long as it can reach the old brick.
-    services.bricks.stop(before, {source});
-    if (is_replicated) {
-      TRY_VOID(set_dirty(services, before, target));
-      TRY(const ClusterState next, services.cluster.preview(command));
-      TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, target));
-    }
-    TRY_VOID(services.cluster.commit(command));
-    return Void{};
-  };
-  if (const auto exchanged = journaled(services, before, target, exchange); !exchanged) {
-    // The command may have been committed despite the error.
-    const VolumeRecord* now = services.cluster.state().find(before.name);
-    const bool stays = now != nullptr && find_brick(now->volume, command.source) != nullptr;
-    if (was_online && stays) {
-      if (const auto back = services.bricks.start(before, {source}, false); !back)
-        Log("management")
-            .error("cannot restart brick {} after its replacement failed: {}", command.source,
-                   back.error().text);
-    }
-    return exchanged;
-  }
-  const Volume after = services.cluster.state().find(command.volume)->volume;
-  const Brick fresh = *find_brick(after, brick_name(command.target));
-  TRY_VOID(start_new_bricks(services, after, {fresh}));
-  if (is_replicated) trigger_heal(services, after.name);
-  return Void{};
-}
-
 // The syntax of replace-brick requires `force`, so the word cannot override this check.
 Outcome<Void> check_new_domain(const ClusterState& state, const ReplaceBrick& command,
                                const Brick& old) {
@@ -243,7 +203,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
-  TRY_VOID(put_in_place(services, command));
+  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
   return replaced_with(services, "replace-brick commit force", old, command.target);
 }
 
@@ -280,7 +240,7 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
   command.target = brick;
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, volume, command.source));
-  TRY_VOID(put_in_place(services, command));
+  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
   return replaced_with(services, force ? "reset-brick commit force" : "reset-brick commit", old,
                        command.target);
 }
@@ -317,6 +277,46 @@ Outcome<Json> numberless(Services& services, const Fields& fields) {
 }
 
 }  // namespace
+
+Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
+ const std::function<Command()>& to_commit) {
+  const Volume before = services.cluster.state().find(command.volume)->volume;
+  const Brick source = *find_brick(before, command.source);
+  const bool is_replicated = before.type == VolumeType::replicate;
+  const bool was_online = services.bricks.is_online(before.name, source);
+  std::vector<Brick> target = {command.target};
+  const auto exchange = [&]() -> Outcome<Void> {
+    TRY_VOID(claim_directories(services, before.id, target, true));
+    command.target = target.front();
+    // Stop the old brick first. It has the same client name as the new one, so self-heal would
+    // clear the blame as long as it can reach the old brick.
+    services.bricks.stop(before, {source});
+    if (is_replicated) {
+      TRY_VOID(set_dirty(services, before, target));
+      TRY(const ClusterState next, services.cluster.preview(to_commit()));
+      TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, target));
+    }
+    TRY_VOID(services.cluster.commit(to_commit()));
+    return Void{};
+  };
+  if (const auto exchanged = journaled(services, before, target, exchange); !exchanged) {
+    // The command may have been committed despite the error.
+    const VolumeRecord* now = services.cluster.state().find(before.name);
+    const bool stays = now != nullptr && find_brick(now->volume, command.source) != nullptr;
+    if (was_online && stays) {
+      if (const auto back = services.bricks.start(before, {source}, false); !back)
+        Log("management")
+            .error("cannot restart brick {} after its replacement failed: {}", command.source,
+                   back.error().text);
+    }
+    return exchanged;
+  }
+  const Volume after = services.cluster.state().find(command.volume)->volume;
+  const Brick fresh = *find_brick(after, brick_name(command.target));
+  TRY_VOID(start_new_bricks(services, after, {fresh}));
+  if (is_replicated) trigger_heal(services, after.name);
+  return Void{};
+}
 
 std::span<const Operation> volume_brick_operations() {
   static constexpr Operation operations[] = {

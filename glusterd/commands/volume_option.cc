@@ -9,6 +9,7 @@
 #include "glusterd/commands/operation.h"
 #include "glusterd/commands/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/spares/safety.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/option_input.h"
@@ -53,6 +54,7 @@ Outcome<Change> change_options(Services& services, const Command& command, const
   if (const VolumeRecord* record = state.find(command.volume)) {
     const Volume before = record->volume, after = next.find(command.volume)->volume;
     TRY_VOID(services.graph_check.check_change(before, after));
+    TRY_VOID(check_spare_after(services, before, after));
     if (is_enabled(after, "features.quota") && is_enabled(before, "storage.gfid2path") &&
         !is_enabled(after, "storage.gfid2path"))
       return refuse(

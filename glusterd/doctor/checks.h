@@ -17,6 +17,8 @@ void check_checksums(const NodeFacts& facts, Findings& findings);
 void check_quota(Services& services, Findings& findings);
 /// Checks that no rack or zone holds too many bricks of a set.
 void check_failure_domains(const ClusterState& state, Findings& findings);
+/// Checks that volumes have spares left, and that this node's spares are usable.
+void check_spares(Services& services, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.

@@ -27,6 +27,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_checksums(facts, findings);
   check_quota(services, findings);
   check_failure_domains(services.cluster.state(), findings);
+  check_spares(services, findings);
   check_peers(services, findings);
   check_names(services, findings);
   check_ports(services, findings);

@@ -28,6 +28,9 @@ class Monitor {
   /// Suspends.
   void close();
 
+  /// Makes /metrics end with what `more` writes. It must not suspend.
+  void add_metrics(MoreMetrics more) { more_metrics_ = std::move(more); }
+
   /// Returns the node's state, cached for one second. Takes at most three seconds. Suspends.
   NodeFacts collect();
 
@@ -49,6 +52,7 @@ class Monitor {
   const Quotas& quotas_;
   DiskWatch disks_;
   HttpServer server_;
+  MoreMetrics more_metrics_;
   Mutex collecting_;
   NodeFacts latest_;
   Nanos collected_at_ = never;  // `never` before the first collection

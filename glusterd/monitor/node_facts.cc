@@ -141,7 +141,7 @@ void add_profiles(MetricsText& out, const NodeFacts& facts) {
 
 }  // namespace
 
-std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
+std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max, const MoreMetrics& more) {
   MetricsText out(bytes_max);
   add_node(out, facts);
   add_volumes(out, facts);
@@ -150,6 +150,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_checksums(out, facts);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
+  if (more) more(out);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

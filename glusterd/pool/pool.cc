@@ -159,6 +159,12 @@ std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
   });
 }
 
+Gfid Pool::leader() const {
+  if (!consensus_.is_member()) return cluster_.state().node;
+  const raft::Member* member = consensus_.members().find(consensus_.leader());
+  return member == nullptr ? Gfid::null() : contact_of(*member).uuid;
+}
+
 std::vector<Gfid> Pool::reachable() const {
   if (!consensus_.is_member()) return {};
   std::vector<Gfid> nodes = {cluster_.state().node};

@@ -52,6 +52,9 @@ class Pool {
   std::optional<Node> find_host(const std::string& host) const;
   /// Whether the configuration can be changed: the node is standalone or knows a leader.
   bool has_majority() const { return !consensus_.is_member() || !consensus_.leader().is_null(); }
+  /// The UUID of the leader, which a standalone node is itself. Null if no leader is known.
+  Gfid leader() const;
+  bool is_leader() const { return leader() == cluster_.state().node; }
   /// The UUIDs of the connected members and of this node. Empty on a standalone node.
   std::vector<Gfid> reachable() const;
 

@@ -42,13 +42,6 @@ bool has_xattr(const std::string& path, const char* name) {
   return ::lgetxattr(path.c_str(), name, nullptr, 0) >= 0;
 }
 
-// Returns null, with errno set, if the id cannot be read.
-Gfid read_volume_id(const std::string& path) {
-  Gfid id;
-  const ssize_t size = ::lgetxattr(path.c_str(), volume_id_xattr, id.bytes.data(), id.bytes.size());
-  return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
-}
-
 // The nearest directory upwards that is the root of a file system.
 std::string mount_point_of(const std::string& path) {
   struct stat here{};
@@ -121,6 +114,12 @@ bool is_inside(const std::string& path, const std::string& directory) {
 }
 
 }  // namespace
+
+Gfid read_volume_id(const std::string& path) {
+  Gfid id;
+  const ssize_t size = ::lgetxattr(path.c_str(), volume_id_xattr, id.bytes.data(), id.bytes.size());
+  return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
+}
 
 Outcome<Void> check_xattrs(const Brick& brick) {
   const char value[] = "working";

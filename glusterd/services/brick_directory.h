@@ -36,6 +36,9 @@ Outcome<Void> set_dirty_xattr(const Brick& brick);
 Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::string>& counters,
                                  bool is_granular);
 
+/// Returns null, with errno set, if the directory's volume id cannot be read.
+Gfid read_volume_id(const std::string& path);
+
 /// Whether the directory has a volume-id xattr.
 bool has_volume_id(const std::string& path);
 

@@ -98,11 +98,7 @@ bool CreationJournal::resolve(const Gfid& volume_id, const ClusterState& state,
                               std::uint64_t expected) {
   const std::lock_guard lock(mutex_);
   if (generations_[volume_id] != expected) return false;
-  std::vector<Brick> bricks;  // only local ones: other nodes may use the same paths
-  for (const auto& [volume, record] : state.volumes)
-    for (const Brick& brick : record.volume.bricks)
-      if (record.volume.id == volume_id && brick.node == state.node) bricks.push_back(brick);
-  finish(volume_id, [](const std::string&) { return true; }, bricks);
+  finish(volume_id, [](const std::string&) { return true; }, state.local_directories(volume_id));
   return true;
 }
 

@@ -23,7 +23,8 @@ bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio)
 }
 
 bool ServerQuorum::is_wanted(const Volume& volume) {
-  return effective_value(volume, "cluster.server-quorum-type") == "server";
+  return effective_value(volume, "cluster.server-quorum-type") == "server" ||
+         spare_after(volume).count() > 0;
 }
 
 bool ServerQuorum::is_met() const {
@@ -35,7 +36,7 @@ bool ServerQuorum::is_met() const {
 }
 
 bool ServerQuorum::may_start(const Volume& volume) {
-  if (allows(volume)) return true;
+  if (allows(volume) && !may_be_outdated(volume)) return true;
   if (held_.insert(volume.name).second)
     log_.warning(
         "server quorum is not met: the bricks of volume {} start on this node when enough peers "
@@ -45,15 +46,29 @@ bool ServerQuorum::may_start(const Volume& volume) {
   return false;
 }
 
+bool ServerQuorum::may_be_outdated(const Volume& volume) const {
+  return !is_current_ && spare_after(volume).count() > 0 && !pool_.others().empty();
+}
+
+// Returns false if it must be repeated. See docs/internals/spares.md.
+bool ServerQuorum::catch_up() {
+  if (!is_met()) is_current_ = false;
+  const auto is_due = [this](const auto& entry) { return may_be_outdated(entry.second.volume); };
+  if (!is_met() || std::ranges::none_of(cluster_.state().volumes, is_due)) return true;
+  is_current_ = pool_.has_majority() && cluster_.commit(CatchUp{cluster_.state().node}).has_value();
+  return is_current_;
+}
+
 void ServerQuorum::supervise() {
   woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + startup_grace);
   while (!is_closing_) {
     is_woken_ = false;
+    const Nanos retry_at = catch_up() ? never : lane_.now() + std::chrono::seconds(1);
     std::vector<Volume> volumes;
     for (const auto& [name, record] : cluster_.state().volumes)
       if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
     for (const Volume& volume : volumes) apply(volume);
-    woken_.wait_until([this] { return is_woken_ || is_closing_; });
+    woken_.wait_until([this] { return is_woken_ || is_closing_; }, retry_at);
   }
 }
 
@@ -67,7 +82,7 @@ void ServerQuorum::apply(const Volume& volume) {
     if (!is_running) return;
     log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
     bricks_.stop_local(volume, here);
-  } else if (held_.erase(volume.name) > 0) {
+  } else if (!may_be_outdated(volume) && held_.erase(volume.name) > 0) {
     log_.info("server quorum is regained: starting this node's bricks of volume {}", volume.name);
     // start_local() logs each brick that fails to start.
     (void)bricks_.start_local(volume, here, false);

@@ -37,6 +37,9 @@ class ServerQuorum {
   void close();
 
  private:
+  /// Whether a spare may have replaced a brick of this node without its knowledge.
+  bool may_be_outdated(const Volume& volume) const;
+  bool catch_up();
   void apply(const Volume& volume);
 
   Lane& lane_;
@@ -45,6 +48,7 @@ class ServerQuorum {
   Bricks& bricks_;
   const Log log_{"management"};
   std::set<std::string> held_;  // volumes whose bricks wait for quorum
+  bool is_current_ = false;  // this node has caught up with the pool since it last had no quorum
   bool is_woken_ = false;
   bool is_closing_ = false;
   Condition woken_;

@@ -26,6 +26,15 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
 Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
+Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command);
+Outcome<Change> apply_command(ClusterState& state, const AddSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const UseSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const CatchUp& command);
+
+/// Drops the spares of deleted volumes, and those whose directory overlaps a brick. Returns whether
+/// it changed the state.
+bool drop_used_spares(ClusterState& state);
 
 /// errors  the volume is not started, or bitrot is not as `must_be_on` says
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);

@@ -35,4 +35,9 @@ Outcome<Change> apply_command(ClusterState& state, const LabelNode& command) {
   return Change{.settings = true};
 }
 
+Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command) {
+  state.settings.nodes[command.node.text()].is_in_maintenance = command.is_on;
+  return Change{.settings = true};
+}
+
 }  // namespace ashlar::glusterd

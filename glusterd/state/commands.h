@@ -94,6 +94,13 @@ struct ReplaceBrick {
   std::vector<std::string> node_names;
 };
 
+/// Replaces a brick with a spare.
+/// volume_version  the version for which the leader has checked that this is safe
+struct UseSpare {
+  ReplaceBrick replace;
+  std::uint64_t volume_version = 0;
+};
+
 /// Turns a volume with a thin arbiter, which only GlusterFS can serve, into a plain replica 2.
 struct RemoveThinArbiter {
   std::string volume;
@@ -153,6 +160,6 @@ using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
                  ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode>;
+                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode, SetMaintenance, AddSpare, RemoveSpare, UseSpare, CatchUp>;
 
 }  // namespace ashlar::glusterd

@@ -6,25 +6,33 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "core/gfid.h"
+#include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
 
 struct NodeSettings {
   std::string rack = {};  ///< Empty if the node has no such label.
   std::string zone = {};
+  bool is_in_maintenance = false;
 
   friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
 };
 
 struct PoolSettings {
   std::map<std::string, NodeSettings> nodes;  ///< By UUID.
+  std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {
     const auto found = nodes.find(node.text());
     return found == nodes.end() ? NodeSettings{} : found->second;
+  }
+  std::vector<Brick> spares_of(const std::string& volume) const {
+    const auto found = spares.find(volume);
+    return found == spares.end() ? std::vector<Brick>{} : found->second;
   }
   friend bool operator==(const PoolSettings&, const PoolSettings&) = default;
 };
@@ -33,6 +41,28 @@ struct PoolSettings {
 struct LabelNode {
   Gfid node;
   std::map<std::string, std::string> labels;
+};
+
+struct SetMaintenance {
+  Gfid node;
+  bool is_on = false;
+};
+
+/// brick, node_names  as in CreateVolume
+struct AddSpare {
+  std::string volume;
+  Brick brick = {};
+  std::vector<std::string> node_names;
+};
+
+struct RemoveSpare {
+  std::string volume;
+  std::string brick;  // "HOST:/path"
+};
+
+/// Changes nothing. A node that has committed it has applied all earlier commands.
+struct CatchUp {
+  Gfid node;
 };
 
 }  // namespace ashlar::glusterd

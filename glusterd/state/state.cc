@@ -11,7 +11,10 @@
 namespace ashlar::glusterd {
 
 Outcome<Change> ClusterState::apply(const Command& command) {
-  return std::visit([this](const auto& one) { return apply_command(*this, one); }, command);
+  TRY(Change change,
+      std::visit([this](const auto& one) { return apply_command(*this, one); }, command));
+  if (drop_used_spares(*this)) change.settings = true;
+  return change;
 }
 
 void Change::add(const Change& other) {
@@ -33,6 +36,17 @@ Outcome<const VolumeRecord*> ClusterState::get(std::string_view volume) const {
   const VolumeRecord* record = find(volume);
   if (record == nullptr) return refuse(fmt::format("Volume {} does not exist", volume));
   return record;
+}
+
+std::vector<Brick> ClusterState::local_directories(const Gfid& volume_id) const {
+  std::vector<Brick> found;
+  for (const auto& [name, record] : volumes) {
+    if (record.volume.id != volume_id) continue;
+    for (const std::vector<Brick>& bricks : {record.volume.bricks, settings.spares_of(name)})
+      for (const Brick& brick : bricks)
+        if (brick.node == node) found.push_back(brick);
+  }
+  return found;
 }
 
 std::string brick_name(const Brick& brick) { return brick.host + ":" + brick.path; }

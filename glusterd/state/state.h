@@ -2,6 +2,7 @@
 // any I/O. See docs/internals/glusterd.md.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -87,6 +88,8 @@ struct ClusterState {
   const VolumeRecord* find(std::string_view volume) const;
   /// errors  "Volume V does not exist"
   Outcome<const VolumeRecord*> get(std::string_view volume) const;
+  /// This node's bricks and spares of the volume with that id.
+  std::vector<Brick> local_directories(const Gfid& volume_id) const;
 };
 
 /// Runs the checks of CreateVolume without changing the state.
@@ -107,6 +110,9 @@ void drop_option(VolumeRecord& record, const std::string& key);
 
 /// Computes op_version and client_op_version from the options in use.
 void update_op_versions(VolumeRecord& record);
+
+/// The option cluster.spare-after; zero if bricks are not replaced automatically.
+std::chrono::seconds spare_after(const Volume& volume);
 
 /// The brick of `volume` with that "HOST:/path", or nullptr.
 const Brick* find_brick(const Volume& volume, std::string_view name);

@@ -12,6 +12,7 @@
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/heal_ops.h"
+#include "glusterfsd/admin/lost_brick.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 
@@ -104,6 +105,7 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
         return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
                                               : brick_profile(*graph, question);
       case msg::xlator_op:
+        if (question.at("action") == "lost-brick") return check_lost_brick(*graph, question);
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
       case msg::node_bitrot:

@@ -14,7 +14,7 @@ def labels(node):
 def test_two_replicas_in_a_rack_are_refused_and_the_proposed_order_is_accepted(box):
     nodes = make_pool(box, 4)
     first = nodes[0]
-    bricks = [f"{node.address}:{box.new_store(kind='dir')}/brick" for node in nodes]
+    bricks = [f"{node.address}:/run/brick" for node in nodes]  # not on the root file system, so no force
     first.gluster("volume", "set", "all", "cluster.failure-domain", "rack")
     create = ("volume", "create", "data", "replica", "2")
     assert "has no rack label" in first.gluster(*create, *bricks, check=False).stderr

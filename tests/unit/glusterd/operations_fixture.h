@@ -59,6 +59,7 @@ struct Parts {
                  .self_heal = self_heal,
                  .rebalances = rebalances,
                  .quotas = quotas,
+                 .spares = spares,
                  .monitor = monitor,
                  .portmap = portmap,
                  .handshake = handshake,
@@ -74,6 +75,7 @@ struct Parts {
     self_heal.close();
     rebalances.close();
     quotas.close();
+    spares.close();
     bricks.disconnect();
   }
 
@@ -91,6 +93,7 @@ struct Parts {
   SelfHeal self_heal;
   Rebalances rebalances;
   Quotas quotas;
+  Spares spares;
   Monitor monitor;
   Hooks hooks;
   GraphCheck graph_check;

@@ -1,0 +1,84 @@
+// The command volume spare.
+#include <fmt/format.h>
+
+#include <string>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+using Json = nlohmann::json;
+
+Parsed parse_spare(Session&, Args args) {
+  if (args.size() == 2 && args[1] == "list")
+    return request(cli_protocol::op::volume_list_spares, {{"volname", args[0]}});
+  const bool force = args.size() == 4 && args[3] == "force";
+  const bool adds = (args.size() == 3 || force) && args[1] == "add";
+  if (!adds && (args.size() != 3 || args[1] != "remove")) return std::unexpected(Refusal::usage());
+  const auto brick = require_brick(args[2], adds ? BrickUse::create : BrickUse::refer);
+  if (!brick) return std::unexpected(brick.error());
+  return request(adds ? cli_protocol::op::volume_add_spare : cli_protocol::op::volume_remove_spare,
+                 {{"volname", args[0]}, {"brick", *brick}, {"force", force}});
+}
+
+Output xml_spares(const Reply& reply) {
+  XmlDocument xml;
+  xml.begin_envelope(reply);
+  xml.begin("volSpare");
+  xml.element("spareAfter", number(reply.data, "spare_after_s"));
+  for (const Json& spare : list(reply.data, "spares")) xml.element("spare", as_text(spare));
+  for (const Json& outage : list(reply.data, "outages")) {
+    xml.begin("offline");
+    xml.element("brick", text(outage, "brick"));
+    xml.element("duration", number(outage, "offline_s"));
+    xml.element("obstacle", text(outage, "obstacle"));
+    xml.end();
+  }
+  xml.element("note", optional_text(reply.data, "note"));
+  return document(xml.finish());
+}
+
+Output text_spares(const Json& data) {
+  std::string lines = fmt::format("Number of spares: {}\n", list(data, "spares").size());
+  for (const Json& spare : list(data, "spares")) lines += fmt::format("Spare: {}\n", as_text(spare));
+  for (const Json& outage : list(data, "outages")) {
+    const std::string& obstacle = text(outage, "obstacle");
+    lines += fmt::format("Offline: {}: ", text(outage, "brick"));
+    lines += obstacle.empty() ? fmt::format("waiting, {} of {} seconds\n",
+                                            number(outage, "offline_s"), number(data, "spare_after_s"))
+                              : fmt::format("not replaced: {}\n", obstacle);
+  }
+  return success(lines);
+}
+
+Output show_spare(const Exchange& exchange) {
+  const Reply& reply = exchange.reply;
+  const bool is_list =
+      exchange.request.op == cli_protocol::op::volume_list_spares && !exchange.failed();
+  if (is_list && exchange.xml) return xml_spares(reply);
+  Output shown = is_list ? text_spares(reply.data)
+                         : show_simple(exchange, {"volume spare", "volSpare", "success", ""});
+  if (const std::string note = optional_text(reply.data, "note"); !note.empty())
+    shown.err += fmt::format("Note: {}\n", note);
+  return shown;
+}
+
+}  // namespace
+
+std::span<const Command> volume_spare_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume spare",
+       .usage = pattern::volume_spare,
+       .parse = parse_spare,
+       .show = show_spare},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

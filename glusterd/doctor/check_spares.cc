@@ -1,0 +1,38 @@
+// Doctor checks of spares: volumes that have none left, and local spares that have become unusable.
+#include <fmt/format.h>
+
+#include <string>
+#include <vector>
+
+#include "glusterd/doctor/checks.h"
+
+namespace ashlar::glusterd {
+
+void check_spares(Services& services, Findings& findings) {
+  const ClusterState state = services.cluster.state();
+  if (state.settings.of_node(state.node).is_in_maintenance)
+    findings.warning("spares", "this node is in maintenance, so no spare replaces its bricks",
+                     "When the work is done, run 'gluster peer maintenance localhost off'");
+  for (const auto& [name, record] : state.volumes) {
+    const std::vector<Brick> spares = state.settings.spares_of(name);
+    if (spares.empty() && spare_after(record.volume).count() > 0)
+      findings.warning("spares", fmt::format("volume {} has no spare left", name),
+                       fmt::format("Run 'gluster volume spare {} add HOST:/PATH'", name));
+    for (const Brick& spare : spares) {
+      if (!services.bricks.is_local(spare)) continue;
+      const Outcome<DirectoryFacts> facts = services.spares.examine(record.volume, spare.path);
+      if (facts && facts->is_reserved && facts->is_empty) continue;
+      findings.problem("spares",
+                       fmt::format("the spare {} of volume {} is unusable: {}", brick_name(spare),
+                                   name,
+                                   !facts               ? facts.error().text
+                                   : facts->is_reserved ? std::string("it is not empty")
+                                                        : std::string("it lacks the volume's id")),
+                       "Mount its disk, or remove the spare and add a new directory");
+    }
+  }
+  if (!state.settings.spares.empty())
+    findings.otherwise_good("spares", "the spares on this node are usable");
+}
+
+}  // namespace ashlar::glusterd
