@@ -1,9 +1,11 @@
 // main() of the gluster command: connects the program to the real console, log and glusterd.
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/connection.h"
+#include "cli/events_api.h"
 #include "cli/program.h"
 #include "cli/shell/console.h"
 #include "core/log.h"
@@ -35,7 +37,9 @@ std::unique_ptr<ashlar::cli::Server> connect(const Options& options) {
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   ashlar::cli::StandardConsole console;
-  return ashlar::cli::run_program(arguments, {.console = console,
+  const bool is_events_api = std::string_view(argv[0]).ends_with("gluster-eventsapi");
+  const auto run = is_events_api ? ashlar::cli::run_events_api : ashlar::cli::run_program;
+  return run(arguments, {.console = console,
                                               .is_terminal = console.is_terminal(),
                                               .open_log = open_log,
                                               .connect = connect});

@@ -7,7 +7,7 @@ command_table = custom_target('command table',
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
 cli_sources = files(
-  'connection.cc', 'options.cc', 'program.cc',
+  'connection.cc', 'events_api.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
   'commands/check_classic.cc',
   'commands/peer_settings.cc', 'commands/volume_spare.cc',
@@ -37,5 +37,8 @@ executable('gluster', 'main.cc',
   install: true,
   install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))
+install_symlink('gluster-eventsapi', pointing_to: 'gluster', install_dir: get_option('sbindir'))
+install_data('gluster-eventsapi.bash', rename: 'gluster-eventsapi',
+  install_dir: get_option('datadir') / 'bash-completion' / 'completions')
 install_data('gluster.bash', rename: 'gluster',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

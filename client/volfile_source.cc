@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/implicit_xlators.h"
+#include "client/report_sender.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -131,6 +132,7 @@ Result<std::string> VolfileSource::first() {
   };
   client_ = std::make_unique<RpcClient>(lane_, "glusterfs", std::move(hooks));
   client_->add(*callbacks_);
+  reports_ = std::make_unique<ReportSender>(lane_, *client_, arguments_.volfile_id);
   TransportOptions options;
   if (servers_.size() > 1) options.connect_timeout = server_wait;
   client_->start({.ping_timeout = Nanos(0)}, options);
@@ -272,6 +274,8 @@ void VolfileSource::sign_out() {
 
 void VolfileSource::stop() {
   nursery_.close();
+  if (reports_) reports_->stop();
+  reports_.reset();
   if (client_) client_->stop();
 }
 

@@ -11,9 +11,11 @@
 
 namespace ashlar {
 
+class ReportSender;
+
 /// Supplies this process with its volfile, from a file or from glusterd. The connection to glusterd
-/// stays open for the life of the process: glusterd announces new volfiles on it, and bricks
-/// register their ports on it.
+/// stays open for the life of the process: glusterd announces new volfiles on it, bricks register
+/// their ports on it, and translators' reports leave on it.
 class VolfileSource {
  public:
   VolfileSource(Lane& lane, const Arguments& arguments);
@@ -66,6 +68,7 @@ class VolfileSource {
   const Log log_{"glusterfs"};
   std::unique_ptr<Callbacks> callbacks_;
   std::unique_ptr<RpcClient> client_;
+  std::unique_ptr<ReportSender> reports_;
   const std::vector<Endpoint> servers_;
   std::size_t servers_tried_ = 0;
   bool tries_once_ = false;

@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
+#include "glusterd/events/state_events.h"
 #include "glusterd/server/pool_metrics.h"
 #include "volfiles/option_value.h"
 
@@ -48,6 +49,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       store_(disk_, settings.working_directory),
       cluster_(store_),
       events_(lane),
+      webhooks_(lane, cluster_),
+      reports_(lane, cluster_, events_),
       journal_(disk_, settings.working_directory),
       node_(settings.bind_address),
       pool_(lane, settings, cluster_, disk_, node_),
@@ -68,6 +71,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .settings = settings,
                 .cluster = cluster_,
                 .events = events_,
+                .webhooks = webhooks_,
                 .pool = pool_,
                 .journal = journal_,
                 .orphan_rollback = orphan_rollback_,
@@ -114,14 +118,17 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         pool_.run(
             [this](const cli_protocol::Request& request) { return cli_.answer_node(request); });
       });
+      Fiber& watcher = nursery_.spawn([this] { watch_for_events(services_); });
       nursery_.spawn(return_free_memory);
       ended_.wait_until([this] { return is_ending_; });
+      watcher.request_cancel();  // closing the connections must not cause events
     }
   }
   const Shield shield;
   pool_.close();
   listener_.stop();
   spares_.close();
+  webhooks_.close();
   monitor_.close();
   orphan_rollback_.close();
   bricks_.close();
@@ -149,6 +156,7 @@ Result<Void> Glusterd::bring_up() {
     choose_log_time(settings_, cluster_.state());
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
+    webhooks_.follow_settings();
     self_heal_.wake();
     quorum_.wake();
     quotas_.wake();
@@ -160,7 +168,8 @@ Result<Void> Glusterd::bring_up() {
     quotas_.wake();
   });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
-  monitor_.add_metrics([this](MetricsText& out) { add_pool_metrics(out, services_); });
+  events_.on_post([this](const NodeEvent& event) { webhooks_.deliver(event); });
+  monitor_.add_metrics([this](MetricsText& out) { add_pool_metrics(out, services_, reports_); });
   forward_hooks();
   listen_to_signals();
   return listen();
@@ -169,6 +178,7 @@ Result<Void> Glusterd::bring_up() {
 Result<Void> Glusterd::listen() {
   listener_.add(portmap_program_);
   listener_.add(handshake_);
+  listener_.add(reports_);
   TRY_VOID(listener_.listen(Endpoint::tcp(settings_.bind_address, settings_.listen_port)));
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });

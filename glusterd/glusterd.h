@@ -3,6 +3,8 @@
 
 #include "core/real_lane.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/report_program.h"
+#include "glusterd/events/webhooks.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/server/cli_server.h"
@@ -44,6 +46,8 @@ class Glusterd {
   Store store_;
   Cluster cluster_;
   EventLog events_;
+  Webhooks webhooks_;
+  ReportProgram reports_;
   CreationJournal journal_;
   const ThisNode node_;
   Pool pool_;

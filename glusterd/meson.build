@@ -4,7 +4,7 @@ cli11_dep = dependency('CLI11')
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
   'state/apply_bitrot.cc', 'state/apply_inherited.cc',
-  'state/apply_nodes.cc', 'state/apply_spares.cc', 'store/store_settings.cc',
+  'state/apply_events.cc', 'state/apply_nodes.cc', 'state/apply_spares.cc', 'store/store_settings.cc',
   'state/key_values.cc', 'state/pool_version.cc', 'state/state.cc', 'state/state_text.cc',
   'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
@@ -35,6 +35,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'commands/checks/failure_domains.cc', 'commands/peer_settings.cc', 'doctor/check_placement.cc',
   'spares/node_questions.cc', 'spares/safety.cc', 'spares/spare_commands.cc', 'spares/spares.cc',
   'doctor/check_spares.cc', 'server/pool_metrics.cc',
+  'events/command_events.cc', 'events/event_commands.cc', 'events/http_client.cc', 'events/outbox.cc',
+  'events/report_program.cc', 'events/state_events.cc', 'events/webhooks.cc', 'doctor/check_webhooks.cc',
   'commands/client_kinds.cc', 'commands/export.cc', 'commands/fields.cc', 'commands/forwarding.cc',
   'commands/get_state.cc', 'commands/checks/graph_check.cc', 'commands/new_bricks.cc', 'commands/new_replicas.cc',
   'commands/operation_table.cc', 'commands/orphan_rollback.cc', 'commands/peer.cc', 'commands/remote_brick_ops.cc',
@@ -63,7 +65,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
     '-DASHLAR_HOOKS_DIR="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar' / 'hooks'),
     '-DASHLAR_XLATOR_DIR="@0@"'.format(get_option('prefix') / xlator_dir),
   ],
-  dependencies: [glusterd_dep, rpc_dep, cli11_dep, dependency('openssl', version: '>=3.0')])
+  dependencies: [glusterd_dep, rpc_dep, cli11_dep, dependency('openssl', version: '>=3.0'),
+    dependency('libcurl', version: '>=7.85')])
 glusterd_daemon_dep = declare_dependency(link_with: glusterd_daemon_lib,
   dependencies: [glusterd_dep, rpc_dep])
 

@@ -1,2 +1,3 @@
-man_pages = files('gf_attach.8', 'gluster.8', 'glusterd.8', 'glusterfs.8', 'glusterfsd.8', 'mount.glusterfs.8')
+man_pages = files('gf_attach.8', 'gluster-eventsapi.8', 'gluster.8',
+  'glusterd.8', 'glusterfs.8', 'glusterfsd.8', 'mount.glusterfs.8')
 install_man(man_pages)

@@ -11,6 +11,7 @@
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/webhooks.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/quota/quotas.h"
@@ -35,6 +36,7 @@ struct Services {
   const Settings& settings;
   Cluster& cluster;
   EventLog& events;
+  Webhooks& webhooks;
   Pool& pool;
   CreationJournal& journal;
   OrphanRollback& orphan_rollback;
@@ -85,6 +87,7 @@ std::span<const Operation> peer_operations();
 std::span<const Operation> peer_setting_operations();
 std::span<const Operation> snapshot_operations();
 std::span<const Operation> spare_operations();
+std::span<const Operation> event_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();

@@ -19,6 +19,8 @@ void check_quota(Services& services, Findings& findings);
 void check_failure_domains(const ClusterState& state, Findings& findings);
 /// Checks that volumes have spares left, and that this node's spares are usable.
 void check_spares(Services& services, Findings& findings);
+/// Checks that the last post to each webhook has succeeded.
+void check_webhooks(const Services& services, Findings& findings);
 /// Checks that peers are connected and that their clocks agree.
 void check_peers(Services& services, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.

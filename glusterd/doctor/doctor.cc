@@ -32,6 +32,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_names(services, findings);
   check_ports(services, findings);
   check_certificates(services, findings);
+  check_webhooks(services, findings);
   const ClusterState& state = services.cluster.state();
   check_inherited_options(state, findings);
   for (const auto& [name, record] : state.volumes)

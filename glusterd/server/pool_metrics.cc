@@ -1,11 +1,15 @@
 // Reads the metrics from the configuration and from the components that count them.
 #include "glusterd/server/pool_metrics.h"
 
+#include <cstdint>
+#include <string_view>
+
 #include "glusterd/commands/operation.h"
+#include "glusterd/events/report_program.h"
 
 namespace ashlar::glusterd {
 
-void add_pool_metrics(MetricsText& out, const Services& services) {
+void add_pool_metrics(MetricsText& out, const Services& services, const ReportProgram& reports) {
   const ClusterState& state = services.cluster.state();
   out.family("ashlar_node_maintenance", "gauge", "Whether this node is in maintenance.");
   out.sample(state.settings.of_node(state.node).is_in_maintenance);
@@ -19,6 +23,17 @@ void add_pool_metrics(MetricsText& out, const Services& services) {
   for (const auto& [volume, outages] : services.spares.outages())
     for (const auto& [brick, outage] : outages)
       out.sample({{"volume", volume}, {"brick", brick}}, !outage.obstacle.empty());
+  const auto add = [&](std::string_view name, const char* help, std::uint64_t value) {
+    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+    out.sample(static_cast<double>(value));
+  };
+  add("ashlar_webhook_events_sent_total", "Events that a webhook has accepted.",
+      services.webhooks.counts().sent);
+  add("ashlar_webhook_events_dropped_total", "Events that were rejected, or found the queue full.",
+      services.webhooks.counts().dropped);
+  add("ashlar_webhook_events_queued", "Events that wait for a webhook.", services.webhooks.queued());
+  add("ashlar_reports_dropped_total", "Events and spans of other processes that were discarded.",
+      reports.dropped());
 }
 
 }  // namespace ashlar::glusterd

@@ -1,12 +1,13 @@
-// The metrics of spares and of nodes in maintenance.
+// The metrics of spares, of nodes in maintenance, and of what glusterd posts over HTTP.
 #pragma once
 
 #include "glusterd/monitor/metrics_text.h"
 
 namespace ashlar::glusterd {
 
+class ReportProgram;
 struct Services;
 
-void add_pool_metrics(MetricsText& out, const Services& services);
+void add_pool_metrics(MetricsText& out, const Services& services, const ReportProgram& reports);
 
 }  // namespace ashlar::glusterd

@@ -31,6 +31,8 @@ Outcome<Change> apply_command(ClusterState& state, const AddSpare& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveSpare& command);
 Outcome<Change> apply_command(ClusterState& state, const UseSpare& command);
 Outcome<Change> apply_command(ClusterState& state, const CatchUp& command);
+Outcome<Change> apply_command(ClusterState& state, const ChangeWebhook& command);
+Outcome<Change> apply_command(ClusterState& state, const SetEventOption& command);
 
 /// Drops the spares of deleted volumes, and those whose directory overlaps a brick. Returns whether
 /// it changed the state.

@@ -4,6 +4,7 @@
 // The member names are JSON field names in journals and in pool/settings.json. Do not rename them.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <string>
 #include <vector>
@@ -21,9 +22,21 @@ struct NodeSettings {
   friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
 };
 
+struct Webhook {
+  std::string url;
+  std::string token = {};   ///< Sent as it is, unless there is a secret.
+  std::string secret = {};  ///< Signs a JSON Web Token.
+
+  friend bool operator==(const Webhook&, const Webhook&) = default;
+};
+/// Each webhook can occupy a thread.
+inline constexpr std::size_t webhooks_max = 16;
+
 struct PoolSettings {
   std::map<std::string, NodeSettings> nodes;  ///< By UUID.
   std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
+  std::vector<Webhook> webhooks;
+  std::map<std::string, std::string> event_options;  ///< Those that were set.
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {
@@ -58,6 +71,20 @@ struct AddSpare {
 struct RemoveSpare {
   std::string volume;
   std::string brick;  // "HOST:/path"
+};
+
+/// action  "add", "modify" or "delete"; a modification changes only what `sets_*` says
+struct ChangeWebhook {
+  std::string action;
+  Webhook webhook = {};
+  bool sets_token = false;
+  bool sets_secret = false;
+};
+
+/// value  empty: the default; `name` may then be "all"
+struct SetEventOption {
+  std::string name;
+  std::string value;
 };
 
 /// Changes nothing. A node that has committed it has applied all earlier commands.

@@ -114,6 +114,11 @@ void update_op_versions(VolumeRecord& record);
 /// The option cluster.spare-after; zero if bricks are not replaced automatically.
 std::chrono::seconds spare_after(const Volume& volume);
 
+/// The options of gluster-eventsapi, with the defaults of those that are not set.
+std::map<std::string, std::string> event_options_of(const PoolSettings& settings);
+/// errors  the token or the secret is too long, or has a character that is not printable
+Outcome<Void> check_credentials(const Webhook& webhook);
+
 /// The brick of `volume` with that "HOST:/path", or nullptr.
 const Brick* find_brick(const Volume& volume, std::string_view name);
 

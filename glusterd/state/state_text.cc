@@ -53,13 +53,16 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_ve
                                                 is_import)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks, event_options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddSpare, volume, brick, node_names)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveSpare, volume, brick)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CatchUp, node)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token, sets_secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetEventOption, name, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
                                                 quota_limits, has_quota_limits)
 
@@ -72,7 +75,7 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
     "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "label-node", "set-maintenance", "add-spare", "remove-spare", "use-spare", "catch-up"};
+    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "label-node", "set-maintenance", "add-spare", "remove-spare", "use-spare", "catch-up", "change-webhook", "set-event-option"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -75,6 +75,8 @@ class Store {
   Result<Void> load_options(ClusterState& state);
   Result<Void> load_peers(ClusterState& state);
   Result<Void> load_settings(ClusterState& state);
+  Result<Void> import_webhooks(ClusterState& state) const;
+  Result<Void> protect_imported_webhooks() const;
   Result<Void> load_snapshots(ClusterState& state);
   Result<Void> load_volume(ClusterState& state, const std::string& name);
   Result<Void> leave_to_journal(const std::string& volume, const Error& damage) const;
@@ -97,6 +99,7 @@ class Store {
   Result<Void> write_bricks(const VolumeRecord& record, const std::string& directory,
                             bool only_missing);
   Result<Void> empty_trash();
+  Result<Void> export_webhooks(const ClusterState& state);
   Result<Void> fill_export(const ClusterState& state, const std::string& fresh) const;
 
   std::string path(const std::string& name) const { return directory_ + "/" + name; }

@@ -86,6 +86,7 @@ Result<Void> Store::fill_export(const ClusterState& state, const std::string& fr
   Change all{.cluster_options = true, .identity = true, .peers = true};
   for (const auto& [name, record] : state.volumes) all.volumes.push_back(name);
   TRY_VOID(copy.save(state, all));
+  TRY_VOID(copy.export_webhooks(state));
   for (const std::string& name : all.volumes) {
     const std::string ours = volume_path(name), theirs = copy.volume_path(name);
     for (const auto& [file, text] : make_volfiles(state.find(name)->volume, state.node, directory_))

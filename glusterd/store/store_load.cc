@@ -37,6 +37,7 @@ Result<ClusterState> Store::load(const Gfid& fresh_node) {
   TRY_VOID(empty_trash());
   TRY(ClusterState state, read());
   TRY_VOID(complete_files(state, fresh_node));
+  TRY_VOID(protect_imported_webhooks());
   for (auto volume = state.volumes.begin(); volume != state.volumes.end();) {
     const Result<Void> repaired = repair_volume(state, volume->second);
     if (!repaired) TRY_VOID(leave_to_journal(volume->first, repaired.error()));

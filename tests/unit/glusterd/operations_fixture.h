@@ -33,6 +33,7 @@ struct Parts {
       : store(disk, settings.working_directory),
         cluster(store),
         events(lane),
+        webhooks(lane, cluster),
         journal(disk, settings.working_directory),
         node(""),
         pool(lane, settings, cluster, disk, node),
@@ -51,6 +52,7 @@ struct Parts {
                  .settings = settings,
                  .cluster = cluster,
                  .events = events,
+                 .webhooks = webhooks,
                  .pool = pool,
                  .journal = journal,
                  .orphan_rollback = orphan_rollback,
@@ -83,6 +85,7 @@ struct Parts {
   Store store;
   Cluster cluster;
   EventLog events;
+  Webhooks webhooks;
   CreationJournal journal;
   const ThisNode node;
   Pool pool;

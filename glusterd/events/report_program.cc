@@ -1,0 +1,66 @@
+// Validates reports and passes them on.
+#include "glusterd/events/report_program.h"
+
+#include <cstddef>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "volfiles/volfile_names.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+constexpr std::string_view events_of_processes[] = {
+    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET", "AFR_SPLIT_BRAIN",      "AFR_SUBVOLS_DOWN",
+    "AFR_SUBVOL_UP",   "BRICK_SLOW",     "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+
+std::optional<Report> report_within_limits(const msg::ReportBody& body) {
+  if (body.fields.size() > msg::report_fields_max) return std::nullopt;
+  Report report{.name = body.name, .fields = {}};
+  for (const auto& [key, value] : body.fields) {
+    if (std::max(key.size(), value.size()) > msg::report_text_bytes_max) return std::nullopt;
+    report.fields[key] = value;
+  }
+  return report;
+}
+
+}  // namespace
+
+void ReportProgram::serve(IncomingCall& call) {
+  if (call.procedure() != msg::post_reports)
+    return call.refuse(onc::AcceptStatus::procedure_unavailable);
+  XdrReader in(call.arguments());
+  const Result<msg::ReportRequest> request = xdr::read<msg::ReportRequest>(in);
+  if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  take(*request, call.connection().peer());
+  call.reply_message(msg::CommonReply{});
+}
+
+void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& sender) {
+  const Result<VolfileId> id = parse_volfile_id(request.volfile_id);
+  const VolumeRecord* record = id ? cluster_.state().find(id->volume) : nullptr;
+  dropped_ += request.dropped;
+  if (record == nullptr || request.reports.size() > msg::reports_per_call_max) {
+    dropped_ += request.reports.size();
+    return;
+  }
+  for (const msg::ReportBody& body : request.reports) {
+    std::optional<Report> report = report_within_limits(body);
+    if (!report || !take_event(*std::move(report), record->volume, sender)) ++dropped_;
+  }
+}
+
+bool ReportProgram::take_event(Report report, const Volume& volume, const PeerAddress& sender) {
+  if (std::ranges::find(events_of_processes, report.name) == std::end(events_of_processes))
+    return false;
+  if (!(sender.is_privileged ? from_root_ : from_others_).admit(lane_.now())) return false;
+  report.fields["volume"] = volume.name;
+  report.fields["client"] = sender.host.empty() ? "localhost" : sender.host;
+  events_.post(std::move(report.name), std::move(report.fields));
+  return true;
+}
+
+}  // namespace ashlar::glusterd

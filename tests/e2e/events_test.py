@@ -1,0 +1,116 @@
+"""Webhooks get events with valid tokens, whatever other webhooks do, and their secrets stay private."""
+
+import base64
+import hmac
+import json
+import signal
+
+from lib.pool import make_pool
+from lib.receiver import Receiver
+from lib.shell import wait_for
+from lib.volume import Volume
+
+SECRET = "correct-horse-battery"
+TABLE = """\
++-----------+-------------+-------------+
+|    NODE   | NODE STATUS | SYNC STATUS |
++-----------+-------------+-------------+
+| localhost |          UP |          OK |
++-----------+-------------+-------------+
+"""
+
+
+def eventsapi(node, *words, **options):
+    return node.run([node.product.program("gluster-eventsapi"), *words], **options)
+
+
+def await_event(receiver, name):
+    return wait_for(name, lambda: next((post for post in receiver.at("/hook") if post.body["event"] == name), None))
+
+
+def claims_of(post):
+    def decode(text):
+        return base64.urlsafe_b64decode(text + "==")
+    content, _, signature = post.authorization.removeprefix("Bearer ").rpartition(".")
+    assert decode(signature) == hmac.digest(SECRET.encode(), content.encode(), "sha256")
+    header, claims = (json.loads(decode(part)) for part in content.split("."))
+    assert header["alg"] == "HS256"
+    return claims
+
+
+def test_events_arrive_signed_while_another_webhook_hangs(box):
+    node = box.node()
+    with Receiver() as receiver:
+        assert eventsapi(node, "webhook-add", receiver.url("/hang")).stdout == TABLE
+        eventsapi(node, "webhook-add", receiver.url("/hook"), "--secret", "-", stdin=SECRET + "\n")
+        volume = Volume.create(node)
+        started = await_event(receiver, "VOLUME_START")
+        assert started.body["message"] == {"name": "vol", "volume": "vol", "force": "0"}
+        assert started.body["nodeid"] == node.gluster("system", "uuid", "get").stdout.split()[-1]
+        await_event(receiver, "BRICK_CONNECTED")
+        volume.kill_brick()
+        lost = await_event(receiver, "BRICK_DISCONNECTED")
+        assert lost.body["message"] == {"peer": node.address, "volume": "vol", "brick": str(volume.bricks[0])}
+        for post in (started, lost):
+            claims = claims_of(post)
+            assert (claims["iss"], claims["sub"], claims["exp"] - claims["iat"]) == ("gluster", post.body["event"], 60)
+        assert {post.body["event"] for post in receiver.at("/hang")} == {"VOLUME_CREATE"}
+        node.kill_glusterd(signal.SIGTERM)
+    for path in (*node.state.rglob("*"), *node.logs.rglob("*")):
+        if path.is_file() and SECRET.encode() in path.read_bytes():
+            assert path.name == "settings.json" and path.stat().st_mode & 0o077 == 0, path
+
+
+def test_a_server_error_is_retried_and_a_redirect_is_not_followed(box):
+    node = box.node()
+    with Receiver(statuses=[503, 200, 307]) as receiver:
+        eventsapi(node, "webhook-add", receiver.url("/hook"), "-t", "token")
+        volume = Volume.create(node, start=False)
+        volume.set("user.a", "1")
+        node.gluster("volume", "delete", "vol")
+        await_event(receiver, "VOLUME_DELETE")
+        assert [post.body["event"] for post in receiver.posts] == [
+            "VOLUME_CREATE", "VOLUME_CREATE", "VOLUME_SET", "VOLUME_DELETE"]
+        assert {(post.path, post.authorization) for post in receiver.posts} == {("/hook", "Bearer token")}
+
+
+def test_every_node_of_a_pool_posts_to_the_webhooks(box):
+    first, second = make_pool(box, 2)
+    with Receiver() as receiver:
+        eventsapi(first, "webhook-add", receiver.url("/hook"))
+        wait_for("the webhook on the peer", lambda: receiver.url("/hook") in eventsapi(second, "status").stdout)
+        eventsapi(first, "webhook-test", receiver.url("/test"))
+        assert len({post.body["nodeid"] for post in receiver.at("/test")}) == 2
+        first.kill_glusterd()
+        assert await_event(receiver, "PEER_DISCONNECT").body["message"]["peer"]
+        assert eventsapi(second, "status", check=False).returncode == 4
+
+
+def test_commands_fail_with_the_exit_codes_of_glusterfs(box):
+    node = box.node()
+    with Receiver(statuses=[404]) as receiver:
+        url = receiver.url("/hook")
+        eventsapi(node, "webhook-add", url)
+        for code, words in (
+            (5, ("webhook-add", url)), (6, ("webhook-del", url + "2")), (3, ("webhook-test", url)),
+            (7, ("config-set", "colour", "red")), (2, ("webhook-add",)), (1, ("webhook-add", "file:///run/x")),
+            (1, ("webhook-mod", url, "-t", "a\r\nX-Header: b")),
+        ):
+            assert eventsapi(node, *words, check=False).returncode == code, words
+        assert json.loads(eventsapi(node, "status", "--json").stdout)["output"]["webhooks"] == [url]
+
+
+def test_the_webhooks_of_glusterfs_are_taken_over_and_exported(box):
+    node = box.node(glusterd=False)
+    with Receiver() as receiver:
+        inherited = {receiver.url("/hook"): {"token": "", "secret": SECRET}}
+        (node.state / "events").mkdir()
+        (node.state / "events/webhooks.json").write_text(json.dumps(inherited))
+        node.start_glusterd()
+        Volume.create(node, start=False)
+        assert claims_of(await_event(receiver, "VOLUME_CREATE"))["sub"] == "VOLUME_CREATE"
+        assert (node.state / "events/webhooks.json").stat().st_mode & 0o077 == 0
+        eventsapi(node, "webhook-add", receiver.url("/new"))
+        node.gluster("system::", "export-classic", "/run/export")
+        exported = json.loads(node.file("/run/export/events/webhooks.json").read_text())
+        assert exported == {**inherited, receiver.url("/new"): {"token": "", "secret": ""}}
