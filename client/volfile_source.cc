@@ -7,6 +7,7 @@
 
 #include "client/implicit_xlators.h"
 #include "client/report_sender.h"
+#include "client/span_xlators.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -301,6 +302,7 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
+  if (is_client(arguments)) add_span_xlators(spec);
   return spec;
 }
 

@@ -129,6 +129,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   listener_.stop();
   spares_.close();
   webhooks_.close();
+  reports_.close();
   monitor_.close();
   orphan_rollback_.close();
   bricks_.close();

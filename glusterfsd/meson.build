@@ -8,7 +8,7 @@ endif
 
 # Without main(), for the tests.
 glusterfsd_lib = static_library('ashlar-glusterfsd',
-  'command_line.cc', 'heap_use.cc', 'service.cc', 'statedump_directory.cc',
+  'brick_spans.cc', 'command_line.cc', 'heap_use.cc', 'service.cc', 'statedump_directory.cc',
   'admin/brick_bitrot.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
   'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
   'admin/lost_brick.cc', 'admin/quota_ops.cc',

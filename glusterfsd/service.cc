@@ -119,6 +119,7 @@ Result<Void> Service::bring_up() {
       graph_spec(text, arguments_.volfile_id.empty() ? arguments_.volfile : arguments_.volfile_id,
                  arguments_, source_.pinned_id()));
   TRY(graph_, make_graph(spec));
+  follow_tracing();
   if (!arguments_.socket_file.empty()) {
     BrickOps::Process process{.brick = arguments_.brick_name,
                               .graph = [this] { return graph_.get(); },
@@ -220,6 +221,7 @@ Result<Void> Service::use_volfile(const std::string& text) {
   if (is_in_place) {
     log_.info("the volfile's new options are in force");
     log_changes(log_, before, graph_->spec());
+    follow_tracing();
     if (bridge_) bridge_->forget_attributes();
     return Void{};
   }
@@ -227,6 +229,12 @@ Result<Void> Service::use_volfile(const std::string& text) {
   if (!arguments_.is_brick()) return replace_graph(spec);
   log_.info("the volfile has another structure now; it comes into force with the next start");
   return Void{};
+}
+
+void Service::follow_tracing() {
+  if (!arguments_.is_brick()) return;
+  if (const Result<Void> followed = spans_.follow(*graph_, loader_); !followed)
+    log_.error("this brick is not traced: {}", describe(followed.error()));
 }
 
 Result<Void> Service::switch_graph(const GraphSpec& spec) {

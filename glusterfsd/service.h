@@ -11,6 +11,7 @@
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "glusterfsd/admin/brick_ops.h"
+#include "glusterfsd/brick_spans.h"
 #include "xlators/mount/fuse/fuse_bridge.h"
 
 namespace ashlar {
@@ -36,6 +37,7 @@ class Service {
   void listen_to_signals();
   void on_new_volfile(const std::string& text);
   Result<Void> use_volfile(const std::string& text);
+  void follow_tracing();
   void dump();
   Result<Void> switch_graph(const GraphSpec& spec);
   Result<Void> replace_graph(const GraphSpec& spec);
@@ -48,6 +50,7 @@ class Service {
   const Log log_{"glusterfs"};
   XlatorLoader loader_;
   VolfileSource source_;
+  BrickSpans spans_;
   std::unique_ptr<Graph> graph_;
   /// Replaced graphs. They are stopped, but a request from glusterd may still refer to them.
   std::vector<std::unique_ptr<Graph>> retired_;

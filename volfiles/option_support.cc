@@ -49,6 +49,10 @@ std::string option_note(const VolumeOption& option, const Volume* volume) {
     return fmt::format("{} has no effect. Volume {} is not dispersed.", option.key, volume->name);
   if (option.xlators == "cluster/replicate" && volume->type != VolumeType::replicate)
     return fmt::format("{} has no effect. Volume {} is not replicated.", option.key, volume->name);
+  if (option.key == "diagnostics.trace-sample" &&
+      parse_integer(effective_value(*volume, option.key)) > 0 &&
+      !volume->options.contains("diagnostics.trace-url"))
+    return "Traces are discarded until diagnostics.trace-url is set.";
   if (option.key == "cluster.spare-after" &&
       parse_time_s(effective_value(*volume, option.key)).value_or(0) > 0)
     return "cluster.spare-after also turns on server quorum for this volume.";

@@ -8,7 +8,10 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/trace.h"
+#include "volfiles/option_value.h"
 #include "volfiles/volfile_names.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -16,6 +19,10 @@ namespace {
 constexpr std::string_view events_of_processes[] = {
     "AFR_QUORUM_FAIL", "AFR_QUORUM_MET", "AFR_SPLIT_BRAIN",      "AFR_SUBVOLS_DOWN",
     "AFR_SUBVOL_UP",   "BRICK_SLOW",     "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+
+std::string host_of_sender(const PeerAddress& sender) {
+  return sender.host.empty() ? "localhost" : sender.host;
+}
 
 std::optional<Report> report_within_limits(const msg::ReportBody& body) {
   if (body.fields.size() > msg::report_fields_max) return std::nullopt;
@@ -43,14 +50,38 @@ void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& s
   const Result<VolfileId> id = parse_volfile_id(request.volfile_id);
   const VolumeRecord* record = id ? cluster_.state().find(id->volume) : nullptr;
   dropped_ += request.dropped;
-  if (record == nullptr || request.reports.size() > msg::reports_per_call_max) {
+  if (record == nullptr || request.volfile_id.size() > msg::report_text_bytes_max ||
+      request.reports.size() > msg::reports_per_call_max) {
     dropped_ += request.reports.size();
     return;
   }
+  std::vector<FinishedSpan> spans;
   for (const msg::ReportBody& body : request.reports) {
     std::optional<Report> report = report_within_limits(body);
-    if (!report || !take_event(*std::move(report), record->volume, sender)) ++dropped_;
+    if (report && report->name != trace::span_report) {
+      if (!take_event(*std::move(report), record->volume, sender)) ++dropped_;
+    } else if (auto span = report ? read_span(*report, record->volume) : std::nullopt) {
+      spans.push_back(*std::move(span));
+    } else {
+      ++dropped_;
+    }
   }
+  if (spans.empty()) return;
+  export_spans(record->volume,
+               id->brick.empty() ? "ashlar-client " + host_of_sender(sender) : "ashlar-brick " + id->brick,
+               spans);
+}
+
+void ReportProgram::export_spans(const Volume& volume, const std::string& service,
+                                 const std::vector<FinishedSpan>& spans) {
+  HttpPost post{.url = effective_value(volume, "diagnostics.trace-url"), .body = ""};
+  if (post.url.empty() || parse_integer(effective_value(volume, "diagnostics.trace-sample")) <= 0) {
+    dropped_ += spans.size();
+    return;
+  }
+  const bool is_zipkin = effective_value(volume, "diagnostics.trace-format") == "zipkin";
+  post.body = is_zipkin ? zipkin_document(service, spans) : otlp_document(service, spans);
+  traces_.push([post = std::move(post)] { return post; });
 }
 
 bool ReportProgram::take_event(Report report, const Volume& volume, const PeerAddress& sender) {
@@ -58,7 +89,7 @@ bool ReportProgram::take_event(Report report, const Volume& volume, const PeerAd
     return false;
   if (!(sender.is_privileged ? from_root_ : from_others_).admit(lane_.now())) return false;
   report.fields["volume"] = volume.name;
-  report.fields["client"] = sender.host.empty() ? "localhost" : sender.host;
+  report.fields["client"] = host_of_sender(sender);
   events_.post(std::move(report.name), std::move(report.fields));
   return true;
 }

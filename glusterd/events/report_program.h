@@ -1,13 +1,18 @@
 // The RPC program that receives reports from clients, bricks and daemons. Anyone who may mount can
-// call it, so it accepts only known events of existing volumes, at a limited rate.
+// call it, so it accepts only known events of existing volumes, at a limited rate, and spans only of
+// volumes that are traced.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "core/report.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/outbox.h"
+#include "glusterd/events/trace_formats.h"
 #include "glusterd/store/cluster.h"
 #include "rpc/codec/reports.h"
 #include "rpc/connection.h"
@@ -45,9 +50,14 @@ class ReportProgram final : public Program {
   void take(const msg::ReportRequest& request, const PeerAddress& sender);
   /// The reports that their senders or this program have discarded.
   std::uint64_t dropped() const { return dropped_; }
+  const Outbox::Counts& trace_posts() const { return trace_posts_; }
+  /// Suspends.
+  void close() { traces_.close(); }
 
  private:
   bool take_event(Report report, const Volume& volume, const PeerAddress& sender);
+  void export_spans(const Volume& volume, const std::string& service,
+                    const std::vector<FinishedSpan>& spans);
 
   Lane& lane_;
   const Cluster& cluster_;
@@ -56,6 +66,8 @@ class ReportProgram final : public Program {
   RateLimit from_root_{std::chrono::milliseconds(100), 1000};
   RateLimit from_others_{std::chrono::seconds(1), 100};
   std::uint64_t dropped_ = 0;
+  Outbox::Counts trace_posts_;
+  Outbox traces_{{.kind = "trace collector", .queued_max = 64, .retries = false}, trace_posts_};
 };
 
 }  // namespace ashlar::glusterd

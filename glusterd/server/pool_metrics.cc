@@ -34,6 +34,10 @@ void add_pool_metrics(MetricsText& out, const Services& services, const ReportPr
   add("ashlar_webhook_events_queued", "Events that wait for a webhook.", services.webhooks.queued());
   add("ashlar_reports_dropped_total", "Events and spans of other processes that were discarded.",
       reports.dropped());
+  add("ashlar_trace_posts_sent_total", "Batches of spans that a collector has accepted.",
+      reports.trace_posts().sent);
+  add("ashlar_trace_posts_dropped_total", "Batches of spans that reached no collector.",
+      reports.trace_posts().dropped);
 }
 
 }  // namespace ashlar::glusterd

@@ -15,6 +15,7 @@ RESTRICTED = {
     "server.allow-insecure": ["on"], "config.transport": ["tcp"], "transport.address-family": ["inet", "inet-sdp"],
     "features.barrier": ["off"], "features.worm": ["off"], "debug.error-failure": ["0"],
     "delay-gen.delay-duration": ["1"], "cluster.op-version": [], "cluster.enable-shared-storage": ["disable"],
+    "diagnostics.trace-url": [],
 }
 # Values that the type alone does not suggest.
 EXTRA = {

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "core/lane.h"
+#include "glusterd/events/http_client.h"
 #include "rpc/transport/transport.h"
 #include "volfiles/option_input.h"
 #include "volfiles/option_support.h"
@@ -60,6 +61,9 @@ std::string_view expected_instead(const VolumeOption& option, const std::string&
     return unless(parse_percent(value) < 100.0, "a percentage below 100, or a size");
   if (key == "diagnostics.stats-dump-format")
     return unless(value == "json" || value == "text", "json or text; no other format is built");
+  if (key == "diagnostics.trace-url")
+    return unless(check_url(value) && without_password(value) == value,
+                  "an http or https URL without a password");
   if (key == "server.statedump-path")
     return unless(value == option.default_value || is_existing_directory(value),
                   "a directory that exists");

@@ -5,6 +5,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/record_checksum_keys.h"
+#include "protocol/trace.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -279,6 +280,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
+  accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;
   is_same_host_ =

@@ -5,6 +5,7 @@
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/recovery_keys.h"
+#include "protocol/trace.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/lost_reply.h"
 #include "xlators/protocol/client/replay.h"
@@ -176,8 +177,11 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   const bool sends_all_groups = !AnyOf<F, Read, Write> && options_.send_gids && accepts_groups_ &&
                                 !all_groups::fit_into_credential(call);
   if (sends_all_groups) all_groups::add_to(op.xdata, call);
+  const bool sends_trace = trace::is_sampled(call.id) && accepts_traces_;
+  if (sends_trace) op.xdata.set_int(trace::context, static_cast<std::int64_t>(call.id));
   glfs4::encode_request(out, op, static_cast<glfs4::FdNumbers&>(*this));
   if (sends_all_groups) op.xdata.erase(caller_keys::groups);
+  if (sends_trace) op.xdata.erase(trace::context);
   Connection::CallOptions options{.deadline = call.deadline};
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)

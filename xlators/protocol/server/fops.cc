@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/entry_keys.h"
+#include "protocol/trace.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
 
@@ -128,7 +129,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   all_groups::take_from(op.xdata, call);
   server.map_identity(session, call);
   call.client = session.client;
-  call.id = server.new_call_id();
+  call.id = trace::take_from(op.xdata, server.new_call_id());
   const CallInProgress in_progress(session.calls, call, F::name);
   std::optional<NewFileLock> lock;
   if constexpr (std::same_as<F, Create>) lock = NewFileLock::take_from(op);

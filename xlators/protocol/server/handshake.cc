@@ -6,6 +6,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/record_checksum_keys.h"
+#include "protocol/trace.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
@@ -119,6 +120,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
             connection.peer().text, session->version, brick->name());
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
   answer.set_int(caller_keys::accepts_groups, 1);
+  answer.set_int(trace::accepts_context, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();
