@@ -17,7 +17,7 @@ namespace ashlar::glusterd {
 namespace {
 
 constexpr std::string_view events_of_processes[] = {
-    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET", "AFR_SPLIT_BRAIN",      "AFR_SUBVOLS_DOWN",
+    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET",      "AFR_SUBVOLS_DOWN",
     "AFR_SUBVOL_UP",   "BRICK_SLOW",     "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
 
 std::string host_of_sender(const PeerAddress& sender) {
