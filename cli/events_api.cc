@@ -104,7 +104,7 @@ std::expected<Json, std::string> read_events_arguments(const EventsCommand& comm
 
 using TableRows = std::vector<std::vector<std::string>>;
 
-/// The first row is the heading. The first `centered` columns are centered, the others right-aligned.
+/// The first row is the heading. Columns after the first `centered` are right-aligned.
 std::string boxed_table(const TableRows& rows, std::size_t centered) {
   std::vector<std::size_t> widths(rows.front().size());
   for (const auto& row : rows)
@@ -159,7 +159,8 @@ Output show_event_nodes(const EventsCommand& command, const Json& data, bool is_
     if (!failure.empty()) ++failures;
     rows.push_back({text(node, "node"), flag(node, "is_up") ? "UP" : "DOWN",
                     failure.empty() ? "OK" : "NOT OK: " + failure});
-    nodes.push_back({{"node", rows.back()[0]}, {"node_status", rows.back()[1]}, {key, rows.back()[2]}});
+    nodes.push_back(
+        {{"node", rows.back()[0]}, {"node_status", rows.back()[1]}, {key, rows.back()[2]}});
   }
   Output shown{.out = boxed_table(rows, 1), .err = ""};
   if (failures > 0)
@@ -183,11 +184,10 @@ Output run_events_command(const EventsCommand& command, const Json& args, bool i
                                            .command = fmt::format("eventsapi {}", command.word)},
                                           std::chrono::seconds(120));
   if (!reply)
-    return events_failure(
-        is_json,
-        fmt::format("cannot reach glusterd: {}; is it running, and are you root?",
-                    describe(reply.error())),
-        events_exit::failed);
+    return events_failure(is_json,
+                          fmt::format("cannot reach glusterd: {}; is it running, and are you root?",
+                                      describe(reply.error())),
+                          events_exit::failed);
   if (reply->op_ret != 0)
     return events_failure(
         is_json, reply->op_errstr.empty() ? "only root may run this command" : reply->op_errstr,
@@ -219,7 +219,8 @@ Output events_output(Args arguments, const Environment& environment) {
   try {
     return run_events_command(*command, *args, has("--json"), *environment.connect(Options{}));
   } catch (const BadReply& bad) {
-    return events_failure(has("--json"), fmt::format("cannot show glusterd's answer: {}", bad.what()),
+    return events_failure(has("--json"),
+                          fmt::format("cannot show glusterd's answer: {}", bad.what()),
                           events_exit::failed);
   }
 }

@@ -40,7 +40,7 @@ int main(int argc, char** argv) {
   const bool is_events_api = std::string_view(argv[0]).ends_with("gluster-eventsapi");
   const auto run = is_events_api ? ashlar::cli::run_events_api : ashlar::cli::run_program;
   return run(arguments, {.console = console,
-                                              .is_terminal = console.is_terminal(),
-                                              .open_log = open_log,
-                                              .connect = connect});
+                         .is_terminal = console.is_terminal(),
+                         .open_log = open_log,
+                         .connect = connect});
 }

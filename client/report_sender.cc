@@ -52,8 +52,10 @@ void ReportSender::send_all() {
     const Result<ConnectionPtr> connection = client_.wait_usable(never);
     if (!connection) break;
     const msg::ReportRequest request = take_batch();
-    const Result<msg::CommonReply> reply = (*connection)->ask<msg::CommonReply>(
-        msg::report_program, msg::post_reports, request, lane_.now() + reply_wait);
+    const Result<msg::CommonReply> reply =
+        (*connection)
+            ->ask<msg::CommonReply>(msg::report_program, msg::post_reports, request,
+                                    lane_.now() + reply_wait);
     if (reply) continue;
     dropped_ += request.dropped + static_cast<std::uint32_t>(request.reports.size());
     log_.debug("cannot send reports to glusterd: {}", describe(reply.error()));

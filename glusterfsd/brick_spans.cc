@@ -26,15 +26,17 @@ Result<Void> BrickSpans::follow(Graph& graph, XlatorLoader& loader) {
       const OptionMap options = {
           {"scope", std::to_string(scope)},
           {"parent-scope", std::to_string(splices_.empty() ? trace::client_scope : scope)}};
-      Setup setup{.graph = &graph, .lane = &graph.lane(), .index = child->index(), .children = {child}};
+      Setup setup{
+          .graph = &graph, .lane = &graph.lane(), .index = child->index(), .children = {child}};
       TRY(std::unique_ptr<Xlator> span, module->make(std::move(setup), options));
       // The vector is constant, but its elements are not.
       splices_.push_back({.parents_pointer = const_cast<Xlator**>(parent->children().data()),
-                        .child = child,
-                        .span = std::move(span)});
+                          .child = child,
+                          .span = std::move(span)});
     }
   }
-  for (const Splice& splice : splices_) *splice.parents_pointer = is_on ? splice.span.get() : splice.child;
+  for (const Splice& splice : splices_)
+    *splice.parents_pointer = is_on ? splice.span.get() : splice.child;
   return Void{};
 }
 

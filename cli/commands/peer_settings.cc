@@ -53,13 +53,15 @@ Output text_peer_labels(const Json& nodes) {
     return least;
   };
   const std::size_t host = width("hostname", 4), rack = width("rack", 4), zone = width("zone", 4);
-  std::string lines = fmt::format("{:<{}}  {:<{}}  {:<{}}  MAINTENANCE\n", "NODE", host, "RACK", rack, "ZONE", zone);
+  std::string lines = fmt::format("{:<{}}  {:<{}}  {:<{}}  MAINTENANCE\n", "NODE", host, "RACK",
+                                  rack, "ZONE", zone);
   for (const Json& node : nodes) {
     const auto label = [&](const char* name) {
       return text(node, name).empty() ? std::string("-") : text(node, name);
     };
-    lines += fmt::format("{:<{}}  {:<{}}  {:<{}}  {}\n", text(node, "hostname"), host, label("rack"), rack,
-                         label("zone"), zone, flag(node, "maintenance") ? "on" : "off");
+    lines +=
+        fmt::format("{:<{}}  {:<{}}  {:<{}}  {}\n", text(node, "hostname"), host, label("rack"),
+                    rack, label("zone"), zone, flag(node, "maintenance") ? "on" : "off");
   }
   return success(lines);
 }

@@ -46,13 +46,15 @@ Output xml_spares(const Reply& reply) {
 
 Output text_spares(const Json& data) {
   std::string lines = fmt::format("Number of spares: {}\n", list(data, "spares").size());
-  for (const Json& spare : list(data, "spares")) lines += fmt::format("Spare: {}\n", as_text(spare));
+  for (const Json& spare : list(data, "spares"))
+    lines += fmt::format("Spare: {}\n", as_text(spare));
   for (const Json& outage : list(data, "outages")) {
     const std::string& obstacle = text(outage, "obstacle");
     lines += fmt::format("Offline: {}: ", text(outage, "brick"));
-    lines += obstacle.empty() ? fmt::format("waiting, {} of {} seconds\n",
-                                            number(outage, "offline_s"), number(data, "spare_after_s"))
-                              : fmt::format("not replaced: {}\n", obstacle);
+    lines += obstacle.empty()
+                 ? fmt::format("waiting, {} of {} seconds\n", number(outage, "offline_s"),
+                               number(data, "spare_after_s"))
+                 : fmt::format("not replaced: {}\n", obstacle);
   }
   return success(lines);
 }

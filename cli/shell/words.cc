@@ -77,8 +77,8 @@ std::vector<std::string> WordTree::completions(Args before, std::string_view pre
 
 WordTree::WordTree() {
   for (const std::span<const Command> group :
-       {doctor_commands(), global_commands(), peer_commands(), peer_setting_commands(), snapshot_commands(),
-        system_commands(), volume_bitrot_commands(), volume_brick_commands(),
+       {doctor_commands(), global_commands(), peer_commands(), peer_setting_commands(),
+        snapshot_commands(), system_commands(), volume_bitrot_commands(), volume_brick_commands(),
         volume_feature_commands(), volume_heal_commands(), volume_lifecycle_commands(),
         volume_option_commands(), volume_profile_commands(), volume_maintenance_commands(),
         volume_spare_commands(), volume_view_commands(), volume_quota_commands()})

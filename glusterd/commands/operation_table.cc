@@ -16,7 +16,7 @@ const Operation* find_operation(std::string_view name) {
       export_operations,         doctor_operations,
       snapshot_operations,       volume_bitrot_operations,
       volume_quota_operations,   peer_setting_operations,
-      spare_operations, event_operations,
+      spare_operations,          event_operations,
   };
   for (const Group group : groups)
     for (const Operation& operation : group())

@@ -41,8 +41,11 @@ Outcome<Json> list_peer_labels(Services& services, const Fields&) {
   Json nodes = Json::array();
   const auto add = [&](const Gfid& uuid, const std::string& name) {
     const NodeSettings node = state.settings.of_node(uuid);
-    nodes.push_back(
-        {{"uuid", uuid.text()}, {"hostname", name}, {"rack", node.rack}, {"zone", node.zone}, {"maintenance", node.is_in_maintenance}});
+    nodes.push_back({{"uuid", uuid.text()},
+                     {"hostname", name},
+                     {"rack", node.rack},
+                     {"zone", node.zone},
+                     {"maintenance", node.is_in_maintenance}});
   };
   for (const Pool::Node& node : services.pool.others()) add(node.contact.uuid, node.name());
   add(state.node, "localhost");

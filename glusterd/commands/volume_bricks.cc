@@ -279,7 +279,7 @@ Outcome<Json> numberless(Services& services, const Fields& fields) {
 }  // namespace
 
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
- const std::function<Command()>& to_commit) {
+                           const std::function<Command()>& to_commit) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
   const bool is_replicated = before.type == VolumeType::replicate;

@@ -22,13 +22,13 @@ void check_spares(Services& services, Findings& findings) {
       if (!services.bricks.is_local(spare)) continue;
       const Outcome<DirectoryFacts> facts = services.spares.examine(record.volume, spare.path);
       if (facts && facts->is_reserved && facts->is_empty) continue;
-      findings.problem("spares",
-                       fmt::format("the spare {} of volume {} is unusable: {}", brick_name(spare),
-                                   name,
-                                   !facts               ? facts.error().text
-                                   : facts->is_reserved ? std::string("it is not empty")
-                                                        : std::string("it lacks the volume's id")),
-                       "Mount its disk, or remove the spare and add a new directory");
+      findings.problem(
+          "spares",
+          fmt::format("the spare {} of volume {} is unusable: {}", brick_name(spare), name,
+                      !facts               ? facts.error().text
+                      : facts->is_reserved ? std::string("it is not empty")
+                                           : std::string("it lacks the volume's id")),
+          "Mount its disk, or remove the spare and add a new directory");
     }
   }
   if (!state.settings.spares.empty())

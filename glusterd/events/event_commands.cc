@@ -44,7 +44,8 @@ Outcome<Webhook> read_webhook(const Fields& fields) {
   TRY(webhook.url, fields.text("url"));
   webhook.token = fields.text("token").value_or("");
   webhook.secret = fields.text("secret").value_or("");
-  if (const Result<Void> valid = check_url(webhook.url); !valid) return refuse(valid.error().detail);
+  if (const Result<Void> valid = check_url(webhook.url); !valid)
+    return refuse(valid.error().detail);
   TRY_VOID(check_credentials(webhook));
   return webhook;
 }

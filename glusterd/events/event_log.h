@@ -30,9 +30,8 @@ class EventLog {
   /// Records an event and passes it to the listener.
   void post(std::string name, std::map<std::string, std::string> fields) {
     if (recent_.size() == recent_max) recent_.pop_front();
-    recent_.push_back({.time_s = lane_.wall_time().sec,
-                       .name = std::move(name),
-                       .fields = std::move(fields)});
+    recent_.push_back(
+        {.time_s = lane_.wall_time().sec, .name = std::move(name), .fields = std::move(fields)});
     if (listener_) listener_(recent_.back());
   }
   /// The last events since glusterd started, oldest first.

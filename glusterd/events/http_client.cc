@@ -57,7 +57,8 @@ std::string host_of_url(const std::string& url) { return url_part(parse_url(url)
 
 Result<Void> HttpClient::post(const HttpPost& request) {
   static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  if (handle_ == nullptr && initialized == CURLE_OK) handle_.reset(curl_easy_init(), curl_easy_cleanup);
+  if (handle_ == nullptr && initialized == CURLE_OK)
+    handle_.reset(curl_easy_init(), curl_easy_cleanup);
   if (handle_ == nullptr) return fail(Errno::again, "glusterd", "cannot initialize libcurl");
   return offload([&] { return perform(request); });
 }

@@ -43,7 +43,8 @@ bool Outbox::send(const MakePost& make) {
     }
     if (is_closed_) return false;
     if (std::exchange(failure_, posted.error().detail) != posted.error().detail)
-      log_.warning("cannot post to the {} on {}: {}", policy_.kind, host_of_url(post.url), failure_);
+      log_.warning("cannot post to the {} on {}: {}", policy_.kind, host_of_url(post.url),
+                   failure_);
     if (!policy_.retries || posted.error() != Errno::again ||
         this_fiber::sleep_for(pause) == Wake::canceled)
       return false;

@@ -17,8 +17,8 @@ namespace ashlar::glusterd {
 namespace {
 
 constexpr std::string_view events_of_processes[] = {
-    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET",      "AFR_SUBVOLS_DOWN",
-    "AFR_SUBVOL_UP",   "BRICK_SLOW",     "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET",       "AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP",
+    "BRICK_SLOW",      "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
 
 std::string host_of_sender(const PeerAddress& sender) {
   return sender.host.empty() ? "localhost" : sender.host;
@@ -67,9 +67,10 @@ void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& s
     }
   }
   if (spans.empty()) return;
-  export_spans(record->volume,
-               id->brick.empty() ? "ashlar-client " + host_of_sender(sender) : "ashlar-brick " + id->brick,
-               spans);
+  export_spans(
+      record->volume,
+      id->brick.empty() ? "ashlar-client " + host_of_sender(sender) : "ashlar-brick " + id->brick,
+      spans);
 }
 
 void ReportProgram::export_spans(const Volume& volume, const std::string& service,

@@ -1,6 +1,6 @@
 // The RPC program that receives reports from clients, bricks and daemons. Anyone who may mount can
-// call it, so it accepts only known events of existing volumes, at a limited rate, and spans only of
-// volumes that are traced.
+// call it, so it accepts only known events of existing volumes, at a limited rate, and only the
+// spans of volumes that are traced.
 #pragma once
 
 #include <algorithm>

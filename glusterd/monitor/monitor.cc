@@ -80,7 +80,8 @@ void Monitor::close() {
 
 HttpReply Monitor::answer(std::string_view path) {
   if (path == "/metrics")
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_of(collect(), metrics_bytes_max, more_metrics_)};
+    return {.type = "text/plain; version=0.0.4; charset=utf-8",
+            .body = metrics_of(collect(), metrics_bytes_max, more_metrics_)};
   if (path != "/healthz") return {.status = 404, .body = "there are /metrics and /healthz\n"};
   const std::vector<std::string> problems = problems_of(collect());
   if (problems.empty()) return {.body = "ok\n"};

@@ -77,7 +77,8 @@ using MoreMetrics = std::function<void(MetricsText&)>;
 inline constexpr std::size_t metrics_bytes_max = std::size_t{8} << 20;
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.
-std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max = metrics_bytes_max, const MoreMetrics& more = {});
+std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max = metrics_bytes_max,
+                       const MoreMetrics& more = {});
 
 /// Returns one sentence for each problem. An empty list means that the node is healthy.
 std::vector<std::string> problems_of(const NodeFacts& facts);

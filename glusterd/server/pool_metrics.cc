@@ -31,7 +31,8 @@ void add_pool_metrics(MetricsText& out, const Services& services, const ReportPr
       services.webhooks.counts().sent);
   add("ashlar_webhook_events_dropped_total", "Events that were rejected, or found the queue full.",
       services.webhooks.counts().dropped);
-  add("ashlar_webhook_events_queued", "Events that wait for a webhook.", services.webhooks.queued());
+  add("ashlar_webhook_events_queued", "Events that wait for a webhook.",
+      services.webhooks.queued());
   add("ashlar_reports_dropped_total", "Events and spans of other processes that were discarded.",
       reports.dropped());
   add("ashlar_trace_posts_sent_total", "Batches of spans that a collector has accepted.",

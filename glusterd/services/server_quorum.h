@@ -48,7 +48,7 @@ class ServerQuorum {
   Bricks& bricks_;
   const Log log_{"management"};
   std::set<std::string> held_;  // volumes whose bricks wait for quorum
-  bool is_current_ = false;  // this node has caught up with the pool since it last had no quorum
+  bool is_current_ = false;     // this node has caught up with the pool since it last had no quorum
   bool is_woken_ = false;
   bool is_closing_ = false;
   Condition woken_;

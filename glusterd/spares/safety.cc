@@ -66,7 +66,8 @@ Outcome<Void> check_spare_fits(Services& services, const Volume& volume, const B
     return refuse("its node is in maintenance");
   TRY_VOID(check_replacement_place(services.cluster.state(), volume, lost, spare));
   TRY(const DirectoryFacts facts, examine_directory(services, volume, spare));
-  if (!facts.is_reserved) return refuse("its directory lacks the volume's id; is its disk mounted?");
+  if (!facts.is_reserved)
+    return refuse("its directory lacks the volume's id; is its disk mounted?");
   if (!facts.is_empty) return refuse("its directory is not empty");
   if (facts.bytes_free < bytes) return refuse("its file system has too little free space");
   return Void{};

@@ -160,6 +160,7 @@ using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
                  ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode, SetMaintenance, AddSpare, RemoveSpare, UseSpare, CatchUp, ChangeWebhook, SetEventOption>;
+                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode, SetMaintenance, AddSpare,
+                 RemoveSpare, UseSpare, CatchUp, ChangeWebhook, SetEventOption>;
 
 }  // namespace ashlar::glusterd

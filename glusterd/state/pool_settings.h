@@ -33,7 +33,7 @@ struct Webhook {
 inline constexpr std::size_t webhooks_max = 16;
 
 struct PoolSettings {
-  std::map<std::string, NodeSettings> nodes;  ///< By UUID.
+  std::map<std::string, NodeSettings> nodes;         ///< By UUID.
   std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
   std::vector<Webhook> webhooks;
   std::map<std::string, std::string> event_options;  ///< Those that were set.

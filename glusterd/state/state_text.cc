@@ -54,14 +54,16 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_ve
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks, event_options)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
+                                                event_options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddSpare, volume, brick, node_names)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveSpare, volume, brick)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CatchUp, node)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token, sets_secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token,
+                                                sets_secret)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetEventOption, name, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
                                                 quota_limits, has_quota_limits)
@@ -72,10 +74,15 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
-    "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
-    "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "label-node", "set-maintenance", "add-spare", "remove-spare", "use-spare", "catch-up", "change-webhook", "set-event-option"};
+    "create-volume",    "start-volume",         "stop-volume",
+    "delete-volume",    "add-bricks",           "remove-bricks",
+    "decommission",     "replace-brick",        "remove-thin-arbiter",
+    "delete-snapshot",  "set-options",          "reset-options",
+    "profile-volume",   "switch-granular-heal", "barrier-volume",
+    "reset-uuid",       "set-bitrot",           "switch-quota",
+    "set-quota-limits", "label-node",           "set-maintenance",
+    "add-spare",        "remove-spare",         "use-spare",
+    "catch-up",         "change-webhook",       "set-event-option"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -103,7 +110,8 @@ struct Common {
   PoolSettings settings;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
-                                                options_version, snapshots, deleted_snapshots, settings)
+                                                options_version, snapshots, deleted_snapshots,
+                                                settings)
 
 }  // namespace
 
@@ -138,7 +146,7 @@ std::string encode(const ClusterState& state) {
                               .options_version = state.options_version,
                               .snapshots = state.snapshots,
                               .deleted_snapshots = state.deleted_snapshots,
- .settings = state.settings});
+                              .settings = state.settings});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {

@@ -14,7 +14,8 @@ namespace ashlar::glusterd {
 Result<Void> Store::load_settings(ClusterState& state) {
   const std::string file = path("pool/settings.json");
   const Result<std::string> text = read_file(file);
-  if (!text && text.error() == Errno::noent) return ops_.is_journaled() ? Result<Void>() : import_webhooks(state);
+  if (!text && text.error() == Errno::noent)
+    return ops_.is_journaled() ? Result<Void>() : import_webhooks(state);
   Result<PoolSettings> settings =
       text ? decode_settings(*text, file) : Result<PoolSettings>(std::unexpect, text.error());
   if (settings) {
@@ -39,9 +40,10 @@ Result<Void> Store::import_webhooks(ClusterState& state) const {
   }
   for (const auto& entry : webhooks.items()) {
     const nlohmann::json& value = entry.value();
-    const Webhook webhook{.url = entry.key(),
-                          .token = value.is_string() ? value.get<std::string>() : text_in(value, "token"),
-                          .secret = text_in(value, "secret")};
+    const Webhook webhook{
+        .url = entry.key(),
+        .token = value.is_string() ? value.get<std::string>() : text_in(value, "token"),
+        .secret = text_in(value, "secret")};
     const Outcome<Void> valid = check_credentials(webhook);
     const Outcome<Change> added =
         valid ? state.apply(ChangeWebhook{.action = "add", .webhook = webhook})

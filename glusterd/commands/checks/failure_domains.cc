@@ -154,8 +154,8 @@ Outcome<Void> check_fresh_bricks(const ClusterState& state, const Volume& volume
   const bool is_about_hosts = text.ends_with(' ');  // GlusterFS's text, which mentions 'force'
   const std::vector<std::string> order = BrickOrder(state, volume, fresh).make_safe();
   if (!order.empty())
-    text += fmt::format("{}This order would do: {}", is_about_hosts ? "" : " ",
-                        fmt::join(order, " "));
+    text +=
+        fmt::format("{}This order would do: {}", is_about_hosts ? "" : " ", fmt::join(order, " "));
   else if (!is_about_hosts)
     text += fmt::format(" Use bricks in more {}s, or append 'force' to accept the risk.",
                         failure_domain(state));

@@ -58,7 +58,8 @@ TEST_F(Events, OnlyRootSeesWebhooksAndNobodySeesTheirSecrets) {
 TEST(WebhookUrl, IsHttpOrHttps) {
   EXPECT_TRUE(check_url("http://example.invalid/a"));
   EXPECT_TRUE(check_url("https://example.invalid:8443"));
-  for (const char* url : {"", "example.invalid", "file:///run/a", "ftp://example.invalid", "http://"})
+  for (const char* url :
+       {"", "example.invalid", "file:///run/a", "ftp://example.invalid", "http://"})
     EXPECT_FALSE(check_url(url)) << url;
 }
 

@@ -32,7 +32,8 @@ class SpareState : public testing::Test {
 };
 
 TEST_F(SpareState, OneCommandReplacesTheBrickAndConsumesTheSpare) {
-  const Outcome<Change> change = state_.apply(*decode_command(encode(Command(use("/c", "/spare1")))));
+  const Outcome<Change> change =
+      state_.apply(*decode_command(encode(Command(use("/c", "/spare1")))));
   ASSERT_TRUE(change);
   EXPECT_TRUE(change->settings);
   EXPECT_EQ(state_.find("v")->volume.bricks[2].path, "/spare1");

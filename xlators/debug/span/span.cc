@@ -74,7 +74,8 @@ class SpanXlator final : public EveryFopXlator<SpanXlator> {
   };
 
   bool is_drawn() const {
-    return options_.sample > 0 && lane().random() % static_cast<std::uint64_t>(options_.sample) == 0;
+    return options_.sample > 0 &&
+           lane().random() % static_cast<std::uint64_t>(options_.sample) == 0;
   }
 
   Started begin(Call& call, const Inode* inode) const {
@@ -97,7 +98,8 @@ class SpanXlator final : public EveryFopXlator<SpanXlator> {
     std::map<std::string, std::string> fields = {
         {"trace", std::to_string(started.id >> trace::span_bits)},
         {"id", span_id(options_.scope, started.id)},
-        {"start_ns", std::to_string(started.wall_time.sec * 1'000'000'000 + started.wall_time.nsec)},
+        {"start_ns",
+         std::to_string(started.wall_time.sec * 1'000'000'000 + started.wall_time.nsec)},
         {"duration_ns", std::to_string((lane().now() - started.lane_time).count())},
         {"fop", std::string(fop_name)},
         {"xlator", name()},
