@@ -12,6 +12,7 @@
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/events/event_log.h"
 #include "glusterd/events/webhooks.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/quota/quotas.h"
@@ -23,6 +24,7 @@
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
+#include "glusterd/snapshots/snapshots.h"
 #include "glusterd/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
@@ -44,6 +46,8 @@ struct Services {
   ServerQuorum& quorum;
   SelfHeal& self_heal;
   Rebalances& rebalances;
+  Snapshots& snapshots;
+  GeorepSupervisor& georep;
   Quotas& quotas;
   Spares& spares;
   Monitor& monitor;
@@ -82,10 +86,13 @@ std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
+std::span<const Operation> georep_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> peer_setting_operations();
-std::span<const Operation> snapshot_operations();
+std::span<const Operation> snapshot_change_operations();
+std::span<const Operation> snapshot_config_operations();
+std::span<const Operation> snapshot_view_operations();
 std::span<const Operation> spare_operations();
 std::span<const Operation> event_operations();
 std::span<const Operation> get_state_operations();

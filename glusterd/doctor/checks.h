@@ -13,8 +13,16 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
 void check_space(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks that local bricks have no corrupted files, and that their scrubbers keep up.
 void check_checksums(const NodeFacts& facts, Findings& findings);
+/// Checks that local bricks can write their change journals, and that these are large enough.
+void check_journals(const NodeFacts& facts, Findings& findings);
 /// Checks that the usage of volumes with quota is known and below the soft limits.
 void check_quota(Services& services, Findings& findings);
+/// Checks that snapshot schedules keep up, and that local bricks serve and remove snapshots.
+void check_snapshots(Services& services, Findings& findings);
+/// Checks that the recycle bins expire, and only by age.
+void check_recycle(const NodeFacts& facts, Findings& findings);
+/// Checks that geo-replication sessions run and keep up, and that local receivers run.
+void check_georep(Services& services, Findings& findings);
 /// Checks that no rack or zone holds too many bricks of a set.
 void check_failure_domains(const ClusterState& state, Findings& findings);
 /// Checks that volumes have spares left, and that this node's spares are usable.

@@ -44,7 +44,7 @@ ProfileFacts profile_of(const Json& answer) {
 
 Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
                  SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum,
-                 const Quotas& quotas)
+                 const Quotas& quotas, const GeorepSupervisor& georep)
     : lane_(lane),
       settings_(settings),
       cluster_(cluster),
@@ -54,6 +54,7 @@ Monitor::Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& p
       rebalances_(rebalances),
       quorum_(quorum),
       quotas_(quotas),
+      georep_(georep),
       disks_(lane),
       server_(lane, [this](std::string_view path) { return answer(path); }) {}
 
@@ -100,7 +101,11 @@ NodeFacts Monitor::collect() {
   collect_disks(facts);
   ask_for_profiles(facts);
   ask_for_checksums(facts);
+  ask_for_journals(facts);
+  if (recycle_daemons_ != nullptr) facts.recycle_bins = collect_recycle_facts(*recycle_daemons_);
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
+  facts.snapshots = snapshot_facts(cluster_.state());
+  facts.georep_workers = georep_.workers();
   latest_ = std::move(facts);
   collected_at_ = lane_.now();
   return latest_;
@@ -141,6 +146,26 @@ void Monitor::collect_disks(NodeFacts& facts) {
   for (const BrickFacts& brick : facts.bricks) paths.push_back(brick.path);
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(paths, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
+}
+
+void Monitor::ask_for_journals(NodeFacts& facts) {
+  parallel(facts.bricks, [this](BrickFacts& brick) {
+    const VolumeRecord* record = cluster_.state().find(brick.volume);
+    if (record == nullptr || !is_enabled(record->volume, "changelog.changelog")) return Void{};
+    const Brick* found = find_brick(record->volume, brick.name);
+    BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
+    if (process == nullptr) return Void{};
+    const Result<Json> status =
+        process->ask(msg::brick_status, {{"what", "journal"}}, brick_timeout);
+    if (!status) return Void{};
+    brick.journal = {.is_failing = number_in(*status, "failing") != 0,
+                     .records = number_in(*status, "records"),
+                     .gaps = number_in(*status, "gaps"),
+                     .bytes = number_in(*status, "bytes"),
+                     .bytes_max = number_in(*status, "bytes_max"),
+                     .age_s = number_in(*status, "age_s")};
+    return Void{};
+  });
 }
 
 void Monitor::ask_for_checksums(NodeFacts& facts) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
 #include "glusterd/monitor/node_facts.h"
@@ -20,8 +21,11 @@ class Monitor {
  public:
   /// The arguments must outlive this object.
   Monitor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas);
+          SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas,
+          const GeorepSupervisor& georep);
 
+  /// Also reports on these recycle daemons, which must outlive this object.
+  void watch_recycle(const VolumeDaemons& daemons) { recycle_daemons_ = &daemons; }
   /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
   /// errors  as listen_transport
   Result<Void> listen();
@@ -40,6 +44,7 @@ class Monitor {
   void collect_disks(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
+  void ask_for_journals(NodeFacts& facts);
 
   Lane& lane_;
   const Settings& settings_;
@@ -50,6 +55,8 @@ class Monitor {
   Rebalances& rebalances_;
   ServerQuorum& quorum_;
   const Quotas& quotas_;
+  const GeorepSupervisor& georep_;
+  const VolumeDaemons* recycle_daemons_ = nullptr;
   DiskWatch disks_;
   HttpServer server_;
   MoreMetrics more_metrics_;

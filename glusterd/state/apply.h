@@ -17,6 +17,16 @@ Outcome<Change> apply_command(ClusterState& state, const Decommission& command);
 Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveThinArbiter& command);
 Outcome<Change> apply_command(ClusterState& state, const DeleteSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const BeginSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishClone& command);
+Outcome<Change> apply_command(ClusterState& state, const EndCapture& command);
+Outcome<Change> apply_command(ClusterState& state, const DropSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const ActivateSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& command);
+Outcome<Change> apply_command(ClusterState& state, const FinishSnapshotBricks& command);
+Outcome<Change> apply_command(ClusterState& state, const ConfigureSnapshots& command);
+Outcome<Change> apply_command(ClusterState& state, const ScheduleSnapshots& command);
 Outcome<Change> apply_command(ClusterState& state, const SetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command);
 Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command);
@@ -25,6 +35,7 @@ Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command)
 Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
+Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command);
 Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
 Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command);
 Outcome<Change> apply_command(ClusterState& state, const AddSpare& command);
@@ -38,6 +49,9 @@ Outcome<Change> apply_command(ClusterState& state, const SetEventOption& command
 /// it changed the state.
 bool drop_used_spares(ClusterState& state);
 
+/// errors  the change switches off an option that geo-replication needs
+Outcome<Void> check_georep_options(const VolumeRecord& before, const VolumeRecord& after);
+
 /// errors  the volume is not started, or bitrot is not as `must_be_on` says
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);
 bool is_scrub_paused(const Volume& volume);
@@ -45,6 +59,14 @@ bool is_scrub_paused(const Volume& volume);
 Outcome<Change> apply_command(ClusterState& state, const ResetUuid& command);
 
 Outcome<Void> check_quota_is_enabled(const Volume& volume);
+
+/// A snapshot or clone of the volume that is being captured, or the volume itself as such a clone.
+const Snapshot* unfinished_capture(const ClusterState& state, const std::string& volume);
+/// errors  the volume's bricks hold snapshots or clones, so it must not be deleted
+Outcome<Void> check_has_no_snapshots(const ClusterState& state, const Volume& volume);
+
+/// errors  a volume cannot have this name
+Outcome<Void> check_volume_name(const std::string& name);
 
 // Checks for both volume creation and expansion. Their errors use GlusterFS's texts.
 

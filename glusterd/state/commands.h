@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/georep.h"
 #include "glusterd/state/pool_settings.h"
 #include "glusterd/state/quota_limit.h"
+#include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -158,9 +160,12 @@ struct ResetUuid {
 
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
-                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits, LabelNode, SetMaintenance, AddSpare,
-                 RemoveSpare, UseSpare, CatchUp, ChangeWebhook, SetEventOption>;
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
+                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
+                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
+                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
+                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
+                 SetMaintenance, AddSpare, RemoveSpare, UseSpare, CatchUp, ChangeWebhook,
+                 SetEventOption>;
 
 }  // namespace ashlar::glusterd

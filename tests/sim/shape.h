@@ -27,7 +27,9 @@ struct Shape {
   std::size_t redundancy = 0;  ///< So many of them may be lost where they have fragments.
   bool grows = false;          ///< Groups join and leave, and files move meanwhile.
   bool is_sharded = false;
+  bool has_bin = false;        ///< Clients keep what they delete in the recycle bin.
   bool has_bad_disks = false;  ///< And clocks.
+  bool has_quota = false;      ///< Bricks account for usage. There are no limits.
   bool has_links = false;      ///< Files of replicas get further names.
   bool has_shares = false;     ///< Several processes move files at once.
   /// optimistic-change-log is on, as by default, also where clients are killed.
@@ -42,6 +44,7 @@ struct Shape {
   Guarantee guarantee = Guarantee::crashes;
   /// The clients' performance.delegations. Empty: the graphs lack these translators.
   std::string delegations = {};
+  bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

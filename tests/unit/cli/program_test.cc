@@ -66,7 +66,7 @@ TEST(Options, AreNotLookedForInGeoReplicationConfig) {
       run({"volume", "geo-replication", "v", "h::s", "config", "rsync-options", "--xml"},
           {refusal("no")});
   ASSERT_EQ(ran.requests.size(), 1U);
-  EXPECT_EQ(ran.requests[0].args.at("words").back(), "--xml");
+  EXPECT_EQ(ran.requests[0].args.at("value"), "--xml");
 }
 
 TEST(Options, ShowPlacesAndHelp) {
@@ -162,9 +162,11 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "peer accept [<HOSTNAME>]", "peer probe <HOSTNAME> token <TOKEN>",
       "peer replace <HOSTNAME> [token <TOKEN>]", "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
+      "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
-      "volume set {help|help-xml}"};
+      "volume geo-replication <VOLNAME> accept <NAMES> [force]",
+      "volume geo-replication <VOLNAME> promote [force]", "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",
@@ -178,6 +180,11 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   all.insert(all.end(), quota.begin(), quota.end());
   all.insert(all.end(), volume.begin(), volume.end());
   all.emplace_back("volume bitrot <VOLNAME> accept <PATH>");
+  const std::vector<std::string> snapshot = {
+      "snapshot diff <snapname> <snapname>",
+      "snapshot schedule [<volname> [off | every <interval> keep "
+      "{last|hourly|daily|weekly|monthly} <count> ...]]"};
+  all.insert(all.end(), snapshot.begin(), snapshot.end());
   all.insert(all.end(), global.begin(), global.end());
   expect_help_syntax("help-all.txt", all);
   expect_help_syntax("peer-help.txt", peer);
@@ -187,7 +194,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "system:: export-classic <directory>"});
   expect_help_syntax("bitrot-help.txt", {"volume bitrot <VOLNAME> accept <PATH>"});
   expect_help_syntax("quota-help.txt", quota);
-  expect_help_syntax("snapshot-help.txt");
+  expect_help_syntax("snapshot-help.txt", snapshot);
 }
 
 TEST(Help, ListsEveryCommandOfTheGrammarAndNoOther) {

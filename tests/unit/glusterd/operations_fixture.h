@@ -42,8 +42,11 @@ struct Parts {
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
+        snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
+        georep(lane, settings, cluster, pool, portmap),
         quotas(lane, cluster, pool, bricks),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
+        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas,
+                georep),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
         handshake(settings, cluster),
@@ -60,6 +63,8 @@ struct Parts {
                  .quorum = quorum,
                  .self_heal = self_heal,
                  .rebalances = rebalances,
+                 .snapshots = snapshots,
+                 .georep = georep,
                  .quotas = quotas,
                  .spares = spares,
                  .monitor = monitor,
@@ -73,9 +78,11 @@ struct Parts {
     monitor.close();
     pool.close();
     orphan_rollback.close();
+    snapshots.close();
     hooks.stop();
     self_heal.close();
     rebalances.close();
+    georep.close();
     quotas.close();
     spares.close();
     bricks.disconnect();
@@ -95,6 +102,8 @@ struct Parts {
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;
+  Snapshots snapshots;
+  GeorepSupervisor georep;
   Quotas quotas;
   Spares spares;
   Monitor monitor;
