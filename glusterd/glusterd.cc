@@ -10,7 +10,7 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
-#include "glusterd/events/state_events.h"
+#include "glusterd/commands/events/state_events.h"
 #include "glusterd/server/pool_metrics.h"
 #include "volfiles/option_value.h"
 

@@ -17,7 +17,7 @@
 #include "glusterd/services/recycle_daemon.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/services/snapshot_daemon.h"
-#include "glusterd/spares/spares.h"
+#include "glusterd/commands/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 

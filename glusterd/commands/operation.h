@@ -25,7 +25,7 @@
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
 #include "glusterd/snapshots/snapshots.h"
-#include "glusterd/spares/spares.h"
+#include "glusterd/commands/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"

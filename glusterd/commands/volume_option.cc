@@ -9,7 +9,7 @@
 #include "glusterd/commands/operation.h"
 #include "glusterd/commands/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/spares/safety.h"
+#include "glusterd/commands/spares/safety.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/option_input.h"

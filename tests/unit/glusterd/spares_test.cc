@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "fixtures.h"
-#include "glusterd/spares/safety.h"
+#include "glusterd/commands/spares/safety.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 

@@ -1,5 +1,5 @@
 // Derives events from the differences between two observations of the node.
-#include "glusterd/events/state_events.h"
+#include "glusterd/commands/events/state_events.h"
 
 #include <chrono>
 #include <map>

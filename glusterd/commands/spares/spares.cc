@@ -1,5 +1,5 @@
 // The leader's loop, which times outages and starts replacements, and the examination of disks.
-#include "glusterd/spares/spares.h"
+#include "glusterd/commands/spares/spares.h"
 
 #include <fmt/format.h>
 #include <sys/xattr.h>
@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/spares/node_questions.h"
-#include "glusterd/spares/safety.h"
+#include "glusterd/commands/spares/node_questions.h"
+#include "glusterd/commands/spares/safety.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {

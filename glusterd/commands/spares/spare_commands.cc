@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "glusterd/commands/new_bricks.h"
-#include "glusterd/spares/node_questions.h"
-#include "glusterd/spares/safety.h"
+#include "glusterd/commands/spares/node_questions.h"
+#include "glusterd/commands/spares/safety.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -1,5 +1,5 @@
 // Checks the volume, the remaining bricks and the spares before an automatic replacement.
-#include "glusterd/spares/safety.h"
+#include "glusterd/commands/spares/safety.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "glusterd/commands/checks/failure_domains.h"
-#include "glusterd/spares/node_questions.h"
+#include "glusterd/commands/spares/node_questions.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 

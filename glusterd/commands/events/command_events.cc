@@ -1,5 +1,5 @@
 // The table that maps operations and their arguments to GlusterFS's events and fields.
-#include "glusterd/events/command_events.h"
+#include "glusterd/commands/events/command_events.h"
 
 #include <algorithm>
 #include <array>

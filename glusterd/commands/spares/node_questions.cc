@@ -1,5 +1,5 @@
 // Sends and serves the operation volume-spare-node.
-#include "glusterd/spares/node_questions.h"
+#include "glusterd/commands/spares/node_questions.h"
 
 #include <fmt/format.h>
 
