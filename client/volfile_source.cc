@@ -313,7 +313,9 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
-  if (is_client(arguments)) add_span_xlators(spec);
+  // The daemons and tools walk their graphs, and expect the translators that the volfile names.
+  if (!arguments.mount_point.empty() || arguments.process_name.starts_with("gfapi"))
+    add_span_xlators(spec);
   return spec;
 }
 

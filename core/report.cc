@@ -4,8 +4,6 @@
 #include <mutex>
 #include <utility>
 
-#include "core/check.h"
-
 namespace ashlar {
 namespace {
 
@@ -36,12 +34,14 @@ void post_event(const Lane& lane, std::string name, std::map<std::string, std::s
 ReportSink::ReportSink(const Lane& lane, std::function<void(Report)> receive)
     : lane_(lane), receive_(std::move(receive)) {
   const std::lock_guard lock(sink_table().mutex);
-  check(sink_table().by_lane.emplace(&lane, &receive_).second, "a lane has one report sink");
+  sink_table().by_lane.emplace(&lane, &receive_);
 }
 
 ReportSink::~ReportSink() {
   const std::lock_guard lock(sink_table().mutex);
-  sink_table().by_lane.erase(&lane_);
+  const auto found = sink_table().by_lane.find(&lane_);
+  if (found != sink_table().by_lane.end() && found->second == &receive_)
+    sink_table().by_lane.erase(found);
 }
 
 }  // namespace ashlar

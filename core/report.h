@@ -20,7 +20,8 @@ struct Report {
 /// fields  glusterd adds "volume"
 void post_event(const Lane& lane, std::string name, std::map<std::string, std::string> fields);
 
-/// Receives the reports that are posted on a lane, as long as it exists. A lane has at most one.
+/// Receives the reports that are posted on a lane, as long as it exists. It receives none if the
+/// lane already has a sink.
 class ReportSink {
  public:
   /// `receive` is called on the lane and must not suspend.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/implicit_xlators.h"
 #include "client/span_xlators.h"
 #include "glusterfsd/admin/brick_files.h"
 #include "protocol/trace.h"
@@ -12,7 +13,10 @@
 namespace ashlar {
 
 Result<Void> BrickSpans::follow(Graph& graph, XlatorLoader& loader) {
-  const bool is_on = trace_sample(graph.spec()) > 0;
+  // Other servers, such as the receiver of geo-replication, compare their child with the sender of
+  // an event.
+  const bool is_on =
+      trace_sample(graph.spec()) > 0 && find_type(graph.spec(), "storage/posix") != nullptr;
   if (is_on && splices_.empty()) {
     TRY(const XlatorModule* module, loader.find("debug/span"));
     const std::int64_t scope =
@@ -26,8 +30,7 @@ Result<Void> BrickSpans::follow(Graph& graph, XlatorLoader& loader) {
       const OptionMap options = {
           {"scope", std::to_string(scope)},
           {"parent-scope", std::to_string(splices_.empty() ? trace::client_scope : scope)}};
-      Setup setup{
-          .graph = &graph, .lane = &graph.lane(), .index = child->index(), .children = {child}};
+      Setup setup{.graph = &graph, .lane = &graph.lane(), .children = {child}};
       TRY(std::unique_ptr<Xlator> span, module->make(std::move(setup), options));
       // The vector is constant, but its elements are not.
       splices_.push_back({.parents_pointer = const_cast<Xlator**>(parent->children().data()),

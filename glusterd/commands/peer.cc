@@ -90,6 +90,12 @@ Outcome<Json> detach(Services& services, const Fields& fields) {
   const std::optional<Pool::Node> node = services.pool.find_host(host);
   if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);
   TRY_VOID(services.pool.detach(*node, force));
+  const PoolSettings& settings = services.cluster.state().settings;
+  // A pool with older nodes has neither, and would refuse the command.
+  if (settings.nodes.empty() && settings.spares.empty()) return Json::object();
+  if (const auto dropped = services.cluster.commit(ForgetNode{node->contact.uuid}); !dropped)
+    return refuse(fmt::format("{} is detached, but its labels and spares are still listed: {}",
+                              host, dropped.error().text));
   return Json::object();
 }
 

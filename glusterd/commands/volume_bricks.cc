@@ -8,6 +8,7 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/commands/peer.h"
+#include "glusterd/commands/spares/safety.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 
@@ -202,7 +203,10 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
+  const Volume before = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
+  TRY_VOID(check_can_be_stopped(services, before, old));
+  TRY_VOID(services.cluster.preview(command));  // the checks have suspended
   TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
   return replaced_with(services, "replace-brick commit force", old, command.target);
 }

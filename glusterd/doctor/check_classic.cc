@@ -112,6 +112,13 @@ Findings check_classic(const std::string& working_directory) {
   if (!state->peers.empty())
     findings.good("peers",
                   fmt::format("peers to probe again after the move: {}", state->peers.size()));
+  if (!state->settings.webhooks.empty())
+    findings.warning(
+        "webhooks",
+        fmt::format("webhooks that carry over: {}. Ashlar posts fewer kinds of events, "
+                    "and verifies the certificates of HTTPS servers",
+                    state->settings.webhooks.size()),
+        "Check the list of events in the guide, and disable glustereventsd");
   check_inherited_options(*state, findings);
   for (const auto& [name, record] : state->volumes)
     check_classic_volume(working_directory, *state, record, findings);

@@ -20,14 +20,14 @@ void check_spares(Services& services, Findings& findings) {
                        fmt::format("Run 'gluster volume spare {} add HOST:/PATH'", name));
     for (const Brick& spare : spares) {
       if (!services.bricks.is_local(spare)) continue;
-      const Outcome<DirectoryFacts> facts = services.spares.examine(record.volume, spare.path);
+      const Outcome<DirectoryFacts> facts = services.spares.examine(spare.path);
       if (facts && facts->is_reserved && facts->is_empty) continue;
       findings.problem(
           "spares",
           fmt::format("the spare {} of volume {} is unusable: {}", brick_name(spare), name,
                       !facts               ? facts.error().text
                       : facts->is_reserved ? std::string("it is not empty")
-                                           : std::string("it lacks the volume's id")),
+                                           : std::string("it has no volume id")),
           "Mount its disk, or remove the spare and add a new directory");
     }
   }

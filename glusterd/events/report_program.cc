@@ -17,8 +17,9 @@ namespace ashlar::glusterd {
 namespace {
 
 constexpr std::string_view events_of_processes[] = {
-    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET",       "AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP",
-    "BRICK_SLOW",      "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+    "AFR_QUORUM_FAIL",      "AFR_QUORUM_MET",  "AFR_SUBVOLS_DOWN",          "AFR_SUBVOL_UP",
+    "AFR_SPLIT_BRAIN",      "BITROT_BAD_FILE", "POSIX_HEALTH_CHECK_FAILED", "BRICK_SLOW",
+    "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
 
 std::string host_of_sender(const PeerAddress& sender) {
   return sender.host.empty() ? "localhost" : sender.host;
@@ -67,6 +68,10 @@ void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& s
     }
   }
   if (spans.empty()) return;
+  if (!span_batches_.admit(lane_.now())) {
+    dropped_ += spans.size();
+    return;
+  }
   export_spans(
       record->volume,
       id->brick.empty() ? "ashlar-client " + host_of_sender(sender) : "ashlar-brick " + id->brick,

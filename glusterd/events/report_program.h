@@ -1,6 +1,6 @@
 // The RPC program that receives reports from clients, bricks and daemons. Anyone who may mount can
-// call it, so it accepts only known events of existing volumes, at a limited rate, and only the
-// spans of volumes that are traced.
+// call it, so it accepts only known events of existing volumes and the spans of volumes that are
+// traced, both at a limited rate.
 #pragma once
 
 #include <algorithm>
@@ -65,6 +65,7 @@ class ReportProgram final : public Program {
   // Root on this node has a limit of its own, so that clients cannot crowd out its daemons.
   RateLimit from_root_{std::chrono::milliseconds(100), 1000};
   RateLimit from_others_{std::chrono::seconds(1), 100};
+  RateLimit span_batches_{std::chrono::milliseconds(5), 1000};
   std::uint64_t dropped_ = 0;
   Outbox::Counts trace_posts_;
   Outbox traces_{{.kind = "trace collector", .queued_max = 64, .retries = false}, trace_posts_};

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -13,6 +14,8 @@ namespace {
 // The time that nodes get to connect after glusterd starts. Running bricks are left alone during
 // it, so that a restart of glusterd does not stop them.
 constexpr Nanos startup_grace = std::chrono::seconds(10);
+// How long the bricks of a volume without spares wait for the pool's configuration at startup.
+constexpr Nanos configuration_wait = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -37,7 +40,7 @@ bool ServerQuorum::is_met() const {
 
 bool ServerQuorum::may_start(const Volume& volume) {
   if (allows(volume) && !may_be_outdated(volume)) return true;
-  if (held_.insert(volume.name).second)
+  if (held_.insert(volume.name).second && !allows(volume))
     log_.warning(
         "server quorum is not met: the bricks of volume {} start on this node when enough peers "
         "are connected",
@@ -47,7 +50,8 @@ bool ServerQuorum::may_start(const Volume& volume) {
 }
 
 bool ServerQuorum::may_be_outdated(const Volume& volume) const {
-  return !is_current_ && spare_after(volume).count() > 0 && !pool_.others().empty();
+  if (is_current_ || pool_.others().empty()) return false;
+  return spare_after(volume).count() > 0 || (is_starting_ && set_size(volume) > 1);
 }
 
 // Returns false if it must be repeated. See docs/internals/spares.md.
@@ -59,15 +63,36 @@ bool ServerQuorum::catch_up() {
   return is_current_;
 }
 
+// Bricks must also start on a node that stays alone, so this wait ends.
+void ServerQuorum::release_at_startup() {
+  const Nanos deadline = lane_.now() + configuration_wait;
+  while (!held_.empty() && !is_current_ && lane_.now() < deadline &&
+         check_pool_version(cluster_.state(), CatchUp{})) {
+    catch_up();
+    woken_.wait_until([this] { return is_current_ || is_closing_; },
+                      lane_.now() + std::chrono::milliseconds(50));
+    if (is_closing_) return;
+  }
+  is_starting_ = false;
+  for (const Volume& volume : started_volumes())
+    if (allows(volume)) apply(volume);
+}
+
+std::vector<Volume> ServerQuorum::started_volumes() const {
+  std::vector<Volume> volumes;
+  for (const auto& [name, record] : cluster_.state().volumes)
+    if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
+  return volumes;
+}
+
 void ServerQuorum::supervise() {
-  woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + startup_grace);
+  const Nanos grace_end = lane_.now() + startup_grace;
+  release_at_startup();
+  woken_.wait_until([this] { return is_closing_ || is_met(); }, grace_end);
   while (!is_closing_) {
     is_woken_ = false;
     const Nanos retry_at = catch_up() ? never : lane_.now() + std::chrono::seconds(1);
-    std::vector<Volume> volumes;
-    for (const auto& [name, record] : cluster_.state().volumes)
-      if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
-    for (const Volume& volume : volumes) apply(volume);
+    for (const Volume& volume : started_volumes()) apply(volume);
     woken_.wait_until([this] { return is_woken_ || is_closing_; }, retry_at);
   }
 }
@@ -83,7 +108,9 @@ void ServerQuorum::apply(const Volume& volume) {
     log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
     bricks_.stop_local(volume, here);
   } else if (!may_be_outdated(volume) && held_.erase(volume.name) > 0) {
-    log_.info("server quorum is regained: starting this node's bricks of volume {}", volume.name);
+    log_.info("{}: starting this node's bricks of volume {}",
+              is_wanted(volume) ? "server quorum is regained" : "the wait for the pool has ended",
+              volume.name);
     // start_local() logs each brick that fails to start.
     (void)bricks_.start_local(volume, here, false);
   }

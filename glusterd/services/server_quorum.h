@@ -1,9 +1,11 @@
 // Server quorum. The bricks of a volume with cluster.server-quorum-type=server run only while their
-// node reaches enough of the pool, so a partitioned minority accepts no writes.
+// node reaches enough of the pool, so a partitioned minority accepts no writes. A node that returns
+// also holds its bricks until it knows that they have not been replaced.
 #pragma once
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/bricks.h"
@@ -37,9 +39,11 @@ class ServerQuorum {
   void close();
 
  private:
-  /// Whether a spare may have replaced a brick of this node without its knowledge.
+  /// Whether a brick of this node may have been replaced without its knowledge.
   bool may_be_outdated(const Volume& volume) const;
   bool catch_up();
+  void release_at_startup();
+  std::vector<Volume> started_volumes() const;
   void apply(const Volume& volume);
 
   Lane& lane_;
@@ -49,6 +53,7 @@ class ServerQuorum {
   const Log log_{"management"};
   std::set<std::string> held_;  // volumes whose bricks wait for quorum
   bool is_current_ = false;     // this node has caught up with the pool since it last had no quorum
+  bool is_starting_ = true;
   bool is_woken_ = false;
   bool is_closing_ = false;
   Condition woken_;

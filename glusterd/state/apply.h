@@ -38,6 +38,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
 Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command);
 Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
 Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command);
+Outcome<Change> apply_command(ClusterState& state, const ForgetNode& command);
 Outcome<Change> apply_command(ClusterState& state, const AddSpare& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveSpare& command);
 Outcome<Change> apply_command(ClusterState& state, const UseSpare& command);

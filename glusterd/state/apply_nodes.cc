@@ -40,4 +40,16 @@ Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command
   return Change{.settings = true};
 }
 
+Outcome<Change> apply_command(ClusterState& state, const CatchUp& command) {
+  ++state.settings.nodes[command.node.text()].catch_ups;
+  return Change{.settings = true};
+}
+
+Outcome<Change> apply_command(ClusterState& state, const ForgetNode& command) {
+  state.settings.nodes.erase(command.node.text());
+  for (auto& [volume, spares] : state.settings.spares)
+    std::erase_if(spares, [&](const Brick& spare) { return spare.node == command.node; });
+  return Change{.settings = true};
+}
+
 }  // namespace ashlar::glusterd

@@ -27,15 +27,16 @@ bool overlaps_any(const Brick& brick, const std::vector<Brick>& others) {
                              [&](const Brick& other) { return directories_overlap(brick, other); });
 }
 
-Outcome<Void> check_is_spare(const ClusterState& state, const std::string& volume,
-                             const std::string& brick) {
-  const std::vector<Brick> spares = state.settings.spares_of(volume);
-  if (std::ranges::find(spares, brick, brick_name) != spares.end()) return Void{};
-  return refuse(fmt::format("{0} is not a spare of volume {1}; see 'gluster volume spare {1} list'",
-                            brick, volume));
-}
-
 }  // namespace
+
+Outcome<Brick> find_spare(const ClusterState& state, const std::string& volume,
+                          const std::string& name) {
+  const std::vector<Brick> spares = state.settings.spares_of(volume);
+  const auto found = std::ranges::find(spares, name, brick_name);
+  if (found != spares.end()) return *found;
+  return refuse(fmt::format("{0} is not a spare of volume {1}; see 'gluster volume spare {1} list'",
+                            name, volume));
+}
 
 std::chrono::seconds spare_after(const Volume& volume) {
   const auto set = volume.options.find("cluster.spare-after");
@@ -75,7 +76,7 @@ Outcome<Change> apply_command(ClusterState& state, const AddSpare& command) {
 
 Outcome<Change> apply_command(ClusterState& state, const RemoveSpare& command) {
   TRY_VOID(state.get(command.volume));
-  TRY_VOID(check_is_spare(state, command.volume, command.brick));
+  TRY_VOID(find_spare(state, command.volume, command.brick));
   std::erase_if(state.settings.spares[command.volume],
                 [&](const Brick& spare) { return brick_name(spare) == command.brick; });
   return Change{.settings = true};
@@ -87,13 +88,14 @@ Outcome<Change> apply_command(ClusterState& state, const UseSpare& command) {
   TRY(const VolumeRecord* record, state.get(replace.volume));
   if (record->volume.version != command.volume_version)
     return refuse(fmt::format("volume {} has changed meanwhile", replace.volume));
-  TRY_VOID(check_is_spare(state, replace.volume, brick_name(replace.target)));
-  for (const Brick* brick : {find_brick(record->volume, replace.source), &replace.target})
+  TRY_VOID(find_spare(state, replace.volume, brick_name(replace.target)));
+  const Brick* source = find_brick(record->volume, replace.source);
+  if (source != nullptr && state.settings.of_node(source->node).catch_ups != command.catch_ups)
+    return refuse(fmt::format("{} has returned meanwhile", source->host));
+  for (const Brick* brick : {source, &replace.target})
     if (brick != nullptr && state.settings.of_node(brick->node).is_in_maintenance)
       return refuse(fmt::format("{} is in maintenance", brick->host));
   return apply_command(state, replace);
 }
-
-Outcome<Change> apply_command(ClusterState&, const CatchUp&) { return Change{}; }
 
 }  // namespace ashlar::glusterd

@@ -98,9 +98,11 @@ struct ReplaceBrick {
 
 /// Replaces a brick with a spare.
 /// volume_version  the version for which the leader has checked that this is safe
+/// catch_ups       those of the old brick's node before that check
 struct UseSpare {
   ReplaceBrick replace;
   std::uint64_t volume_version = 0;
+  std::uint64_t catch_ups = 0;
 };
 
 /// Turns a volume with a thin arbiter, which only GlusterFS can serve, into a plain replica 2.
@@ -165,7 +167,7 @@ using Command =
                  RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
                  SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                  ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
-                 SetMaintenance, AddSpare, RemoveSpare, UseSpare, CatchUp, ChangeWebhook,
-                 SetEventOption>;
+                 SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
+                 ChangeWebhook, SetEventOption>;
 
 }  // namespace ashlar::glusterd

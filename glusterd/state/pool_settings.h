@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@ struct NodeSettings {
   std::string rack = {};  ///< Empty if the node has no such label.
   std::string zone = {};
   bool is_in_maintenance = false;
+  std::uint64_t catch_ups = 0;  ///< How often the node has committed CatchUp.
 
   friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
 };
@@ -61,6 +63,11 @@ struct SetMaintenance {
   bool is_on = false;
 };
 
+/// Drops the labels and the spares of a node that has left the pool.
+struct ForgetNode {
+  Gfid node;
+};
+
 /// brick, node_names  as in CreateVolume
 struct AddSpare {
   std::string volume;
@@ -87,7 +94,8 @@ struct SetEventOption {
   std::string value;
 };
 
-/// Changes nothing. A node that has committed it has applied all earlier commands.
+/// A node commits this before it starts bricks that may have been replaced in its absence. It has
+/// then applied all earlier commands.
 struct CatchUp {
   Gfid node;
 };

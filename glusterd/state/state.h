@@ -117,6 +117,10 @@ void update_op_versions(VolumeRecord& record);
 /// The option cluster.spare-after; zero if bricks are not replaced automatically.
 std::chrono::seconds spare_after(const Volume& volume);
 
+/// The volume's spare with that "HOST:/path".
+Outcome<Brick> find_spare(const ClusterState& state, const std::string& volume,
+                          const std::string& name);
+
 /// The options of gluster-eventsapi, with the defaults of those that are not set.
 std::map<std::string, std::string> event_options_of(const PoolSettings& settings);
 /// errors  the token or the secret is too long, or has a character that is not printable

@@ -79,15 +79,17 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchQuota, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_version, limits,
                                                 is_import)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance,
+                                                catch_ups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
                                                 event_options)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ForgetNode, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddSpare, volume, brick, node_names)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveSpare, volume, brick)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version, catch_ups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CatchUp, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token,
                                                 sets_secret)
@@ -101,19 +103,45 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume",       "start-volume",       "stop-volume",
-    "delete-volume",       "add-bricks",         "remove-bricks",
-    "decommission",        "replace-brick",      "remove-thin-arbiter",
-    "delete-snapshot",     "begin-snapshot",     "finish-snapshot",
-    "finish-clone",        "end-capture",        "drop-snapshot",
-    "activate-snapshot",   "restore-snapshot",   "finish-snapshot-bricks",
-    "configure-snapshots", "schedule-snapshots", "set-options",
-    "reset-options",       "profile-volume",     "switch-granular-heal",
-    "barrier-volume",      "reset-uuid",         "set-bitrot",
-    "change-georep",       "switch-quota",       "set-quota-limits",
-    "label-node",          "set-maintenance",    "add-spare",
-    "remove-spare",        "use-spare",          "catch-up",
-    "change-webhook",      "set-event-option"};
+    "create-volume",
+    "start-volume",
+    "stop-volume",
+    "delete-volume",
+    "add-bricks",
+    "remove-bricks",
+    "decommission",
+    "replace-brick",
+    "remove-thin-arbiter",
+    "delete-snapshot",
+    "begin-snapshot",
+    "finish-snapshot",
+    "finish-clone",
+    "end-capture",
+    "drop-snapshot",
+    "activate-snapshot",
+    "restore-snapshot",
+    "finish-snapshot-bricks",
+    "configure-snapshots",
+    "schedule-snapshots",
+    "set-options",
+    "reset-options",
+    "profile-volume",
+    "switch-granular-heal",
+    "barrier-volume",
+    "reset-uuid",
+    "set-bitrot",
+    "change-georep",
+    "switch-quota",
+    "set-quota-limits",
+    "label-node",
+    "set-maintenance",
+    "forget-node",
+    "add-spare",
+    "remove-spare",
+    "use-spare",
+    "catch-up",
+    "change-webhook",
+    "set-event-option"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -1,5 +1,6 @@
 // The messages of all other programs. The first byte picks the message.
 #include "rpc/codec/messages.h"
+#include "rpc/codec/reports.h"
 
 using namespace ashlar;
 
@@ -20,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
            SignOutRequest, SignReply, SetvolumeRequest, SetvolumeReply, GetspecRequest,
            GetspecReply, SetLkVerRequest, SetLkVerReply, EventNotifyRequest, EventNotifyReply,
            GetInfoRequest, GetInfoReply, BrickOpRequest, BrickOpReply, CacheInvalidationBody,
-           RecallLeaseBody, InodelkContentionBody, EntrylkContentionBody, StatedumpBody>(
-      data[0], std::as_bytes(std::span(data + 1, size - 1)));
+           RecallLeaseBody, InodelkContentionBody, EntrylkContentionBody, StatedumpBody,
+           ReportRequest>(data[0], std::as_bytes(std::span(data + 1, size - 1)));
   return 0;
 }

@@ -20,6 +20,11 @@ namespace {
 /// The search for a safe order takes quadratic time, and does not suspend.
 constexpr std::size_t reordered_bricks_max = 512;
 
+bool is_listed(const std::vector<Brick>& bricks, const Brick& brick) {
+  return std::ranges::any_of(
+      bricks, [&](const Brick& one) { return one.path == brick.path && one.host == brick.host; });
+}
+
 /// The rack or zone of the brick's node, or its UUID if the failure domain is the host.
 std::string domain_of(const ClusterState& state, const Brick& brick) {
   const std::string kind = failure_domain(state);
@@ -53,12 +58,8 @@ class BrickOrder {
       return numbers.try_emplace(name, numbers.size()).first->second;
     };
     for (const Brick& brick : volume.bricks) {
-      const std::string name = brick_name(brick);
-      const bool is_fresh = std::ranges::any_of(fresh, [&](const Brick& one) {
-        return one.path == brick.path && one.host == brick.host;
-      });
-      if (is_fresh) movable_.push_back(places_.size());
-      places_.push_back({.name = name,
+      if (is_listed(fresh, brick)) movable_.push_back(places_.size());
+      places_.push_back({.name = brick_name(brick),
                          .host = number(brick.node.text()),
                          .domain = number(domain_of(state, brick)),
                          .is_arbiter = is_arbiter(volume, brick)});
@@ -138,28 +139,25 @@ Outcome<Void> check_labels(const ClusterState& state, std::span<const Brick> bri
 Outcome<Void> check_fresh_bricks(const ClusterState& state, const Volume& volume,
                                  const std::vector<Brick>& fresh) {
   if (set_size(volume) < 2) return Void{};
-  const auto is_fresh = [&](const Brick& brick) {
-    return std::ranges::any_of(
-        fresh, [&](const Brick& one) { return one.path == brick.path && one.host == brick.host; });
-  };
-  Outcome<Void> placed = Void{};
+  const auto is_fresh = [&](const Brick& brick) { return is_listed(fresh, brick); };
+  Outcome<Void> by_host = Void{}, by_domain = Void{};
   for (const std::span<const Brick> set : brick_sets(volume)) {
     if (std::ranges::none_of(set, is_fresh)) continue;
     TRY_VOID(check_labels(state, set));
-    if (placed) placed = check_order(volume, set.size(), {set.begin(), set.end()});
-    if (placed) placed = check_set_domains(state, volume, set);
+    if (by_host) by_host = check_order(volume, set.size(), {set.begin(), set.end()});
+    if (by_domain) by_domain = check_set_domains(state, volume, set);
   }
-  if (placed) return Void{};
-  std::string& text = placed.error().text;
-  const bool is_about_hosts = text.ends_with(' ');  // GlusterFS's text, which mentions 'force'
+  if (by_host && by_domain) return Void{};
+  // The text about hosts is GlusterFS's. It mentions 'force' and ends with a blank.
+  CommandError error = by_host ? by_domain.error() : by_host.error();
+  if (by_host) error.text += ' ';
   const std::vector<std::string> order = BrickOrder(state, volume, fresh).make_safe();
   if (!order.empty())
-    text +=
-        fmt::format("{}This order would do: {}", is_about_hosts ? "" : " ", fmt::join(order, " "));
-  else if (!is_about_hosts)
-    text += fmt::format(" Use bricks in more {}s, or append 'force' to accept the risk.",
-                        failure_domain(state));
-  return placed;
+    error.text += fmt::format("This order would do: {}", fmt::join(order, " "));
+  else if (by_host)
+    error.text += fmt::format("Use bricks in more {}s, or append 'force' to accept the risk.",
+                              failure_domain(state));
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ struct EventField {
   const char* argument = nullptr;
 };
 
-/// action  the argument "action", or the first of "words"; empty matches any
+/// action  see action_of(); empty matches any
 struct CommandEvent {
   std::string_view operation, action, event;
   std::array<EventField, 3> fields = {};
@@ -30,7 +30,11 @@ struct CommandEvent {
 
 constexpr EventField as_name{"name", "volname"}, with_force{"force", "force"},
     with_bricks{"bricks", "bricks"}, with_host{"host", "hostname"}, as_volume{"Volume", "volname"},
-    with_source{"source-brick", "source"}, with_target{"destination-brick", "target"};
+    with_source{"source-brick", "source"}, with_target{"destination-brick", "target"},
+    as_snapshot{"snapshot_name", "name"};
+constexpr std::array<EventField, 3> as_session = {EventField{"primary", "volname"},
+                                                  EventField{"secondary_host", "host"},
+                                                  EventField{"secondary_volume", "secondary"}};
 
 constexpr CommandEvent command_events[] = {
     {op::volume_create, "", "VOLUME_CREATE", {as_name, with_bricks}},
@@ -54,12 +58,23 @@ constexpr CommandEvent command_events[] = {
     {op::volume_quota, "disable", "QUOTA_DISABLE"},
     {op::volume_bitrot, "enable", "BITROT_ENABLE", {as_name}},
     {op::volume_bitrot, "disable", "BITROT_DISABLE", {as_name}},
-    {op::snapshot_delete, "", "SNAPSHOT_DELETED", {EventField{"snapshot_name", "name"}}},
+    {op::snapshot_activate, "on", "SNAPSHOT_ACTIVATED", {as_snapshot}},
+    {op::snapshot_activate, "off", "SNAPSHOT_DEACTIVATED", {as_snapshot}},
+    {op::snapshot_restore, "", "SNAPSHOT_RESTORED", {as_snapshot}},
+    {op::volume_geo_replication, "create", "GEOREP_CREATE", as_session},
+    {op::volume_geo_replication, "start", "GEOREP_START", as_session},
+    {op::volume_geo_replication, "stop", "GEOREP_STOP", as_session},
+    {op::volume_geo_replication, "pause", "GEOREP_PAUSE", as_session},
+    {op::volume_geo_replication, "resume", "GEOREP_RESUME", as_session},
+    {op::volume_geo_replication, "delete", "GEOREP_DELETE", as_session},
     {op::peer_probe, "", "PEER_ATTACH", {with_host}},
     {op::peer_detach, "", "PEER_DETACH", {with_host}},
 };
 
+/// The argument that selects among the forms of an operation.
 std::string action_of(const Json& args) {
+  if (args.contains("verb")) return text_in(args, "verb");
+  if (args.contains("is_on")) return flag_in(args, "is_on") ? "on" : "off";
   const std::vector<Json> words = list_in(args, "words");
   return !words.empty() && words.front().is_string() ? words.front().get<std::string>()
                                                      : text_in(args, "action");

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "glusterd/state/json_text.h"
+
 namespace ashlar::glusterd {
 namespace {
 
@@ -43,10 +45,31 @@ Observed volumes_without_quorum(const Services& services) {
   return found;
 }
 
+Observed georep_workers(const Services& services, const char* state) {
+  Observed found;
+  for (const nlohmann::json& worker : services.georep.workers())
+    if (text_in(worker, "state") == state)
+      found.insert(EventFields{{"volume", text_in(worker, "volume")},
+                               {"secondary", text_in(worker, "secondary")}});
+  return found;
+}
+
+// Schedules create and delete snapshots without a command.
+Observed complete_snapshots(const ClusterState& state) {
+  Observed found;
+  for (const Snapshot* snapshot : state.snapshot_catalog.of(""))
+    found.insert(EventFields{{"volume", snapshot->origin.name},
+                             {"volume_name", snapshot->origin.name},
+                             {"snapshot_name", snapshot->name},
+                             {"snapshot_uuid", snapshot->id.text()}});
+  return found;
+}
+
+/// Posts `entered` for what is new in `now`, and `left`, unless it is null, for what is gone.
 void post_differences(EventLog& events, Observed& known, Observed now, const char* entered,
                       const char* left) {
   for (const EventFields& fields : known)
-    if (!now.contains(fields)) events.post(left, fields);
+    if (left != nullptr && !now.contains(fields)) events.post(left, fields);
   for (const EventFields& fields : now)
     if (!known.contains(fields)) events.post(entered, fields);
   known = std::move(now);
@@ -55,17 +78,27 @@ void post_differences(EventLog& events, Observed& known, Observed now, const cha
 }  // namespace
 
 void watch_for_events(Services& services) {
+  EventLog& events = services.events;
   // A node that has just started has no quorum until its peers connect, which is not a loss.
   const Nanos quorum_due = services.lane.now() + std::chrono::seconds(10);
-  Observed bricks, peers, without_quorum;
+  Observed bricks, peers, without_quorum, active_workers, faulty_workers;
+  Observed snapshots = complete_snapshots(services.cluster.state());
   while (this_fiber::sleep_for(std::chrono::milliseconds(250)) != Wake::canceled) {
-    post_differences(services.events, peers, connected_peers(services), "PEER_CONNECT",
-                     "PEER_DISCONNECT");
+    post_differences(events, peers, connected_peers(services), "PEER_CONNECT", "PEER_DISCONNECT");
     if (services.lane.now() >= quorum_due)
-      post_differences(services.events, without_quorum, volumes_without_quorum(services),
-                       "QUORUM_LOST", "QUORUM_REGAINED");
-    post_differences(services.events, bricks, online_bricks(services), "BRICK_CONNECTED",
+      post_differences(events, without_quorum, volumes_without_quorum(services), "QUORUM_LOST",
+                       "QUORUM_REGAINED");
+    post_differences(events, bricks, online_bricks(services), "BRICK_CONNECTED",
                      "BRICK_DISCONNECTED");
+    post_differences(events, active_workers, georep_workers(services, "Active"), "GEOREP_ACTIVE",
+                     nullptr);
+    post_differences(events, faulty_workers, georep_workers(services, "Faulty"), "GEOREP_FAULTY",
+                     nullptr);
+    // Every node sees the same snapshots, so only the leader posts.
+    Observed complete = complete_snapshots(services.cluster.state());
+    if (!services.pool.is_leader()) snapshots = complete;
+    post_differences(events, snapshots, std::move(complete), "SNAPSHOT_CREATED",
+                     "SNAPSHOT_DELETED");
   }
 }
 

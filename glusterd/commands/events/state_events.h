@@ -1,4 +1,5 @@
-// The events of this node's bricks, of its connections to peers, and of server quorum.
+// The events of this node's bricks, peers, server quorum and geo-replication workers, and of the
+// pool's snapshots.
 #pragma once
 
 #include "glusterd/commands/operation.h"

@@ -38,6 +38,15 @@ Outcome<Json> ask_spare_question(Services& services, const Gfid& uuid, const Vol
   return std::move(reply.data);
 }
 
+Outcome<Json> ask_about_loss(Services& services, const Volume& volume, const Brick& lost,
+                             const Brick& survivor, bool inspects_files) {
+  return ask_spare_question(services, survivor.node, volume,
+                            {{"question", "lost-brick"},
+                             {"leaf", leaf_name(volume, lost)},
+                             {"inspects_files", inspects_files}},
+                            inspects_files ? file_inspection_wait : spare_question_wait);
+}
+
 Json local_brick_states(Services& services, const Volume& volume) {
   Json states = Json::object();
   for (const Brick& brick : services.bricks.local_bricks(volume)) {
@@ -81,14 +90,19 @@ Outcome<Json> answer_spare_question(Services& services, const Fields& fields) {
   if (question == "bricks") return local_brick_states(services, volume);
   if (question == "outages") return local_outages(services, volume);
   if (question == "lost-brick") return ask_heal_daemon(services, volume, fields);
+  if (question == "peers") {
+    Json uuids = Json::array();
+    for (const Gfid& uuid : services.pool.reachable()) uuids.push_back(uuid.text());
+    return Json{{"reachable", std::move(uuids)}};
+  }
   if (question != "directory" && question != "release")
     return refuse(fmt::format("{} is not supported yet by this release", question));
   TRY(const std::string path, fields.text("path"));
-  TRY(const DirectoryFacts facts, services.spares.examine(volume, path));
+  TRY(const DirectoryFacts facts, services.spares.examine(path));
   if (question == "release" && facts.is_empty) {
     const std::vector<Brick> bricks = services.bricks.local_bricks(volume);
     if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
-      offload([&] { release_brick_directory(path, volume.id, false); });
+      offload([&] { release_brick_directory(path, read_volume_id(path), false); });
   }
   return Json{{"is_empty", facts.is_empty},
               {"is_reserved", facts.is_reserved},
@@ -131,17 +145,32 @@ Outcome<DirectoryFacts> examine_directory(Services& services, const Volume& volu
 
 Outcome<Void> confirm_loss(Services& services, const Volume& volume, const Brick& lost,
                            const Brick& survivor, bool inspects_files) {
-  const Outcome<Json> answer =
-      ask_spare_question(services, survivor.node, volume,
-                         {{"question", "lost-brick"},
-                          {"leaf", leaf_name(volume, lost)},
-                          {"inspects_files", inspects_files}},
-                         inspects_files ? file_inspection_wait : spare_question_wait);
+  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor, inspects_files);
   if (!answer)
     return refuse(fmt::format("the self-heal daemon on {} cannot check the set: {}", survivor.host,
                               answer.error().text));
   if (flag_in(*answer, "is_replaceable")) return Void{};
   return refuse(text_in(*answer, "obstacle"));
+}
+
+bool is_reached_by_heal(Services& services, const Volume& volume, const Brick& lost,
+                        const Brick& survivor) {
+  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor, false);
+  return answer && !text_in(*answer, "obstacle").empty();
+}
+
+Outcome<Void> confirm_isolation(Services& services, const Volume& volume, const Brick& lost) {
+  const auto confirm = [&](const Pool::Node& node) -> Outcome<Void> {
+    if (!node.is_connected) return Void{};
+    TRY(const Json answer,
+        ask_spare_question(services, node.contact.uuid, volume, {{"question", "peers"}}));
+    if (std::ranges::count(list_in(answer, "reachable"), Json(lost.node.text())) == 0)
+      return Void{};
+    return refuse(fmt::format("{} is still connected to {}", lost.host, node.name()));
+  };
+  for (const Outcome<Void>& confirmed : parallel(services.pool.others(), confirm))
+    TRY_VOID(confirmed);
+  return Void{};
 }
 
 Outcome<Void> release_spare(Services& services, const Volume& volume, const Brick& spare) {

@@ -30,6 +30,13 @@ Outcome<DirectoryFacts> examine_directory(Services& services, const Volume& volu
 Outcome<Void> confirm_loss(Services& services, const Volume& volume, const Brick& lost,
                            const Brick& survivor, bool inspects_files);
 
+/// Whether that daemon reports that it reaches `lost`. False if it does not answer.
+bool is_reached_by_heal(Services& services, const Volume& volume, const Brick& lost,
+                        const Brick& survivor);
+
+/// Checks that no connected peer is connected to the node of `lost`.
+Outcome<Void> confirm_isolation(Services& services, const Volume& volume, const Brick& lost);
+
 /// Removes the volume's id from the directory of a former spare.
 Outcome<Void> release_spare(Services& services, const Volume& volume, const Brick& spare);
 

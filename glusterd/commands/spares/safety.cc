@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -29,6 +30,11 @@ std::vector<Brick> other_bricks_of_set(const Volume& volume, const Brick& brick)
     if (std::erase(others, brick) > 0) return others;
   }
   return {};
+}
+
+bool is_node_connected(const Services& services, const Brick& brick) {
+  const std::optional<Pool::Node> node = services.pool.find(brick.node);
+  return services.bricks.is_local(brick) || (node && node->is_connected);
 }
 
 Outcome<Void> check_pool_is_ready(const Services& services, const Volume& volume) {
@@ -66,8 +72,7 @@ Outcome<Void> check_spare_fits(Services& services, const Volume& volume, const B
     return refuse("its node is in maintenance");
   TRY_VOID(check_replacement_place(services.cluster.state(), volume, lost, spare));
   TRY(const DirectoryFacts facts, examine_directory(services, volume, spare));
-  if (!facts.is_reserved)
-    return refuse("its directory lacks the volume's id; is its disk mounted?");
+  if (!facts.is_reserved) return refuse("its directory has no volume id; is its disk mounted?");
   if (!facts.is_empty) return refuse("its directory is not empty");
   if (facts.bytes_free < bytes) return refuse("its file system has too little free space");
   return Void{};
@@ -138,6 +143,21 @@ Outcome<Void> check_only_loss(Services& services, const Volume& volume, const Br
           "'gluster volume start VOLUME force'");
     if (state != BrickState::offline) return refuse("it may be online again");
   }
+  return is_node_connected(services, lost) ? Void{} : confirm_isolation(services, volume, lost);
+}
+
+Outcome<Void> check_can_be_stopped(Services& services, const Volume& volume, const Brick& old) {
+  if (is_node_connected(services, old)) return Void{};
+  const auto reaches = [&](const Brick& survivor) {
+    return Outcome<bool>(is_reached_by_heal(services, volume, old, survivor));
+  };
+  for (const Outcome<bool>& is_reached : parallel(other_bricks_of_set(volume, old), reaches))
+    if (*is_reached)
+      return refuse(fmt::format(
+          "brick {0} still serves clients, and cannot be stopped because {1} is not connected. "
+          "The new brick would miss their writes. Start glusterd on {1}, or stop the brick's "
+          "process or its host",
+          brick_name(old), old.host));
   return Void{};
 }
 

@@ -16,6 +16,10 @@ Outcome<Void> check_spare_after(const Services& services, const Volume& before,
 /// Checks that all other bricks of the set are online, and that `lost` has failed. Suspends.
 Outcome<Void> check_only_loss(Services& services, const Volume& volume, const Brick& lost);
 
+/// For replace-brick: refuses if the brick is known to run on a node that is not connected.
+/// Suspends.
+Outcome<Void> check_can_be_stopped(Services& services, const Volume& volume, const Brick& old);
+
 /// Checks all conditions, and returns the first suitable spare. Suspends, as long as it takes to
 /// read the heal indices of the set.
 /// errors  the condition that is not met, as `volume spare list` shows it

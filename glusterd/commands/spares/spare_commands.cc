@@ -1,7 +1,6 @@
 // Handlers of volume spare, and of the replacement that the leader starts.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -20,14 +19,6 @@ Outcome<Volume> volume_with_spares(const Services& services, const Fields& field
   TRY(const std::string name, fields.text("volname"));
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
   return record->volume;
-}
-
-Outcome<Brick> find_spare(const Services& services, const Volume& volume, const std::string& name) {
-  const std::vector<Brick> spares = services.cluster.state().settings.spares_of(volume.name);
-  const auto found = std::ranges::find(spares, name, brick_name);
-  if (found != spares.end()) return *found;
-  return refuse(fmt::format("{0} is not a spare of volume {1}; see 'gluster volume spare {1} list'",
-                            name, volume.name));
 }
 
 Outcome<Json> add_spare(Services& services, const Fields& fields) {
@@ -60,7 +51,7 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
 Outcome<Json> remove_spare(Services& services, const Fields& fields) {
   TRY(const Volume volume, volume_with_spares(services, fields));
   TRY(const std::string name, fields.text("brick"));
-  TRY(const Brick spare, find_spare(services, volume, name));
+  TRY(const Brick spare, find_spare(services.cluster.state(), volume.name, name));
   TRY_VOID(services.cluster.commit(RemoveSpare{.volume = volume.name, .brick = name}));
   const Outcome<Void> released = release_spare(services, volume, spare);
   if (released) return Json::object();
@@ -91,10 +82,12 @@ Outcome<Json> use_spare(Services& services, const Fields& fields) {
   TRY(const Volume volume, volume_with_spares(services, fields));
   TRY(const std::string target, fields.text("target"));
   TRY(const std::int64_t version, fields.number("version"));
+  TRY(const std::int64_t catch_ups, fields.number("catch_ups"));
   UseSpare command{.replace = {.volume = volume.name},
-                   .volume_version = static_cast<std::uint64_t>(version)};
+                   .volume_version = static_cast<std::uint64_t>(version),
+                   .catch_ups = static_cast<std::uint64_t>(catch_ups)};
   TRY(command.replace.source, fields.text("source"));
-  TRY(command.replace.target, find_spare(services, volume, target));
+  TRY(command.replace.target, find_spare(services.cluster.state(), volume.name, target));
   command.replace.node_names = {command.replace.target.host};
   TRY_VOID(services.cluster.preview(command));
   TRY_VOID(check_only_loss(services, volume, *find_brick(volume, command.replace.source)));

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "glusterd/services/brick_directory.h"
 #include "glusterd/commands/spares/node_questions.h"
 #include "glusterd/commands/spares/safety.h"
+#include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
@@ -22,13 +22,13 @@ constexpr Nanos replacement_retry_min = std::chrono::seconds(5);
 constexpr Nanos examination_timeout = std::chrono::seconds(5);
 
 /// Blocks.
-Outcome<DirectoryFacts> read_directory_facts(const Volume& volume, const std::string& path) {
+Outcome<DirectoryFacts> read_directory_facts(const std::string& path) {
   TRY(std::vector<std::string> names, or_refuse(list_directory(path)));
   std::erase(names, ".glusterfs");
   const bool has_served = ::lgetxattr(path.c_str(), "trusted.gfid", nullptr, 0) >= 0;
   const FileSystemFacts space = file_system_of(path);
   return DirectoryFacts{.is_empty = names.empty() && !has_served,
-                        .is_reserved = read_volume_id(path) == volume.id,
+                        .is_reserved = has_volume_id(path),
                         .bytes_free = space.bytes_free,
                         .bytes_used = space.bytes_total - space.bytes_free};
 }
@@ -95,6 +95,7 @@ void Spares::watch(Services& services, const Volume& volume) {
 }
 
 Outcome<Void> Spares::replace(Services& services, const Volume& volume, const Brick& brick) {
+  const std::uint64_t catch_ups = services.cluster.state().settings.of_node(brick.node).catch_ups;
   TRY(const Brick spare, plan_replacement(services, volume, brick));
   if (!services.pool.is_leader()) return refuse("another node leads the pool now");
   const cli_protocol::Reply reply =
@@ -102,7 +103,8 @@ Outcome<Void> Spares::replace(Services& services, const Volume& volume, const Br
             .args = {{"volname", volume.name},
                      {"source", brick_name(brick)},
                      {"target", brick_name(spare)},
-                     {"version", volume.version}},
+                     {"version", volume.version},
+                     {"catch_ups", catch_ups}},
             .command = fmt::format("(automatic) volume replace-brick {} {} {}", volume.name,
                                    brick_name(brick), brick_name(spare))});
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
@@ -111,13 +113,13 @@ Outcome<Void> Spares::replace(Services& services, const Volume& volume, const Br
   return Void{};
 }
 
-Outcome<DirectoryFacts> Spares::examine(const Volume& volume, const std::string& path) {
+Outcome<DirectoryFacts> Spares::examine(const std::string& path) {
   const auto [entry, is_new] = examinations_.try_emplace(path);
   if (is_new) entry->second = std::make_shared<std::optional<Outcome<DirectoryFacts>>>();
   const auto result = entry->second;
   if (is_new) {
-    nursery_.spawn([this, volume, path, result] {
-      result->emplace(offload([&] { return read_directory_facts(volume, path); }));
+    nursery_.spawn([this, path, result] {
+      result->emplace(offload([&] { return read_directory_facts(path); }));
       examinations_.erase(path);
       examined_.notify_all();
     });

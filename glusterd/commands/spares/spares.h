@@ -20,8 +20,9 @@ namespace ashlar::glusterd {
 struct Services;
 
 struct DirectoryFacts {
-  bool is_empty = false;     ///< It has no files, and no brick process has ever served it.
-  bool is_reserved = false;  ///< It has the volume's id.
+  bool is_empty = false;  ///< It has no files, and no brick process has ever served it.
+  /// It has a volume id. That of a spare is out of date once its volume has restored a snapshot.
+  bool is_reserved = false;
   std::uint64_t bytes_free = 0, bytes_used = 0;  ///< Of its file system.
 };
 
@@ -48,7 +49,7 @@ class Spares {
 
   /// Examines a directory of this node. Suspends for a few seconds at most.
   /// errors  the disk fails or does not respond
-  Outcome<DirectoryFacts> examine(const Volume& volume, const std::string& path);
+  Outcome<DirectoryFacts> examine(const std::string& path);
 
  private:
   void watch(Services& services, const Volume& volume);

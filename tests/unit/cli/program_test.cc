@@ -43,6 +43,21 @@ void expect_help_index(const std::string& file) {
   expect_help_syntax(file, {" system:: help           "});
 }
 
+TEST(Arguments, OfLabelsMaintenanceAndSparesAreChecked) {
+  using Words = std::vector<std::string>;
+  for (const Words& words : {Words{"peer", "label", "h"},
+                             {"peer", "label", "h", "rack"},
+                             {"peer", "label", "h", "rack=a", "rack=b"},
+                             {"peer", "maintenance", "h", "yes"},
+                             {"volume", "spare", "v"},
+                             {"volume", "spare", "v", "add", "no-path"},
+                             {"volume", "spare", "v", "remove", "h:/b", "force"}}) {
+    const Ran ran = run(words, {});
+    EXPECT_TRUE(ran.requests.empty()) << words.back();
+    EXPECT_EQ(ran.exit_code, 1) << words.back();
+  }
+}
+
 TEST(Options, AreRefusedWhenUnknownOrBad) {
   for (const char* sample : {"option-unknown.txt", "option-bad-mode.txt", "option-bad-loglevel.txt",
                              "option-bad-timeout.txt", "option-remote-host-timeout.txt"})
@@ -158,15 +173,20 @@ TEST(Help, ListsEveryCommandOfItsGroupInOrder) {
 }
 
 TEST(Help, HasThePatternsOfGlusterfs) {
-  const std::vector<std::string> peer = {
-      "peer accept [<HOSTNAME>]", "peer probe <HOSTNAME> token <TOKEN>",
-      "peer replace <HOSTNAME> [token <TOKEN>]", "peer recover {<LOST-HOSTNAME> ... | forget}"};
+  const std::vector<std::string> peer = {"peer accept [<HOSTNAME>]",
+                                         "peer label [<HOSTNAME> [rack=<NAME>] [zone=<NAME>]]",
+                                         "peer maintenance <HOSTNAME> {on|off}",
+                                         "peer probe <HOSTNAME> token <TOKEN>",
+                                         "peer replace <HOSTNAME> [token <TOKEN>]",
+                                         "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
       "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
-      "volume geo-replication <VOLNAME> promote [force]", "volume set {help|help-xml}"};
+      "volume geo-replication <VOLNAME> promote [force]",
+      "volume set {help|help-xml}",
+      "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",

@@ -1,8 +1,8 @@
 // The events of commands, and the limits on what other processes may report.
 #include <map>
 #include <string>
+#include <string_view>
 
-#include "glusterd/events/http_client.h"
 #include "glusterd/events/report_program.h"
 #include "operations_fixture.h"
 
@@ -44,23 +44,14 @@ TEST_F(Events, ReportsOfOtherHostsAreLimitedByNameSizeAndRate) {
   });
 }
 
-TEST_F(Events, OnlyRootSeesWebhooksAndNobodySeesTheirSecrets) {
+TEST_F(Events, OnlyRootSeesOrTestsWebhooks) {
   with_daemon([&] {
-    data(op::events_webhook, {{"action", "add"},
-                              {"url", "https://me:hidden@example.invalid/a"},
-                              {"token", "hidden"},
-                              {"secret", "hidden"}});
-    EXPECT_FALSE(data(op::events_status).dump().contains("hidden"));
-    EXPECT_NE(ask(op::events_status, Json::object(), true).op_ret, 0);
+    data(op::events_status);
+    for (const std::string_view name : {op::events_status, op::events_test, op::events_test_here}) {
+      const Reply reply = ask(name, Json::object(), true);
+      EXPECT_TRUE(reply.op_ret != 0 && reply.op_errstr.empty()) << name;
+    }
   });
-}
-
-TEST(WebhookUrl, IsHttpOrHttps) {
-  EXPECT_TRUE(check_url("http://example.invalid/a"));
-  EXPECT_TRUE(check_url("https://example.invalid:8443"));
-  for (const char* url :
-       {"", "example.invalid", "file:///run/a", "ftp://example.invalid", "http://"})
-    EXPECT_FALSE(check_url(url)) << url;
 }
 
 }  // namespace

@@ -1,11 +1,13 @@
-// The spares of a volume in the replicated state.
+// The spares of a volume in the replicated state, and the rollback of claimed directories.
 #include <string>
 #include <vector>
 
 #include "fixtures.h"
 #include "glusterd/commands/spares/safety.h"
+#include "glusterd/services/brick_directory.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
+#include "operations_fixture.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -46,6 +48,12 @@ TEST_F(SpareState, ADecisionOfAFormerLeaderIsRefused) {
   EXPECT_EQ(refusal(state_, late), "volume v has changed meanwhile");
 }
 
+TEST_F(SpareState, ANodeThatReturnsStopsAPlannedReplacement) {
+  const UseSpare planned = use("/c", "/spare1");
+  must(state_, CatchUp{this_node});
+  EXPECT_EQ(refusal(state_, planned), "solo has returned meanwhile");
+}
+
 TEST_F(SpareState, MaintenanceAndRemovalStopAPlannedReplacement) {
   const UseSpare planned = use("/c", "/spare1");
   must(state_, SetMaintenance{this_node, true});
@@ -84,6 +92,31 @@ TEST_F(SpareState, SparesNeedAMajorityOfAtLeastThreeReplicas) {
 TEST_F(SpareState, OlderNodesGetNoneOfTheseCommands) {
   EXPECT_EQ(required_pool_version(use("/c", "/spare1")), 2u);
   EXPECT_EQ(required_pool_version(SetOptions{"v", {{"cluster.spare-after", "60"}}}), 2u);
+}
+
+using RemoteClaim = Operations;
+
+// Two nodes add the same directory at once. One commits, and the other then rolls back.
+TEST_F(RemoteClaim, ARollbackLeavesADirectoryThatHasBecomeABrick) {
+  with_daemon([&] {
+    data(op::volume_create, create_args("v", {brick("a")}));
+    const Volume before = parts_->cluster.state().find("v")->volume;
+    const Brick added{.host = "127.0.0.1",
+                      .path = directory_.path() + "/b",
+                      .node = parts_->cluster.state().node};
+    const auto serve = [&](const char* action, const Volume& volume) {
+      const Json args = {{"action", action},
+                         {"volume", encode(volume)},
+                         {"bricks", Json::array({encode(added)})},
+                         {"force", true}};
+      return parts_->server.answer_node({.op = std::string(pool_op::bricks), .args = args}).op_ret;
+    };
+    ASSERT_EQ(serve(brick_action::claim, Volume{.name = "", .id = before.id}), 0);
+    ASSERT_TRUE(parts_->cluster.commit(
+        AddBricks{.volume = "v", .bricks = {added}, .force = true, .node_names = {added.host}}));
+    ASSERT_EQ(serve(brick_action::undo, before), 0);
+    EXPECT_TRUE(has_volume_id(added.path));
+  });
 }
 
 }  // namespace

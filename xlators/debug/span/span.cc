@@ -1,8 +1,8 @@
 // debug/span: times the sampled fops of its child, and reports each as a span.
 //
 // Place     above every translator, while diagnostics.trace-sample is set. No volfile names it.
-// Promise   it takes its child's name and type, because parents store those names on disk. It
-//           changes only Call::id, in a copy of the call.
+// Promise   it takes its child's name, type and index, because parents store those names on disk
+//           and read their children's options. It changes only Call::id, in a copy of the call.
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -22,6 +22,7 @@ Setup named_like_child(Setup setup) {
   if (setup.children.empty()) return setup;
   setup.name = setup.children.front()->name();
   setup.type = setup.children.front()->type();
+  setup.index = setup.children.front()->index();
   return setup;
 }
 

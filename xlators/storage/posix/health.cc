@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/report.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -112,6 +113,8 @@ void Posix::health_loop() {
 void Posix::fail_brick(const Error& error) {
   is_failed_ = true;
   log_.error("{}; the brick goes down", describe(error));
+  post_event(lane(), "POSIX_HEALTH_CHECK_FAILED",
+             {{"brick", brick_->path()}, {"error", describe(error)}});
   notify_parents(ChildDown{});
   for (const int signal : {SIGTERM, SIGKILL}) {
     if (this_fiber::sleep_for(exit_delay) == Wake::canceled) return;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "core/process.h"
+#include "core/report.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/snapshots/capture.h"
@@ -68,6 +69,11 @@ Result<Void> Posix::init() {
 }
 
 void Posix::start_background() {
+  brick_->checksums().on_corrupt = [own = &lane(), path = brick_->path()](const Gfid& gfid) {
+    own->post([own, path, gfid] {
+      post_event(*own, "BITROT_BAD_FILE", {{"brick", path}, {"gfid", gfid.text()}});
+    });
+  };
   nursery_.spawn([this] { notify_parents(ChildUp{}); });
   nursery_.spawn([this] { flush_loop(); });
   nursery_.spawn([this] { reserve_loop(); });

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -47,6 +48,8 @@ class Checksums {
 
   /// The files that have lost their checksums to an error, or could not get any.
   std::atomic<std::uint64_t> unprotected_files = 0;
+  /// Called, on any thread, when a file gets its first bad block. Set it before the first fop.
+  std::function<void(const Gfid&)> on_corrupt = [](const Gfid&) {};
 
  private:
   /// Each may hold a descriptor.

@@ -314,11 +314,12 @@ void FileChecksums::discard_after(const Node& node, Errno cause) {
 // --- Damage -------------------------------------------------------------------------------------
 
 void FileChecksums::report_bad(Blocks blocks) const {
-  if (owner_.damage().add(gfid_, blocks))
-    owner_.log().error(
-        "<gfid:{}> is corrupt at offset {} on {}; \"gluster volume bitrot VOLNAME scrub status\" "
-        "lists it until it is repaired",
-        gfid_.text(), blocks.first * bitrot::block_bytes, owner_.brick().path());
+  if (!owner_.damage().add(gfid_, blocks)) return;
+  owner_.on_corrupt(gfid_);
+  owner_.log().error(
+      "<gfid:{}> is corrupt at offset {} on {}; \"gluster volume bitrot VOLNAME scrub status\" "
+      "lists it until it is repaired",
+      gfid_.text(), blocks.first * bitrot::block_bytes, owner_.brick().path());
 }
 
 void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair) const {
