@@ -90,6 +90,18 @@ def test_replacing_a_host(box):
     wait_for_file(site, "server2", "/srv/disk1/data/hello.txt", "hello\n")
 
 
+@timeout(240)
+def test_spares_and_failure_domains(box):
+    site = quick_start(box)
+    site.add_host("server4")
+    for step in steps(QUICK_START, "2. Prepare a disk on each server"):
+        do(site, "server4", step.command)
+    do(site, "server4", "gluster peer accept")
+    do(site, "server1", "gluster peer probe server4 token aaaaaa-aaaaaa-aaaaaa-aaaaaa")
+    site.follow("docs/guide/spares.md")
+    site.follow("docs/guide/failure-domains.md")
+
+
 @timeout(300)
 def test_heal_and_split_brain(box):
     site = quick_start(box)

@@ -9,6 +9,7 @@ from threading import Event
 from lib.case import timeout
 from lib.pool import PoolVolume, kill_host, make_pool
 from lib.shell import wait_for
+from lib.snapshots import snapshot, take
 from lib.volume import Volume
 
 
@@ -163,6 +164,67 @@ def test_a_brick_whose_glusterd_has_ended_is_not_replaced(box):
     nodes[2].kill_glusterd(signal.SIGTERM)
     wait_for_report(nodes[0], "still serves clients")
     assert not has_brick(nodes[0], spare)
+
+
+@timeout(300)
+def test_a_node_that_is_cut_off_from_the_pool_but_not_from_its_client(box):
+    nodes = make_pool(box, 4)
+    first, cut_off = nodes[0], nodes[2]
+    volume = PoolVolume.across(nodes[:3], "replica", "3")
+    spare = add_spare(volume, nodes[3])
+    volume.set("cluster.spare-after", "10")
+    volume.set("network.ping-timeout", "5")
+    mount = box.node(glusterd=False).mount(cut_off, "vol")
+    (mount / "file").write_text("old")
+    routes = [("blackhole", node.address) for node in nodes if node is not cut_off]
+    for route in routes:
+        cut_off.run(["ip", "route", "add", *route])
+    wait_for("the replacement", lambda: has_brick(first, spare), timeout_s=120, poll_s=1)
+    assert not cut_off.pids("glusterfsd")
+    wait_until_healed(first)
+    (mount / "file").write_text("acknowledged")  # with the old volfile
+    for route in routes:
+        cut_off.run(["ip", "route", "del", *route])
+    wait_for("the node's new configuration", lambda: has_brick(cut_off, spare), poll_s=0.5)
+
+    def has_new_content():
+        first.gluster("volume", "heal", "vol", check=False)
+        return (spare / "file").read_text() == "acknowledged"
+    wait_for("the write on the spare", has_new_content, poll_s=1)
+    assert (volume.bricks[2] / "file").read_text() == "old"
+
+
+@timeout(180)
+def test_a_spare_outlasts_a_restore_and_older_snapshots_stay_readable(box):
+    volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
+    node = volume.node
+    spare = add_spare(volume, node)
+    mount = node.mount(node, "vol")
+    (mount / "file").write_text("in the snapshots")
+    mount.unmount()
+    take(volume, "kept")
+    take(volume, "restored")
+    volume.stop()
+    snapshot(node, "restore", "restored")
+    volume.start()
+    volume.set("cluster.spare-after", "10")
+    volume.kill_brick(index=2)
+    wait_for("the replacement", lambda: has_brick(node, spare), timeout_s=90, poll_s=1)
+    wait_for("the heal", lambda: (spare / "file").exists(), poll_s=0.5)
+    snapshot(node, "activate", "kept", "force")
+    assert (node.mount(node, "snaps/kept/vol") / "file").read_text() == "in the snapshots"
+
+
+def test_a_detached_node_takes_its_spares_and_labels_with_it(box):
+    first, second, third = make_pool(box, 3)
+    volume = Volume.create(first, form=("replica", "3"), bricks=3, start=False)
+    for node in (second, third):
+        add_spare(volume, node)
+        first.gluster("peer", "label", node.address, "rack=gone")
+    for left, node in ((1, third), (0, second)):
+        first.gluster("peer", "detach", node.address)
+        assert report(first).startswith(f"Number of spares: {left}\n")
+    assert "gone" not in (first.state / "pool/settings.json").read_text()
 
 
 def test_unsuitable_volumes_and_directories_are_refused(box):

@@ -1,0 +1,64 @@
+"""A brick that was replaced must not serve clients that still have the old volfile. They would blame nobody."""
+
+import os
+import signal
+
+from lib.case import timeout
+from lib.pool import PoolVolume, connected, kill_host, make_pool
+from lib.rolling import healed
+from lib.shell import wait_for
+
+
+def replace_last_brick(volume, new, **options):
+    source = f"{volume.nodes[2].address}:{volume.bricks[2]}"
+    return volume.node.gluster("volume", "replace-brick", "vol", source, f"{volume.node.address}:{new}",
+                               "commit", "force", **options)
+
+
+@timeout(180)
+def test_a_brick_that_cannot_be_stopped_is_not_replaced(box):
+    first, _, old = nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes, "replica", "3")
+    mount = old.mount(old, "vol")
+    (mount / "file").write_text("old")
+    wait_for("the self-heal daemon's connections", lambda: healed(volume))
+    old.kill_glusterd()
+    wait_for("the loss of the peer", lambda: connected(first) == 1)
+    new = box.new_store(kind="dir") / "brick"
+    refusal = replace_last_brick(volume, new, check=False).stderr
+    if "still serves clients" in refusal:
+        for pid in old.pids("glusterfsd"):
+            os.kill(pid, signal.SIGKILL)
+        wait_for("the brick's end", lambda: not old.pids("glusterfsd"))
+        replace_last_brick(volume, new)
+    wait_for("the heal of the new brick", lambda: (new / "file").exists() and healed(volume), poll_s=0.5)
+
+    (mount / "file").write_text("acknowledged")
+
+    def has_new_content():
+        first.gluster("volume", "heal", "vol", check=False)
+        return (new / "file").read_text() == "acknowledged"
+    wait_for("the write on the new brick", has_new_content, timeout_s=20, poll_s=1)
+
+
+@timeout(180)
+def test_a_node_that_returns_starts_only_the_bricks_that_it_still_has(box):
+    first, second, old = nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes, "replica", "3")
+    other = PoolVolume.across(nodes, "replica", "3", name="other")
+    kill_host(old)
+    wait_for("the loss of the peer", lambda: connected(first) == 1)
+    new = box.new_store(kind="dir") / "brick"
+    replace_last_brick(volume, new)
+    (log,) = (old.logs / "bricks").glob(f"*-{volume.bricks[2].parent.name}-brick.log")
+    before = log.read_text()
+    old.start_glusterd()
+    wait_for("the other volume's brick", lambda: other.online(old) == 3)
+    assert str(new) in old.gluster("volume", "info", "vol").stdout
+    assert log.read_text() == before, "the old brick was started"
+
+    for node in nodes:
+        kill_host(node)
+    wait_for("the end of glusterd", lambda: not second.pids("glusterd"))
+    second.start_glusterd()
+    wait_for("the brick of a node that stays alone", lambda: other.online(second) == 1, poll_s=0.5)

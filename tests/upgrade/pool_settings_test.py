@@ -1,0 +1,54 @@
+"""Labels, spares, webhooks and tracing in a pool that still has a node of the previous release."""
+
+import os
+
+from lib import product
+from lib.case import Skipped, timeout
+from lib.pool import PoolVolume, connected, kill_host, probe
+from lib.receiver import Receiver
+from lib.shell import wait_for
+from lib.volume import Volume
+
+
+def previous_release():
+    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
+    if not image:
+        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
+    return product.make("ashlar", image)
+
+
+@timeout(180)
+def test_new_settings_are_refused_and_old_commands_work(box):
+    old, new, other = nodes = [box.node(previous_release()), box.node(), box.node()]
+    for node in (new, other):
+        probe(old, node)
+    wait_for("the pool", lambda: all(connected(node) == 2 for node in nodes))
+    volume = PoolVolume.across([new, old, other], "replica", "3")
+    spare = f"{new.address}:{box.new_store(kind='dir')}/spare"
+    with Receiver(*nodes) as receiver:
+        for program, *words in (
+            ("gluster", "peer", "label", old.address, "rack=r1"),
+            ("gluster", "peer", "maintenance", old.address, "on"),
+            ("gluster", "volume", "spare", "vol", "add", spare, "force"),
+            ("gluster", "volume", "set", "vol", "cluster.spare-after", "60"),
+            ("gluster", "volume", "set", "vol", "diagnostics.trace-sample", "1"),
+            ("gluster-eventsapi", "webhook-add", receiver.url("/hook")),
+        ):
+            refused = new.run([new.product.program(program), *words], check=False)
+            assert "until all nodes are upgraded" in refused.stderr, words
+
+    kill_host(new)
+    wait_for("the end of glusterd", lambda: not new.pids("glusterd"))
+    new.start_glusterd()
+    wait_for("the brick of the restarted node", lambda: volume.online() == 3)
+    kill_host(other)
+    wait_for("the loss of the peer", lambda: connected(new) == 1)
+    new.gluster("volume", "replace-brick", "vol", f"{other.address}:{volume.bricks[2]}", spare, "commit", "force")
+    new.gluster("peer", "detach", other.address, "force")
+
+
+def test_a_client_of_the_previous_release_uses_a_traced_volume(box):
+    client = box.node(previous_release(), glusterd=False)
+    volume = Volume.create(box.node(), options=[("diagnostics.trace-sample", "1")])
+    (client.mount(volume.node, "vol") / "file").write_text("x")
+    assert (volume.brick / "file").read_text() == "x"
