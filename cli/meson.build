@@ -10,10 +10,11 @@ configure_file(output: 'libexec_dir.h', configuration: {
   'ASHLAR_LIBEXEC_DIR': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')})
 
 cli_sources = files(
-  'connection.cc', 'options.cc', 'program.cc',
+  'connection.cc', 'events_api.cc', 'options.cc', 'program.cc',
   'commands/arguments.cc', 'commands/doctor.cc', 'commands/global.cc', 'commands/heal.cc', 'commands/help.cc',
   'commands/check_classic.cc', 'commands/snapshot_diff.cc',
   'commands/health.cc', 'render/health.cc',
+  'commands/peer_settings.cc', 'commands/volume_spare.cc',
   'commands/peer.cc', 'commands/snapshot.cc', 'commands/system.cc', 'commands/volume_bricks.cc',
   'commands/volume_create.cc', 'commands/volume_features.cc', 'commands/volume_lifecycle.cc',
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
@@ -41,5 +42,8 @@ executable('gluster', 'main.cc',
   install: true,
   install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))
+install_symlink('gluster-eventsapi', pointing_to: 'gluster', install_dir: get_option('sbindir'))
+install_data('gluster-eventsapi.bash', rename: 'gluster-eventsapi',
+  install_dir: get_option('datadir') / 'bash-completion' / 'completions')
 install_data('gluster.bash', rename: 'gluster',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')

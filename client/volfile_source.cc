@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "client/implicit_xlators.h"
+#include "client/report_sender.h"
+#include "client/span_xlators.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -133,6 +135,7 @@ Result<std::string> VolfileSource::first() {
   };
   client_ = std::make_unique<RpcClient>(lane_, "glusterfs", std::move(hooks));
   client_->add(*callbacks_);
+  reports_ = std::make_unique<ReportSender>(lane_, *client_, arguments_.volfile_id);
   TransportOptions options;
   if (servers_.size() > 1) options.connect_timeout = server_wait;
   client_->start({.ping_timeout = Nanos(0)}, options);
@@ -275,6 +278,8 @@ void VolfileSource::sign_out() {
 
 void VolfileSource::stop() {
   nursery_.close();
+  if (reports_) reports_->stop();
+  reports_.reset();
   if (client_) client_->stop();
 }
 
@@ -308,6 +313,9 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
+  // The daemons and tools walk their graphs, and expect the translators that the volfile names.
+  if (!arguments.mount_point.empty() || arguments.process_name.starts_with("gfapi"))
+    add_span_xlators(spec);
   return spec;
 }
 

@@ -10,7 +10,9 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
+#include "glusterd/commands/events/state_events.h"
 #include "glusterd/health/report_metrics.h"
+#include "glusterd/server/pool_metrics.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -48,6 +50,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       store_(disk_, settings.working_directory),
       cluster_(store_),
       events_(lane),
+      webhooks_(lane, cluster_),
+      reports_(lane, cluster_, events_),
       journal_(disk_, settings.working_directory),
       node_(settings.bind_address),
       pool_(lane, settings, cluster_, disk_, node_),
@@ -71,6 +75,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .settings = settings,
                 .cluster = cluster_,
                 .events = events_,
+                .webhooks = webhooks_,
                 .pool = pool_,
                 .journal = journal_,
                 .orphan_rollback = orphan_rollback_,
@@ -81,6 +86,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .snapshots = snapshots_,
                 .georep = georep_,
                 .quotas = quotas_,
+                .spares = spares_,
                 .monitor = monitor_,
                 .health = health_,
                 .portmap = portmap_,
@@ -113,14 +119,20 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         nursery_.spawn([this] { snapshot_daemons_.supervise(); });
         nursery_.spawn([this] { quorum_.supervise(); });
         nursery_.spawn([this] { quotas_.supervise(); });
+        if (!is_ending_)
+          spares_.start(services_, [this](const cli_protocol::Request& request) {
+            return cli_.answer(request, false);
+          });
         self_heal_.supervise();
       });
       nursery_.spawn([this] {
         pool_.run(
             [this](const cli_protocol::Request& request) { return cli_.answer_node(request); });
       });
+      Fiber& watcher = nursery_.spawn([this] { watch_for_events(services_); });
       nursery_.spawn(return_free_memory);
       ended_.wait_until([this] { return is_ending_; });
+      watcher.request_cancel();  // closing the connections must not cause events
     }
   }
   const Shield shield;
@@ -128,6 +140,9 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   listener_.stop();
   monitor_.stop_serving();
   health_.close();
+  spares_.close();
+  webhooks_.close();
+  reports_.close();
   monitor_.close();
   orphan_rollback_.close();
   snapshots_.close();
@@ -159,6 +174,7 @@ Result<Void> Glusterd::bring_up() {
     choose_log_time(settings_, cluster_.state());
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
+    webhooks_.follow_settings();
     self_heal_.wake();
     snapshot_daemons_.wake();
     snapshots_.wake();
@@ -176,6 +192,11 @@ Result<Void> Glusterd::bring_up() {
     quotas_.wake();
   });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
+  events_.on_post([this](const NodeEvent& event) { webhooks_.deliver(event); });
+  monitor_.add_metrics([this](MetricsText& out) {
+    add_report_metrics(out, health_.pool(Health::Age::recent));
+    add_pool_metrics(out, services_, reports_);
+  });
   forward_hooks();
   listen_to_signals();
   return listen();
@@ -184,12 +205,11 @@ Result<Void> Glusterd::bring_up() {
 Result<Void> Glusterd::listen() {
   listener_.add(portmap_program_);
   listener_.add(handshake_);
+  listener_.add(reports_);
   TRY_VOID(listener_.listen(Endpoint::tcp(settings_.bind_address, settings_.listen_port)));
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
   TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
-  monitor_.set_pool_metrics(
-      [this] { return metrics_of_report(health_.pool(Health::Age::recent)); });
   dashboard_.create_token();
   monitor_.set_pages([this](const HttpRequest& request) { return dashboard_.answer(request); });
   return monitor_.listen();

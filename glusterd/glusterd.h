@@ -2,7 +2,10 @@
 #pragma once
 
 #include "core/real_lane.h"
+#include "glusterd/commands/spares/spares.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/report_program.h"
+#include "glusterd/events/webhooks.h"
 #include "glusterd/health/dashboard.h"
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
@@ -47,6 +50,8 @@ class Glusterd {
   Store store_;
   Cluster cluster_;
   EventLog events_;
+  Webhooks webhooks_;
+  ReportProgram reports_;
   CreationJournal journal_;
   const ThisNode node_;
   Pool pool_;
@@ -59,6 +64,7 @@ class Glusterd {
   Snapshots snapshots_;
   GeorepSupervisor georep_;
   Quotas quotas_;
+  Spares spares_;
   VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
   VolumeDaemons snapshot_daemons_{lane_, settings_, cluster_, snapshot_daemon(settings_, portmap_)};
   Monitor monitor_;

@@ -77,6 +77,7 @@ std::span<const Command> doctor_commands();
 std::span<const Command> global_commands();
 std::span<const Command> health_commands();
 std::span<const Command> peer_commands();
+std::span<const Command> peer_setting_commands();
 std::span<const Command> snapshot_commands();
 std::span<const Command> snapshot_config_commands();
 std::span<const Command> system_commands();
@@ -89,6 +90,7 @@ std::span<const Command> volume_lifecycle_commands();
 std::span<const Command> volume_option_commands();
 std::span<const Command> volume_profile_commands();
 std::span<const Command> volume_quota_commands();
+std::span<const Command> volume_spare_commands();
 std::span<const Command> volume_maintenance_commands();
 std::span<const Command> volume_view_commands();
 

@@ -32,6 +32,7 @@ constexpr List lists[] = {
     {"geoRep/volume/sessions/session/pair"},
     {"healInfo/bricks/brick"},
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
+    {"peerLabels/peer"},
     {"peerStatus/peer"},
     {"peerStatus/peer/hostnames/hostname"},
     {"snapConfig/volumeConfig/volume", "name"},
@@ -58,6 +59,8 @@ constexpr List lists[] = {
     {"volQuota/limit"},
     {"volRebalance/node"},
     {"volRemoveBrick/node"},
+    {"volSpare/offline"},
+    {"volSpare/spare"},
     {"volStatus/volumes/volume"},
     {"volStatus/volumes/volume/node"},
     {"volStatus/volumes/volume/node/callpoolStatus/callStack"},
@@ -167,6 +170,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "snapshotCount",
     "softLimit",
     "soft_limit_value",
+    "spareAfter",
     "state",
     "status",
     "tcp",
@@ -190,7 +194,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
 });
 static_assert(std::ranges::is_sorted(numbers));
 
-constexpr std::string_view booleans[] = {"connected", "isArbiter"};
+constexpr std::string_view booleans[] = {"connected", "isArbiter", "maintenance"};
 // Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime",
                                                "maxOpenTime"};

@@ -10,7 +10,9 @@
 #include "glusterd/commands/checks/graph_check.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/orphan_rollback.h"
+#include "glusterd/commands/spares/spares.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/webhooks.h"
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
@@ -38,6 +40,7 @@ struct Services {
   const Settings& settings;
   Cluster& cluster;
   EventLog& events;
+  Webhooks& webhooks;
   Pool& pool;
   CreationJournal& journal;
   OrphanRollback& orphan_rollback;
@@ -48,6 +51,7 @@ struct Services {
   Snapshots& snapshots;
   GeorepSupervisor& georep;
   Quotas& quotas;
+  Spares& spares;
   Monitor& monitor;
   Health& health;
   Portmap& portmap;
@@ -88,9 +92,12 @@ std::span<const Operation> volume_quota_operations();
 std::span<const Operation> georep_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
+std::span<const Operation> peer_setting_operations();
 std::span<const Operation> snapshot_change_operations();
 std::span<const Operation> snapshot_config_operations();
 std::span<const Operation> snapshot_view_operations();
+std::span<const Operation> spare_operations();
+std::span<const Operation> event_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();

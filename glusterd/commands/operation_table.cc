@@ -29,6 +29,9 @@ const Operation* find_operation(std::string_view name) {
       volume_bitrot_operations,
       volume_quota_operations,
       georep_operations,
+      peer_setting_operations,
+      spare_operations,
+      event_operations,
   };
   for (const Group group : groups)
     for (const Operation& operation : group())

@@ -34,6 +34,12 @@ void check_snapshots(Services& services, Findings& findings);
 void check_recycle(const NodeFacts& facts, Findings& findings);
 /// Checks that geo-replication sessions run and keep up, and that local receivers run.
 void check_georep(Services& services, Findings& findings);
+/// Checks that no rack or zone holds too many bricks of a set.
+void check_failure_domains(const ClusterState& state, Findings& findings);
+/// Checks that volumes have spares left, and that this node's spares are usable.
+void check_spares(Services& services, Findings& findings);
+/// Checks that the last post to each webhook has succeeded.
+void check_webhooks(const Services& services, Findings& findings);
 /// Checks that peers are connected and form a majority.
 void check_connections(Services& services, Findings& findings);
 /// Checks that peers run this release and that their clocks agree.

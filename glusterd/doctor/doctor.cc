@@ -70,6 +70,9 @@ void check_operation(Services& services, const NodeFacts& facts, Findings& findi
   check_snapshots(services, findings);
   check_recycle(facts, findings);
   check_georep(services, findings);
+  check_failure_domains(services.cluster.state(), findings);
+  check_spares(services, findings);
+  check_webhooks(services, findings);
 }
 
 void check_setup(Services& services, Findings& findings) {

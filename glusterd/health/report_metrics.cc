@@ -3,16 +3,15 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <string>
 #include <utility>
 
 #include "glusterd/health/problems.h"
-#include "glusterd/monitor/metrics_text.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 
-std::string metrics_of_report(const nlohmann::json& report) {
-  MetricsText out;
+void add_report_metrics(MetricsText& out, const nlohmann::json& report) {
   out.family("ashlar_pool_problems", "gauge", "Problems that gluster health lists.");
   for (const Severity severity : {Severity::warning, Severity::degraded, Severity::critical}) {
     const auto count = std::ranges::count_if(list_in(report, "problems"), [&](const auto& problem) {
@@ -37,7 +36,6 @@ std::string metrics_of_report(const nlohmann::json& report) {
       if (text_in(volume, "state") != "stopped")
         out.sample({{"volume", text_in(volume, "name")}}, volume.at(member).get<double>());
   }
-  return std::move(out).take();
 }
 
 }  // namespace ashlar::glusterd

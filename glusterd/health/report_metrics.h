@@ -2,11 +2,12 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
-#include <string>
+
+#include "glusterd/monitor/metrics_text.h"
 
 namespace ashlar::glusterd {
 
 /// `report` is the result of Health::pool().
-std::string metrics_of_report(const nlohmann::json& report);
+void add_report_metrics(MetricsText& out, const nlohmann::json& report);
 
 }  // namespace ashlar::glusterd

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "glusterd/services/self_heal.h"
-#include "volfiles/option_value.h"
+#include "glusterd/state/write_quorum.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -30,17 +30,10 @@ const VolumeReport* find_volume_report(const PoolMember& member, const Volume& v
 std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online) {
   const auto size = static_cast<std::int64_t>(is_online.size());
   const std::int64_t online = std::ranges::count(is_online, true);
-  const auto number = [&](const char* key) {
-    return parse_integer(effective_value(volume, key)).value_or(0);
-  };
-  std::int64_t left = online - 1;
-  if (volume.type == VolumeType::disperse) {
-    left =
-        online - std::max<std::int64_t>(size - volume.redundancy, number("disperse.quorum-count"));
-  } else if (volume.type == VolumeType::replicate) {
-    const std::string type = effective_value(volume, "cluster.quorum-type");
-    if (type == "fixed") left = online - std::max<std::int64_t>(number("cluster.quorum-count"), 1);
-    if (type == "auto") left = 2 * online == size && is_online.front() ? 0 : online - size / 2 - 1;
+  std::int64_t left = online - write_quorum(volume);
+  if (volume.type == VolumeType::replicate) {
+    const bool is_auto = effective_value(volume, "cluster.quorum-type") == "auto";
+    if (is_auto && 2 * online == size && is_online.front()) left = 0;
     if (volume.arbiter > 0 && is_online.back()) left = std::min(left, online - 2);
   }
   return std::max<std::int64_t>(left, -1);

@@ -81,12 +81,12 @@ void Monitor::close() {
 }
 
 std::string Monitor::metrics() {
-  std::string of_pool;
+  MetricsText more;
   Nursery beside;
-  if (pool_metrics_) beside.spawn([&] { of_pool = pool_metrics_(); });
+  if (more_metrics_) beside.spawn([&] { more_metrics_(more); });
   const std::string of_node = metrics_of(collect());
   beside.join();
-  return of_pool + of_node;
+  return std::move(more).take() + of_node;
 }
 
 HttpReply Monitor::answer(const HttpRequest& request) {

@@ -10,6 +10,7 @@
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
+#include "glusterd/monitor/metrics_text.h"
 #include "glusterd/monitor/node_facts.h"
 #include "glusterd/quota/quotas.h"
 #include "glusterd/rebalance/rebalance.h"
@@ -26,8 +27,8 @@ class Monitor {
           SelfHeal& self_heal, Rebalances& rebalances, ServerQuorum& quorum, const Quotas& quotas,
           const GeorepSupervisor& georep);
 
-  /// Adds the text that `source` returns to /metrics. It may suspend.
-  void set_pool_metrics(std::function<std::string()> source) { pool_metrics_ = std::move(source); }
+  /// Makes /metrics begin with what `more` writes. It may suspend.
+  void add_metrics(std::function<void(MetricsText&)> more) { more_metrics_ = std::move(more); }
   /// Passes the requests for all other paths to `pages`.
   void set_pages(HttpServer::Answer pages) { pages_ = std::move(pages); }
   /// Also reports on these recycle daemons, which must outlive this object.
@@ -66,7 +67,7 @@ class Monitor {
   const Quotas& quotas_;
   const GeorepSupervisor& georep_;
   const VolumeDaemons* recycle_daemons_ = nullptr;
-  std::function<std::string()> pool_metrics_;
+  std::function<void(MetricsText&)> more_metrics_;
   HttpServer::Answer pages_;
   DiskWatch disks_;
   HttpServer server_;

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -13,6 +14,8 @@ namespace {
 // The time that nodes get to connect after glusterd starts. Running bricks are left alone during
 // it, so that a restart of glusterd does not stop them.
 constexpr Nanos startup_grace = std::chrono::seconds(10);
+// How long the bricks of a volume without spares wait for the pool's configuration at startup.
+constexpr Nanos configuration_wait = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -23,7 +26,8 @@ bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio)
 }
 
 bool ServerQuorum::is_wanted(const Volume& volume) {
-  return effective_value(volume, "cluster.server-quorum-type") == "server";
+  return effective_value(volume, "cluster.server-quorum-type") == "server" ||
+         spare_after(volume).count() > 0;
 }
 
 bool ServerQuorum::is_met() const {
@@ -35,8 +39,8 @@ bool ServerQuorum::is_met() const {
 }
 
 bool ServerQuorum::may_start(const Volume& volume) {
-  if (allows(volume)) return true;
-  if (held_.insert(volume.name).second)
+  if (allows(volume) && !may_be_outdated(volume)) return true;
+  if (held_.insert(volume.name).second && !allows(volume))
     log_.warning(
         "server quorum is not met: the bricks of volume {} start on this node when enough peers "
         "are connected",
@@ -45,15 +49,51 @@ bool ServerQuorum::may_start(const Volume& volume) {
   return false;
 }
 
+bool ServerQuorum::may_be_outdated(const Volume& volume) const {
+  if (is_current_ || pool_.others().empty()) return false;
+  return spare_after(volume).count() > 0 || (is_starting_ && set_size(volume) > 1);
+}
+
+// Returns false if it must be repeated. See docs/internals/spares.md.
+bool ServerQuorum::catch_up() {
+  if (!is_met()) is_current_ = false;
+  const auto is_due = [this](const auto& entry) { return may_be_outdated(entry.second.volume); };
+  if (!is_met() || std::ranges::none_of(cluster_.state().volumes, is_due)) return true;
+  is_current_ = pool_.has_majority() && cluster_.commit(CatchUp{cluster_.state().node}).has_value();
+  return is_current_;
+}
+
+// Bricks must also start on a node that stays alone, so this wait ends.
+void ServerQuorum::release_at_startup() {
+  const Nanos deadline = lane_.now() + configuration_wait;
+  while (!held_.empty() && !is_current_ && lane_.now() < deadline &&
+         check_pool_version(cluster_.state(), CatchUp{})) {
+    catch_up();
+    woken_.wait_until([this] { return is_current_ || is_closing_; },
+                      lane_.now() + std::chrono::milliseconds(50));
+    if (is_closing_) return;
+  }
+  is_starting_ = false;
+  for (const Volume& volume : started_volumes())
+    if (allows(volume)) apply(volume);
+}
+
+std::vector<Volume> ServerQuorum::started_volumes() const {
+  std::vector<Volume> volumes;
+  for (const auto& [name, record] : cluster_.state().volumes)
+    if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
+  return volumes;
+}
+
 void ServerQuorum::supervise() {
-  woken_.wait_until([this] { return is_closing_ || is_met(); }, lane_.now() + startup_grace);
+  const Nanos grace_end = lane_.now() + startup_grace;
+  release_at_startup();
+  woken_.wait_until([this] { return is_closing_ || is_met(); }, grace_end);
   while (!is_closing_) {
     is_woken_ = false;
-    std::vector<Volume> volumes;
-    for (const auto& [name, record] : cluster_.state().volumes)
-      if (record.volume.status == VolumeStatus::started) volumes.push_back(record.volume);
-    for (const Volume& volume : volumes) apply(volume);
-    woken_.wait_until([this] { return is_woken_ || is_closing_; });
+    const Nanos retry_at = catch_up() ? never : lane_.now() + std::chrono::seconds(1);
+    for (const Volume& volume : started_volumes()) apply(volume);
+    woken_.wait_until([this] { return is_woken_ || is_closing_; }, retry_at);
   }
 }
 
@@ -67,8 +107,10 @@ void ServerQuorum::apply(const Volume& volume) {
     if (!is_running) return;
     log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
     bricks_.stop_local(volume, here);
-  } else if (held_.erase(volume.name) > 0) {
-    log_.info("server quorum is regained: starting this node's bricks of volume {}", volume.name);
+  } else if (!may_be_outdated(volume) && held_.erase(volume.name) > 0) {
+    log_.info("{}: starting this node's bricks of volume {}",
+              is_wanted(volume) ? "server quorum is regained" : "the wait for the pool has ended",
+              volume.name);
     // start_local() logs each brick that fails to start.
     (void)bricks_.start_local(volume, here, false);
   }

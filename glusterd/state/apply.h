@@ -36,6 +36,19 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
 Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command);
+Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
+Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command);
+Outcome<Change> apply_command(ClusterState& state, const ForgetNode& command);
+Outcome<Change> apply_command(ClusterState& state, const AddSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const UseSpare& command);
+Outcome<Change> apply_command(ClusterState& state, const CatchUp& command);
+Outcome<Change> apply_command(ClusterState& state, const ChangeWebhook& command);
+Outcome<Change> apply_command(ClusterState& state, const SetEventOption& command);
+
+/// Drops the spares of deleted volumes, and those whose directory overlaps a brick. Returns whether
+/// it changed the state.
+bool drop_used_spares(ClusterState& state);
 
 /// errors  the change switches off an option that geo-replication needs
 Outcome<Void> check_georep_options(const VolumeRecord& before, const VolumeRecord& after);

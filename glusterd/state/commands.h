@@ -13,6 +13,7 @@
 
 #include "core/gfid.h"
 #include "glusterd/state/georep.h"
+#include "glusterd/state/pool_settings.h"
 #include "glusterd/state/quota_limit.h"
 #include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
@@ -95,6 +96,15 @@ struct ReplaceBrick {
   std::vector<std::string> node_names;
 };
 
+/// Replaces a brick with a spare.
+/// volume_version  the version for which the leader has checked that this is safe
+/// catch_ups       those of the old brick's node before that check
+struct UseSpare {
+  ReplaceBrick replace;
+  std::uint64_t volume_version = 0;
+  std::uint64_t catch_ups = 0;
+};
+
 /// Turns a volume with a thin arbiter, which only GlusterFS can serve, into a plain replica 2.
 struct RemoveThinArbiter {
   std::string volume;
@@ -156,6 +166,8 @@ using Command =
                  FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
                  RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
                  SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
-                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits>;
+                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
+                 SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
+                 ChangeWebhook, SetEventOption>;
 
 }  // namespace ashlar::glusterd

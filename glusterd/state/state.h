@@ -2,6 +2,7 @@
 // any I/O. See docs/internals/glusterd.md.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -58,11 +59,12 @@ struct Change {
   bool identity = false;  // uuid or op-version
   bool peers = false;
   bool snapshots = false;
+  bool settings = false;
   bool is_from_pool = false;  // committed by the pool: this node must update its bricks
   std::string message;        // text to print in addition to "success"
 
   bool is_empty() const {
-    return volumes.empty() && !cluster_options && !identity && !peers && !snapshots;
+    return volumes.empty() && !cluster_options && !identity && !peers && !snapshots && !settings;
   }
   /// Merges the changed parts of `other` into this change.
   void add(const Change& other);
@@ -81,6 +83,7 @@ struct ClusterState {
   /// The names of the snapshots whose records each node must remove from snaps/.
   std::set<std::string> deleted_snapshots;
   SnapshotCatalog snapshot_catalog = {};
+  PoolSettings settings = {};
 
   /// Applies the command. On error it changes nothing and returns GlusterFS's text.
   Outcome<Change> apply(const Command& command);
@@ -88,6 +91,8 @@ struct ClusterState {
   const VolumeRecord* find(std::string_view volume) const;
   /// errors  "Volume V does not exist"
   Outcome<const VolumeRecord*> get(std::string_view volume) const;
+  /// This node's bricks and spares of the volume with that id.
+  std::vector<Brick> local_directories(const Gfid& volume_id) const;
 };
 
 /// Runs the checks of CreateVolume without changing the state.
@@ -108,6 +113,18 @@ void drop_option(VolumeRecord& record, const std::string& key);
 
 /// Computes op_version and client_op_version from the options in use.
 void update_op_versions(VolumeRecord& record);
+
+/// The option cluster.spare-after; zero if bricks are not replaced automatically.
+std::chrono::seconds spare_after(const Volume& volume);
+
+/// The volume's spare with that "HOST:/path".
+Outcome<Brick> find_spare(const ClusterState& state, const std::string& volume,
+                          const std::string& name);
+
+/// The options of gluster-eventsapi, with the defaults of those that are not set.
+std::map<std::string, std::string> event_options_of(const PoolSettings& settings);
+/// errors  the token or the secret is too long, or has a character that is not printable
+Outcome<Void> check_credentials(const Webhook& webhook);
 
 /// The brick of `volume` with that "HOST:/path", or nullptr.
 const Brick* find_brick(const Volume& volume, std::string_view name);

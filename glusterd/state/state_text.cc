@@ -79,6 +79,21 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchQuota, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_version, limits,
                                                 is_import)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance,
+                                                catch_ups)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
+                                                event_options)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ForgetNode, node)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddSpare, volume, brick, node_names)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveSpare, volume, brick)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version, catch_ups)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CatchUp, node)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token,
+                                                sets_secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetEventOption, name, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
                                                 quota_limits, has_quota_limits, georep)
 
@@ -88,16 +103,45 @@ using Json = nlohmann::json;
 
 // The names under which journals store commands, in the order of Command's alternatives.
 constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume",       "start-volume",       "stop-volume",
-    "delete-volume",       "add-bricks",         "remove-bricks",
-    "decommission",        "replace-brick",      "remove-thin-arbiter",
-    "delete-snapshot",     "begin-snapshot",     "finish-snapshot",
-    "finish-clone",        "end-capture",        "drop-snapshot",
-    "activate-snapshot",   "restore-snapshot",   "finish-snapshot-bricks",
-    "configure-snapshots", "schedule-snapshots", "set-options",
-    "reset-options",       "profile-volume",     "switch-granular-heal",
-    "barrier-volume",      "reset-uuid",         "set-bitrot",
-    "change-georep",       "switch-quota",       "set-quota-limits"};
+    "create-volume",
+    "start-volume",
+    "stop-volume",
+    "delete-volume",
+    "add-bricks",
+    "remove-bricks",
+    "decommission",
+    "replace-brick",
+    "remove-thin-arbiter",
+    "delete-snapshot",
+    "begin-snapshot",
+    "finish-snapshot",
+    "finish-clone",
+    "end-capture",
+    "drop-snapshot",
+    "activate-snapshot",
+    "restore-snapshot",
+    "finish-snapshot-bricks",
+    "configure-snapshots",
+    "schedule-snapshots",
+    "set-options",
+    "reset-options",
+    "profile-volume",
+    "switch-granular-heal",
+    "barrier-volume",
+    "reset-uuid",
+    "set-bitrot",
+    "change-georep",
+    "switch-quota",
+    "set-quota-limits",
+    "label-node",
+    "set-maintenance",
+    "forget-node",
+    "add-spare",
+    "remove-spare",
+    "use-spare",
+    "catch-up",
+    "change-webhook",
+    "set-event-option"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
@@ -123,10 +167,11 @@ struct Common {
   std::map<std::string, std::uint32_t> snapshots;
   std::set<std::string> deleted_snapshots;
   SnapshotCatalog snapshot_catalog;
+  PoolSettings settings;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, options,
                                                 options_version, snapshots, deleted_snapshots,
-                                                snapshot_catalog)
+                                                snapshot_catalog, settings)
 
 }  // namespace
 
@@ -158,6 +203,11 @@ Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::stri
   return value_of_text<SnapshotCatalog>(text, file);
 }
 
+std::string encode(const PoolSettings& settings) { return text_of_value(settings); }
+Result<PoolSettings> decode_settings(std::string_view text, std::string_view source) {
+  return value_of_text<PoolSettings>(text, source);
+}
+
 std::string encode(const ClusterState& state) {
   return text_of_value(Common{.op_version = state.op_version,
                               .volumes = state.volumes,
@@ -165,7 +215,8 @@ std::string encode(const ClusterState& state) {
                               .options_version = state.options_version,
                               .snapshots = state.snapshots,
                               .deleted_snapshots = state.deleted_snapshots,
-                              .snapshot_catalog = state.snapshot_catalog});
+                              .snapshot_catalog = state.snapshot_catalog,
+                              .settings = state.settings});
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {
@@ -177,6 +228,7 @@ Result<Void> decode(std::string_view text, ClusterState& state) {
   state.snapshots = std::move(common.snapshots);
   state.deleted_snapshots = std::move(common.deleted_snapshots);
   state.snapshot_catalog = std::move(common.snapshot_catalog);
+  state.settings = std::move(common.settings);
   return Void{};
 }
 

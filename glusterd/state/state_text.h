@@ -20,6 +20,9 @@ std::string encode(const SnapshotCatalog& catalog);
 Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::string_view file);
 std::string encode(const Georep& georep);
 Result<Georep> decode_georep(std::string_view text);
+std::string encode(const PoolSettings& settings);
+/// `source` is the name of the file, for the error.
+Result<PoolSettings> decode_settings(std::string_view text, std::string_view source);
 
 /// Encodes the replicated part of the state: everything except this node's UUID and its peer list.
 std::string encode(const ClusterState& state);

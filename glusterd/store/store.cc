@@ -40,6 +40,7 @@ Result<Void> Store::save(const ClusterState& after, const Change& change) {
   if (change.snapshots) TRY_VOID(save_snapshot_catalog(after));
   if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
+  if (change.settings) TRY_VOID(save_settings(after));
   return Void{};
 }
 

@@ -74,6 +74,9 @@ class Store {
   Result<Void> complete_files(ClusterState& state, const Gfid& fresh_node);
   Result<Void> load_options(ClusterState& state);
   Result<Void> load_peers(ClusterState& state);
+  Result<Void> load_settings(ClusterState& state);
+  Result<Void> import_webhooks(ClusterState& state) const;
+  Result<Void> protect_imported_webhooks() const;
   Result<Void> load_snapshots(ClusterState& state);
   Result<Void> load_snapshot_catalog(ClusterState& state);
   Result<Void> load_volume(ClusterState& state, const std::string& name);
@@ -84,6 +87,7 @@ class Store {
   Result<Void> save_options(const ClusterState& state);
   Result<Void> save_peers(const ClusterState& state);
   Result<Void> save_snapshot_catalog(const ClusterState& state);
+  Result<Void> save_settings(const ClusterState& state);
   Result<Void> remove_snapshots(const ClusterState& state);
   Result<Void> save_volume(const ClusterState& state, const std::string& name);
   Result<Void> create_volume(const ClusterState& state, const VolumeRecord& record);
@@ -97,6 +101,7 @@ class Store {
   Result<Void> write_bricks(const VolumeRecord& record, const std::string& directory,
                             bool only_missing);
   Result<Void> empty_trash();
+  Result<Void> export_webhooks(const ClusterState& state);
   Result<Void> fill_export(const ClusterState& state, const std::string& fresh) const;
 
   std::string path(const std::string& name) const { return directory_ + "/" + name; }

@@ -15,6 +15,7 @@
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/georep_ops.h"
 #include "glusterfsd/admin/heal_ops.h"
+#include "glusterfsd/admin/lost_brick.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
@@ -126,6 +127,7 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
                                               : brick_profile(*graph, question);
       case msg::xlator_op:
         if (question.at("action") == "georep") return answer_georep_question(*graph);
+        if (question.at("action") == "lost-brick") return check_lost_brick(*graph, question);
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
       case msg::node_bitrot:

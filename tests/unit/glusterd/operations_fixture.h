@@ -34,6 +34,7 @@ struct Parts {
       : store(disk, settings.working_directory),
         cluster(store),
         events(lane),
+        webhooks(lane, cluster),
         journal(disk, settings.working_directory),
         node(""),
         pool(lane, settings, cluster, disk, node),
@@ -55,6 +56,7 @@ struct Parts {
                  .settings = settings,
                  .cluster = cluster,
                  .events = events,
+                 .webhooks = webhooks,
                  .pool = pool,
                  .journal = journal,
                  .orphan_rollback = orphan_rollback,
@@ -65,6 +67,7 @@ struct Parts {
                  .snapshots = snapshots,
                  .georep = georep,
                  .quotas = quotas,
+                 .spares = spares,
                  .monitor = monitor,
                  .health = health,
                  .portmap = portmap,
@@ -84,6 +87,7 @@ struct Parts {
     rebalances.close();
     georep.close();
     quotas.close();
+    spares.close();
     bricks.disconnect();
   }
 
@@ -91,6 +95,7 @@ struct Parts {
   Store store;
   Cluster cluster;
   EventLog events;
+  Webhooks webhooks;
   CreationJournal journal;
   const ThisNode node;
   Pool pool;
@@ -103,6 +108,7 @@ struct Parts {
   Snapshots snapshots;
   GeorepSupervisor georep;
   Quotas quotas;
+  Spares spares;
   Monitor monitor;
   Health health{services};
   Hooks hooks;

@@ -1,0 +1,74 @@
+// The RPC program that receives reports from clients, bricks and daemons. Anyone who may mount can
+// call it, so it accepts only known events of existing volumes and the spans of volumes that are
+// traced, both at a limited rate.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/report.h"
+#include "glusterd/events/event_log.h"
+#include "glusterd/events/outbox.h"
+#include "glusterd/events/trace_formats.h"
+#include "glusterd/store/cluster.h"
+#include "rpc/codec/reports.h"
+#include "rpc/connection.h"
+
+namespace ashlar::glusterd {
+
+/// Admits `burst` items at once, and one more for each `interval`.
+class RateLimit {
+ public:
+  RateLimit(Nanos interval, int burst) : interval_(interval), credit_max_(interval * burst) {}
+
+  bool admit(Nanos now) {
+    const Nanos due = std::max(due_, now) + interval_;
+    if (due > now + credit_max_) return false;
+    due_ = due;
+    return true;
+  }
+
+ private:
+  const Nanos interval_, credit_max_;
+  Nanos due_{};
+};
+
+class ReportProgram final : public Program {
+ public:
+  /// The arguments must outlive this object.
+  ReportProgram(Lane& lane, const Cluster& cluster, EventLog& events)
+      : Program(msg::report_program, "Ashlar Reports"),
+        lane_(lane),
+        cluster_(cluster),
+        events_(events) {}
+
+  void serve(IncomingCall& call) override;
+  /// Does not suspend.
+  void take(const msg::ReportRequest& request, const PeerAddress& sender);
+  /// The reports that their senders or this program have discarded.
+  std::uint64_t dropped() const { return dropped_; }
+  const Outbox::Counts& trace_posts() const { return trace_posts_; }
+  /// Suspends.
+  void close() { traces_.close(); }
+
+ private:
+  bool take_event(Report report, const Volume& volume, const PeerAddress& sender);
+  void export_spans(const Volume& volume, const std::string& service,
+                    const std::vector<FinishedSpan>& spans);
+
+  Lane& lane_;
+  const Cluster& cluster_;
+  EventLog& events_;
+  // Root on this node has a limit of its own, so that clients cannot crowd out its daemons.
+  RateLimit from_root_{std::chrono::milliseconds(100), 1000};
+  RateLimit from_others_{std::chrono::seconds(1), 100};
+  RateLimit span_batches_{std::chrono::milliseconds(5), 1000};
+  std::uint64_t dropped_ = 0;
+  Outbox::Counts trace_posts_;
+  Outbox traces_{{.kind = "trace collector", .queued_max = 64, .retries = false}, trace_posts_};
+};
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,103 @@
+// PoolSettings: the replicated configuration that has no place in GlusterFS's files, and the
+// commands that change it.
+//
+// The member names are JSON field names in journals and in pool/settings.json. Do not rename them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "core/gfid.h"
+#include "volfiles/volume.h"
+
+namespace ashlar::glusterd {
+
+struct NodeSettings {
+  std::string rack = {};  ///< Empty if the node has no such label.
+  std::string zone = {};
+  bool is_in_maintenance = false;
+  std::uint64_t catch_ups = 0;  ///< How often the node has committed CatchUp.
+
+  friend bool operator==(const NodeSettings&, const NodeSettings&) = default;
+};
+
+struct Webhook {
+  std::string url;
+  std::string token = {};   ///< Sent as it is, unless there is a secret.
+  std::string secret = {};  ///< Signs a JSON Web Token.
+
+  friend bool operator==(const Webhook&, const Webhook&) = default;
+};
+/// Each webhook can occupy a thread.
+inline constexpr std::size_t webhooks_max = 16;
+
+struct PoolSettings {
+  std::map<std::string, NodeSettings> nodes;         ///< By UUID.
+  std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
+  std::vector<Webhook> webhooks;
+  std::map<std::string, std::string> event_options;  ///< Those that were set.
+
+  /// The defaults for a node that has no entry.
+  NodeSettings of_node(const Gfid& node) const {
+    const auto found = nodes.find(node.text());
+    return found == nodes.end() ? NodeSettings{} : found->second;
+  }
+  std::vector<Brick> spares_of(const std::string& volume) const {
+    const auto found = spares.find(volume);
+    return found == spares.end() ? std::vector<Brick>{} : found->second;
+  }
+  friend bool operator==(const PoolSettings&, const PoolSettings&) = default;
+};
+
+/// labels  values by "rack" or "zone"; an empty value removes the label
+struct LabelNode {
+  Gfid node;
+  std::map<std::string, std::string> labels;
+};
+
+struct SetMaintenance {
+  Gfid node;
+  bool is_on = false;
+};
+
+/// Drops the labels and the spares of a node that has left the pool.
+struct ForgetNode {
+  Gfid node;
+};
+
+/// brick, node_names  as in CreateVolume
+struct AddSpare {
+  std::string volume;
+  Brick brick = {};
+  std::vector<std::string> node_names;
+};
+
+struct RemoveSpare {
+  std::string volume;
+  std::string brick;  // "HOST:/path"
+};
+
+/// action  "add", "modify" or "delete"; a modification changes only what `sets_*` says
+struct ChangeWebhook {
+  std::string action;
+  Webhook webhook = {};
+  bool sets_token = false;
+  bool sets_secret = false;
+};
+
+/// value  empty: the default; `name` may then be "all"
+struct SetEventOption {
+  std::string name;
+  std::string value;
+};
+
+/// A node commits this before it starts bricks that may have been replaced in its absence. It has
+/// then applied all earlier commands.
+struct CatchUp {
+  Gfid node;
+};
+
+}  // namespace ashlar::glusterd
