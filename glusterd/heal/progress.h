@@ -1,0 +1,26 @@
+// Collects the progress of heal from the self-heal daemons of a volume.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/fiber.h"
+#include "protocol/heal_progress.h"
+
+namespace ashlar::glusterd {
+
+class SelfHeal;
+struct Services;
+
+/// One element for each replica or disperse set, in volume order; empty if no daemon reported on it.
+using VolumeHealProgress = std::vector<std::optional<HealProgress>>;
+
+/// What this node's daemon reports. The result has no elements if the daemon is offline or does not
+/// answer within `wait`. Suspends.
+VolumeHealProgress local_heal_progress(SelfHeal& self_heal, const std::string& volume, Nanos wait);
+/// The merged reports of all connected nodes that answer within `wait`. The result has no elements
+/// if the volume does not exist, is stopped or has no redundancy. Suspends.
+VolumeHealProgress pool_heal_progress(Services& services, const std::string& volume, Nanos wait);
+
+}  // namespace ashlar::glusterd
