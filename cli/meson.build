@@ -16,7 +16,7 @@ cli_sources = files(
   'commands/volume_view.cc',
   'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
-  'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
+  'render/heal.cc', 'render/heal_progress.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'render/snapshot.cc',
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',

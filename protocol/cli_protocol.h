@@ -67,6 +67,7 @@ inline constexpr std::string_view volume_reset_brick = "volume-reset-brick";
 inline constexpr std::string_view volume_rebalance = "volume-rebalance";
 inline constexpr std::string_view volume_heal = "volume-heal";
 inline constexpr std::string_view volume_heal_info = "volume-heal-info";
+inline constexpr std::string_view volume_heal_progress = "volume-heal-progress";
 inline constexpr std::string_view volume_quota = "volume-quota";
 inline constexpr std::string_view volume_quota_list = "volume-quota-list";
 inline constexpr std::string_view volume_inode_quota = "volume-inode-quota";

@@ -29,6 +29,7 @@ constexpr HealForm heal_forms[] = {
     {"enable"},
     {"disable"},
     {"full"},
+    {"progress"},
     {"statistics"},
     {"statistics", "heal-count"},
     {"statistics", "heal-count", "replica", "*"},
@@ -57,6 +58,8 @@ Parsed parse_heal(Session&, Args args) {
   const Args words = args.subspan(1);
   if (std::ranges::none_of(heal_forms, [&](const HealForm& form) { return has_form(words, form); }))
     return std::unexpected(Refusal::usage());
+  if (has_form(words, {"progress"}))
+    return request(cli_protocol::op::volume_heal_progress, {{"volname", args[0]}});
   const bool is_info = !words.empty() && words[0] == "info";
   Request heal{.op = std::string(is_info ? cli_protocol::op::volume_heal_info
                                          : cli_protocol::op::volume_heal),
@@ -180,8 +183,17 @@ Output show_refusal(const Exchange& exchange, const HealWords& words) {
                                        sentence(words), words.volume, exchange.reply.op_errstr));
 }
 
-/// Only `info` has an XML form. For the others, GlusterFS prints text even with --xml.
+Output show_heal_progress(const Exchange& exchange) {
+  if (exchange.failed()) return show_message(exchange, failed_line("volume heal", exchange.reply));
+  return exchange.xml ? document(render_xml_heal_progress(exchange.reply))
+                      : success(render_text_heal_progress(exchange.reply.data));
+}
+
+/// Only `info` and `progress` have an XML form. For the others, GlusterFS prints text even with
+/// --xml.
 Output show_heal(const Exchange& exchange) {
+  if (exchange.request.op == cli_protocol::op::volume_heal_progress)
+    return show_heal_progress(exchange);
   const HealWords words(exchange);
   if (exchange.failed()) return show_refusal(exchange, words);
   if (words.word(0) == "info") {

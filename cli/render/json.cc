@@ -28,6 +28,7 @@ constexpr List lists[] = {
     {"doctor/checks/check"},
     {"healInfo/bricks/brick"},
     {"healInfo/bricks/brick/file", "totalNumberOfEntries"},
+    {"healProgress/set"},
     {"peerStatus/peer"},
     {"peerStatus/peer/hostnames/hostname"},
     {"snapDelete/snapshots/snapshot"},

@@ -47,5 +47,7 @@ std::string render_text_heal_info(const nlohmann::json& data, std::string_view f
 std::string render_xml_heal_info(const Reply& reply, std::string_view form);
 /// A line for each brick that has more entries than its list shows.
 std::string render_heal_omissions(const nlohmann::json& data, std::string_view form);
+std::string render_text_heal_progress(const nlohmann::json& data);
+std::string render_xml_heal_progress(const Reply& reply);
 
 }  // namespace ashlar::cli

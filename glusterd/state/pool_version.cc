@@ -25,7 +25,8 @@ bool is_key_in(std::span<const std::string_view> keys, const std::string& key) {
 /// Version 1 does not know these keys, or has other rules for them.
 constexpr std::string_view keys_of_version_2[] = {
     "network.checksums",           "performance.delegations", "performance.delegation-cache-size",
-    "performance.read-ahead-size", "storage.linux-aio",       "storage.linux-io_uring"};
+    "performance.read-ahead-size", "storage.linux-aio",       "storage.linux-io_uring",
+    "qos.background-share"};
 /// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
 constexpr std::string_view features_of_version_2[] = {"cluster.enable-shared-storage",
                                                       "cluster.nufa", "features.worm-file-level"};

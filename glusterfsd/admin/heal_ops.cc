@@ -11,6 +11,7 @@
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
 #include "protocol/heal.h"
+#include "protocol/heal_progress.h"
 
 namespace ashlar {
 namespace {
@@ -92,9 +93,22 @@ Result<Json> for_each_brick(Graph& graph, Ask ask) {
   return Json{{"groups", std::move(all)}};
 }
 
+/// A set whose bricks do not answer is null.
+Result<Json> heal_progress(Graph& graph) {
+  TRY(const std::vector<Xlator*> groups, replica_sets(graph));
+  return Json{{"sets", parallel(groups, [&](Xlator* group) {
+                 Json set;
+                 if (const auto dict = get_xattr(*group, graph.inodes().root(), HealProgress::xattr))
+                   for (const auto& [name, field] : heal_progress_fields)
+                     set[std::string(name)] = dict->get_int(name).value_or(0);
+                 return set;
+               })}};
+}
+
 }  // namespace
 
 Result<Json> answer_heal_question(Graph& graph, const Json& question) {
+  if (question.value("action", "") == "heal-progress") return heal_progress(graph);
   const auto op = static_cast<HealOp>(question.at("op").get<int>());
   switch (op) {
     case HealOp::index:

@@ -78,6 +78,7 @@ class ChildGroup {
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
   Lane& lane() const { return self_.lane(); }
+  Xlator& xlator() const { return self_; }
   InodeTable& inodes() const { return self_.inodes(); }
   std::size_t index() const { return self_.index(); }
   const Log& log() const { return log_; }

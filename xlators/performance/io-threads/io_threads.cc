@@ -8,9 +8,12 @@
 //           or watchdog-secs if set. On a client nothing is limited.
 #include <array>
 
+#include "client_activity.h"
 #include "core/xlator.h"
 #include "fair_gate.h"
 #include "priorities.h"
+#include "protocol/local_file.h"
+#include "protocol/qos/pacer.h"
 
 namespace ashlar {
 namespace {
@@ -34,6 +37,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     std::int64_t watchdog_s = 0;
     bool cleanup_disconnected = false;
     bool pass_through = false;
+    std::uint32_t background_share = 25;
     static constexpr auto keys = std::tuple{
         key("thread-count", &Options::thread_count, "Fops that run at once").range(1, 64),
         key("high-prio-threads", &Options::high, "Fops of high priority at once").range(1, 64),
@@ -49,6 +53,9 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
         key("cleanup-disconnected-reqs", &Options::cleanup_disconnected,
             "Fail what waits for a client that is gone"),
         key("pass-through", &Options::pass_through, "Do nothing"),
+        key("ashlar.background-share", &Options::background_share,
+            "Percentage of the time for heal, rebalance and scrub while clients are active")
+            .range(5, 100),
     };
   };
 
@@ -62,6 +69,11 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   using EveryFopXlator<IoThreads>::fop;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override {
     if (op.name_ == queue_size_name.text) return queue_sizes();
+    if (is_bounded_ && op.name_ == qos::background_share.text) return background_share();
+    return every(call, op);
+  }
+  Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override {
+    if (op.name_ == LocalFile::key.text) activity_.count_local_reader(lane().now());
     return every(call, op);
   }
 
@@ -69,6 +81,10 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (options_.pass_through) return next(call, op);
     call.priority = priority_of<F>(call);
+    if (call.client && !is_background(call)) {
+      activity_.count();
+      if constexpr (std::same_as<F, Read>) activity_.count_read();
+    }
     if constexpr (WaitsForOthers<F>) {
       return next(call, op);
     } else {
@@ -119,10 +135,13 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     return static_cast<std::ptrdiff_t>(after) - static_cast<std::ptrdiff_t>(before);
   }
 
+  static bool is_background(const Call& call) {
+    return call.is_internal() && call.pid != pids::no_root_squash;
+  }
+
   template <class F>
   Priority priority_of(const Call& call) const {
-    if (options_.enable_least_priority && call.is_internal() && call.pid != pids::no_root_squash)
-      return Priority::least;
+    if (options_.enable_least_priority && is_background(call)) return Priority::least;
     return fop_priority<F>();
   }
 
@@ -164,7 +183,15 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     return reply;
   }
 
+  DictReply background_share() {
+    DictReply reply;
+    reply.dict.set_uint(qos::background_share,
+                        activity_.is_busy(lane().now()) ? options_.background_share : qos::full_share);
+    return reply;
+  }
+
   Options options_;
+  ClientActivity activity_;
   bool is_bounded_ = false;
   FairGate all_;
   std::array<FairGate, priority_count> gates_;  ///< By Priority.

@@ -19,6 +19,7 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 // --- Scheduling ----------------------------------------------------------------------------------
 
 void HealDaemon::start() {
+  work_.between_steps = std::bind_front(&HealDaemon::between_steps, this);
   for (std::size_t child = 0; child < group_.size(); ++child)
     for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
                             &HealDaemon::repair_when_damaged})
@@ -50,6 +51,7 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
     if (wake == Wake::canceled) return;
     seen_wakes = wakes_;
     if (!may_run(child) || !is_local(child)) continue;
+    local_.add(child);
     for (std::size_t healed = 1; healed > 0 && may_run(child) && !this_fiber::stopping();) {
       const Result<std::size_t> swept = sweep(child);
       if (!swept)
@@ -121,6 +123,7 @@ bool HealDaemon::is_local(std::size_t child) {
 }
 
 Result<DictReply> HealDaemon::answer(std::string_view wanted) {
+  if (wanted == HealProgress::xattr) return report_progress();
   DictReply reply;
   if (wanted == heal_names::launch_index) {
     wake();
@@ -134,6 +137,49 @@ Result<DictReply> HealDaemon::answer(std::string_view wanted) {
                         fmt::format("{} is not a request that the self-heal daemon knows", wanted));
   }
   return reply;
+}
+
+/// cost  1 round trip, for which the bricks count their indices. Suspends.
+/// errors  notconn: no brick answers
+Result<DictReply> HealDaemon::report_progress() {
+  Call call{.pid = pids::heal_info, .deadline = group_.lane().now() + std::chrono::seconds(2)};
+  const ChildSet local = local_ & group_.up();
+  const auto counts = group_.wind_all(local.empty() ? group_.up() : local, call,
+                                      Getxattr{.loc = Loc::of(group_.inodes().root()),
+                                               .name_ = std::string(keys::xattrop_index_count.text)});
+  if (succeeded(counts).empty()) return std::unexpected(most_relevant_error(counts));
+  std::int64_t indexed = 0;
+  for (const std::size_t child : succeeded(counts))
+    indexed = std::max(indexed, (*counts[child])->dict.get_int(keys::xattrop_index_count).value_or(0));
+  std::uint64_t copied = 0;
+  for (const auto& [gfid, heal] : running_) copied += heal.copied_bytes;
+  const HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied,
+                                                  sweeping_.is_locked(), group_.lane().now());
+  DictReply reply;
+  for (const auto& [name, field] : heal_progress_fields)
+    reply.dict.set_uint(DictKey(name), progress.*field);
+  return reply;
+}
+
+// --- Yielding to clients -------------------------------------------------------------------------
+
+/// An object without a margin is healed at full speed. Suspends.
+Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, const HealEstimate& estimate) {
+  // A sweep and a full crawl can meet at one object.
+  const auto [place, is_first] = running_.emplace(inode->gfid(), RunningHeal{.estimate = estimate});
+  between_steps(*inode, 0);
+  Result<Healed> outcome = work_.heal_object(daemon_call(), inode);
+  if (is_first) running_.erase(place);
+  return outcome;
+}
+
+/// Heals that an operator waits for are not in `running_`, and do not pause.
+void HealDaemon::between_steps(const Inode& inode, std::uint64_t bytes) {
+  const auto found = running_.find(inode.gfid());
+  if (found == running_.end()) return;
+  RunningHeal& heal = found->second;
+  heal.copied_bytes = std::min(heal.copied_bytes + bytes, heal.estimate.bytes);
+  if (heal.estimate.margin > 0 && !nursery_.is_closing()) pacer_.pause();
 }
 
 // --- Crawls -------------------------------------------------------------------------------------
@@ -226,12 +272,13 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, HealCrawl& crawl) {
     TRY(const std::vector<std::string> names, names_on(group_, call, directory, child));
     for_each_parallel(child, names, [&](const std::string& entry) {
       if (is_private(*directory, entry)) return;
+      pacer_.pause();
       Call own = daemon_call();
       record_outcome(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
       if (!found) return;  // heal has removed the name
       const InodePtr inode = group_.inodes().intern(found->stat);
-      record_outcome(inode->gfid(), work_.heal_object(own, inode), crawl);
+      record_outcome(inode->gfid(), heal_paced(inode, {.margin = 1}), crawl);
       if (inode->is_dir()) directories.push_back(inode);
     });
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);

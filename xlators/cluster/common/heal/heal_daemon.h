@@ -2,11 +2,16 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <list>
+#include <map>
+#include <set>
 
 #include "protocol/bitrot.h"
 #include "protocol/heal.h"
+#include "protocol/qos/pacer.h"
 #include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/heal/backlog.h"
 
 namespace ashlar::cluster {
 
@@ -35,6 +40,9 @@ class HealWork {
     bool repairs_damage = false;  ///< The bricks keep checksums, and list their bad blocks.
   };
   virtual Policy heal_policy() const = 0;
+  /// Examines the object without locks.
+  /// cost  1 round trip
+  virtual Result<HealEstimate> estimate(const Call& call, const InodePtr& inode) = 0;
   /// Heals everything that the object needs.
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
@@ -54,6 +62,11 @@ class HealWork {
   virtual Xattrop zeros(const InodePtr& inode) const = 0;
   /// Called after a sweep that healed nothing. Returns the number of objects removed.
   virtual Result<std::size_t> clean_up(Call&) { return std::size_t{0}; }
+
+  /// A heal calls this between its steps, while it holds no lock that clients need, with the number
+  /// of bytes that it has dealt with since the last call. The daemon sets it. May suspend.
+  std::function<void(const Inode&, std::uint64_t bytes)> between_steps = [](const Inode&,
+                                                                            std::uint64_t) {};
 
  protected:
   ~HealWork() = default;
@@ -94,6 +107,14 @@ class HealDaemon {
  private:
   static constexpr std::size_t crawls_kept = 50;
 
+  struct RunningHeal {
+    HealEstimate estimate;
+    std::uint64_t copied_bytes = 0;
+  };
+
+  Result<Healed> heal_paced(const InodePtr& inode, const HealEstimate& estimate);
+  void between_steps(const Inode& inode, std::uint64_t bytes);
+  Result<DictReply> report_progress();
   void sweep_when_woken(std::size_t child);
   void verify_when_woken();
   Result<Void> verify_bricks();
@@ -133,6 +154,9 @@ class HealDaemon {
   struct Index;
   Result<Index> read_index(std::size_t child);
   Result<InodePtr> index_directory(std::size_t child, std::string_view name);
+  bool heal_directories(std::size_t child, Index& index, std::set<Gfid>& tried, HealCrawl& crawl);
+  void heal_files(std::size_t child, Index& index, HealCrawl& crawl);
+  void examine(Listed& listed);
   void find_type(std::size_t child, const Index& index, Listed& listed);
   void heal_listed(std::size_t child, const Index& index, Listed& listed, HealCrawl& crawl);
   bool is_still_listed(std::size_t child, const Index& index, const Listed& listed);
@@ -147,6 +171,10 @@ class HealDaemon {
   std::uint64_t wakes_ = 0, full_wakes_ = 0;
   Condition woken_;
   Counts counts_;
+  qos::Pacer pacer_ = qos::Pacer::below(group_.xlator());
+  Backlog backlog_;  ///< Of the running sweep, or what the last one has left.
+  std::map<Gfid, RunningHeal> running_;
+  ChildSet local_;  ///< The children on this node that have had a sweep.
   std::array<std::list<HealCrawl>, children_max> crawls_;
 };
 

@@ -1,5 +1,5 @@
 // Heals the objects that a brick's indices list. Directories come first, because their heal creates
-// the names of files.
+// the names of files. Then come the files that are closest to being lost.
 #include <dirent.h>
 
 #include <map>
@@ -11,6 +11,11 @@
 namespace ashlar::cluster {
 namespace {
 
+/// The heal of files begins when so many have been examined, or all.
+constexpr std::size_t estimates_before_heal = 10000;
+/// A client that keeps creating directories must not postpone the heal of files for ever.
+constexpr int levels_before_files = 32;
+
 bool is_gone(Errno code) { return code == Errno::noent || code == Errno::stale; }
 
 }  // namespace
@@ -20,6 +25,7 @@ struct HealDaemon::Listed {
   Gfid gfid;
   std::array<bool, index_keys::lists.size()> lists{};
   std::uint32_t type = 0;  ///< 0 if the child did not report it.
+  HealEstimate estimate = {};
   Result<Healed> outcome = Healed::incomplete;
 };
 
@@ -76,32 +82,92 @@ Result<HealDaemon::Index> HealDaemon::read_index(std::size_t child) {
 }
 
 Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
+  backlog_ = Backlog();
   if (work_.heal_policy().begins_at_root)
     record_outcome(Gfid::root(), work_.heal_object(daemon_call(), group_.inodes().root()), crawl);
-  TRY(Index index, read_index(child));
-  std::vector<Listed*> unknown, directories, others;
+  // The heal of a directory adds its entries to the index.
+  std::set<Gfid> tried;
+  for (int level = 1; may_run(child) && !this_fiber::stopping(); ++level) {
+    TRY(Index index, read_index(child));
+    std::vector<Listed*> unknown;
+    for (Listed& one : index.objects)
+      if (one.type == 0) unknown.push_back(&one);
+    for_each_parallel(child, unknown, [&](Listed* one) { find_type(child, index, *one); });
+    if (heal_directories(child, index, tried, crawl) && level < levels_before_files) continue;
+    heal_files(child, index, crawl);
+    break;
+  }
+  if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+  return Void{};
+}
+
+/// Heals the directories that are not in `tried`, and adds them. Returns true if it has healed one.
+/// Suspends.
+bool HealDaemon::heal_directories(std::size_t child, Index& index, std::set<Gfid>& tried,
+                                  HealCrawl& crawl) {
+  const std::uint64_t healed_before = crawl.healed;
+  std::vector<Listed*> directories;
   for (Listed& one : index.objects)
-    if (one.type == 0) unknown.push_back(&one);
-  for_each_parallel(child, unknown, [&](Listed* one) { find_type(child, index, *one); });
-  for (Listed& one : index.objects)
-    if (one.type != 0) (one.type == S_IFDIR ? directories : others).push_back(&one);
+    if (one.type == S_IFDIR && tried.insert(one.gfid).second) directories.push_back(&one);
   // A directory that a brick lacks is created by the heal of its parent, so retry while there is
   // progress.
   while (!directories.empty()) {
-    for_each_parallel(child, directories,
-                      [&](Listed* one) { heal_listed(child, index, *one, crawl); });
+    for_each_parallel(child, directories, [&](Listed* one) {
+      examine(*one);
+      heal_listed(child, index, *one, crawl);
+    });
     const std::size_t before = directories.size();
     std::erase_if(directories,
                   [](const Listed* one) { return one->outcome != Healed::incomplete; });
     if (directories.size() == before || !may_run(child)) break;
   }
   for (const Listed* one : directories) record_outcome(one->gfid, Healed::incomplete, crawl);
-  for_each_parallel(child, others, [&](Listed* one) {
-    heal_listed(child, index, *one, crawl);
-    if (one->outcome == Healed::incomplete) record_outcome(one->gfid, one->outcome, crawl);
+  return crawl.healed > healed_before;
+}
+
+/// Heals all other objects in the order of the backlog, which a second fiber fills meanwhile. When
+/// a child connects or disconnects, the margins change, and a new sweep takes over. Suspends.
+void HealDaemon::heal_files(std::size_t child, Index& index, HealCrawl& crawl) {
+  std::vector<Listed*> files;
+  for (Listed& one : index.objects)
+    if (one.type != 0 && one.type != S_IFDIR) files.push_back(&one);
+  backlog_ = Backlog(files.size());
+  const std::uint32_t generation = group_.generation();
+  const auto is_current = [&] {
+    return group_.generation() == generation && !nursery_.is_closing();
+  };
+  bool is_estimating = true;
+  Condition estimated;
+  Nursery estimates;
+  estimates.spawn([&] {
+    for_each_parallel(child, files, [&](Listed*& one) {
+      if (!is_current()) return;
+      examine(*one);
+      backlog_.add(static_cast<std::size_t>(&one - files.data()), one->estimate);
+      if (backlog_.added() >= estimates_before_heal) estimated.notify_all();
+    });
+    is_estimating = false;
+    estimated.notify_all();
   });
-  if (this_fiber::stopping()) return group_.raise(Errno::canceled);
-  return Void{};
+  for_each_parallel(child, files, [&](const Listed*) {
+    estimated.wait_until([&] {
+      return !is_estimating || (backlog_.has_next() && backlog_.added() >= estimates_before_heal);
+    });
+    if (!backlog_.has_next() || !is_current()) return;
+    Listed& one = *files[backlog_.take(group_.lane().now())];
+    heal_listed(child, index, one, crawl);
+    if (one.outcome == Healed::incomplete) record_outcome(one.gfid, one.outcome, crawl);
+    if (one.outcome == Healed::healed || one.outcome == Healed::clean)
+      backlog_.remove(one.estimate);
+  });
+  estimates.close();
+  if (!is_current()) wake();
+}
+
+/// An object that cannot be examined comes last; its heal reports the error. Suspends.
+void HealDaemon::examine(Listed& listed) {
+  listed.estimate = work_.estimate(daemon_call(), group_.inodes().intern(listed.gfid, listed.type))
+                        .value_or(HealEstimate{.margin = children_max});
 }
 
 /// cost  1 round trip. Suspends.
@@ -119,7 +185,7 @@ void HealDaemon::find_type(std::size_t child, const Index& index, Listed& listed
 void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& listed,
                              HealCrawl& crawl) {
   const InodePtr inode = group_.inodes().intern(listed.gfid, listed.type);
-  listed.outcome = work_.heal_object(daemon_call(), inode);
+  listed.outcome = heal_paced(inode, listed.estimate);
   if (listed.outcome == Healed::clean && is_still_listed(child, index, listed))
     clear_index_entries(inode);
   if (listed.outcome != Healed::incomplete) record_outcome(listed.gfid, listed.outcome, crawl);

@@ -50,6 +50,7 @@ Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
       if (done) done = rebuild_range(call, held, fd, plan, offset, stop);
       held.end();
       TRY_VOID(done);
+      between_steps(*inode, stop - offset);
       offset = stop;
     }
   });

@@ -122,8 +122,10 @@ Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const I
   return with_healer_lock(call, directory, [&]() -> Result<Healed> {
     const ChildSet having = inspect(call, directory).having;
     TRY(const DifferingNames names, differing_names(call, directory, having));
-    TRY_VOID(for_each(names,
-                      [&](const std::string& entry) { return heal_name(call, directory, entry); }));
+    TRY_VOID(for_each(names, [&](const std::string& entry) {
+      between_steps(*directory, 0);
+      return heal_name(call, directory, entry);
+    }));
     locks_.close_and_wait(*directory);
     TRY(const std::optional<Healed> rest, heal_directory_locked(call, directory, found, any));
     return worse(rest.value_or(Healed::incomplete), Healed::healed);

@@ -62,6 +62,16 @@ Healer::Inspection Healer::inspect(Call& call, const InodePtr& inode) {
   return found;
 }
 
+Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode) {
+  Call call = own_call(caller);
+  const Inspection found = inspect(call, inode);
+  const ChildSet good = found.alike - found.damaged;
+  if (good.empty()) return std::unexpected(group_.relevant_error(found.answers));
+  const bool has_sinks = found.type == S_IFREG && good != group_.all();
+  return HealEstimate{.margin = good.size() - std::min(good.size(), group_.needed()),
+                      .bytes = has_sinks ? found.xattrs[good.front()].size : 0};
+}
+
 /// While a client holds the lock, a dirty count of one belongs to its current change. Attributes
 /// are compared too: in an empty volume all counters are zero, but a new brick's root still
 /// differs.

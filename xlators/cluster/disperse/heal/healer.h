@@ -34,6 +34,7 @@ class Healer final : public HealWork {
 
   // For the heal daemon.
   Policy heal_policy() const override;
+  Result<HealEstimate> estimate(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_object(const Call& call, const InodePtr& inode) override {
     return heal(call, inode);
   }

@@ -240,6 +240,7 @@ Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
   for (std::uint64_t offset = 0; offset < plan.size; offset += block) {
     if (slots.acquire() == Wake::canceled) outcome = group_.raise(Errno::canceled);
     if (!outcome || (plan.healed - group_.arbiters()).empty()) break;
+    between_steps(*fd->inode(), offset == 0 ? 0 : block);
     blocks.spawn([&, offset] {
       const auto size = static_cast<std::uint32_t>(std::min(block, plan.size - offset));
       const Result<Void> copied = copy_block(call, fd, plan, {.offset = offset, .size = size});

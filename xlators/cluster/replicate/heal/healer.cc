@@ -174,6 +174,16 @@ HealWork::Policy Healer::heal_policy() const {
           .repairs_damage = options.repairs_damage};
 }
 
+Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode) {
+  TRY(const ReplicaStates seen, replicas_.look(own_call(caller), inode));
+  const ChildSet good = assess(seen, group_.arbiters()).data;
+  if (good.empty()) return HealEstimate{};
+  const ReplicaState& source = *seen[good.front()];
+  const bool has_sinks = good != group_.all() - group_.arbiters();
+  return HealEstimate{.margin = good.size() - 1,
+                      .bytes = has_sinks && source.stat.is_regular() ? source.stat.size : 0};
+}
+
 Xattrop Healer::zeros(const InodePtr& inode) const {
   return {
       .loc = Loc::of(inode), .dict = group_.names().zeros(), .xdata = keeping_name_index(*inode)};

@@ -74,6 +74,7 @@ class Healer final : public HealWork {
 
   // For the heal daemon.
   Policy heal_policy() const override;
+  Result<HealEstimate> estimate(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_object(const Call& call, const InodePtr& inode) override;
   Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                const std::string& entry) override {

@@ -1,0 +1,53 @@
+// The files that a sweep has yet to heal: their order, and the estimate of the time left.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <queue>
+#include <tuple>
+#include <vector>
+
+#include "core/fiber.h"
+#include "protocol/heal_progress.h"
+
+namespace ashlar::cluster {
+
+/// What an object's heal involves, judged without locks. It affects only the order and the pace.
+struct HealEstimate {
+  std::size_t margin = 0;   ///< How many more bricks can fail without the loss of the object's data.
+  std::uint64_t bytes = 0;  ///< The data that heal must examine.
+};
+
+class Backlog {
+ public:
+  Backlog() = default;
+  /// The files have the numbers 0 to `files` - 1.
+  explicit Backlog(std::size_t files) : listed_(files) {}
+
+  /// Queues a file.
+  void add(std::size_t file, const HealEstimate& estimate);
+  std::size_t added() const { return added_; }
+  bool has_next() const { return !queue_.empty(); }
+  /// Takes the queued file with the lowest margin. Among those, smaller files come first, and files
+  /// of similar size in the order of their numbers. The queue must not be empty.
+  std::size_t take(Nanos now);
+  /// A file that was taken needs no more heal.
+  void remove(const HealEstimate& estimate);
+
+  /// indexed  the size of the brick's index, which also reflects the heals of other nodes' daemons
+  /// copied   the bytes that the running heals have dealt with
+  HealProgress progress(std::uint64_t indexed, std::uint64_t copied, bool is_healing,
+                        Nanos now) const;
+
+ private:
+  using Rank = std::tuple<std::size_t, int, std::size_t>;  ///< Margin, size class, number.
+
+  std::priority_queue<Rank, std::vector<Rank>, std::greater<>> queue_;
+  std::size_t listed_ = 0, added_ = 0, removed_ = 0, at_risk_ = 0;
+  std::uint64_t added_bytes_ = 0, removed_bytes_ = 0;
+  std::optional<Nanos> began_;
+};
+
+}  // namespace ashlar::cluster
