@@ -352,6 +352,7 @@ Result<Void> Migrator::copy(Job& job) {
     job.copy_lock.release();
     if (is_done) break;
     offset += burst_bytes;
+    if (policy_.pacer) policy_.pacer->pause();
   }
   // Most of the data reaches the disk now, while clients need not wait.
   return durability_.sync_file(call, job.ends.to, job.target);

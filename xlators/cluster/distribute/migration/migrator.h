@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "protocol/qos/pacer.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {
@@ -45,6 +46,7 @@ class Migrator : Component {
   struct Policy {
     bool even_to_fuller = false;  ///< Even if the target ends up fuller than the source.
     bool with_hard_links = false;
+    qos::Pacer* pacer = nullptr;  ///< If set, the copy yields to clients between its bursts.
   };
   struct Outcome {
     Verdict verdict = Verdict::stays;

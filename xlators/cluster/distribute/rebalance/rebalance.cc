@@ -347,6 +347,7 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   if (hashed == child && is_done) return;
   while (migrations_.size() >= concurrency() && !is_ending())
     this_fiber::sleep_for(std::chrono::microseconds(200));
+  pacer_.pause();
   if (is_ending()) return;
   const Loc name = Loc::of(directory.inode, entry.name);
   migrations_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
@@ -392,7 +393,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
   const bool counts = !removes_bricks_ || must_leave;
   Migrator migrator(migrator_parts_, call_,
                     {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
-                     .with_hard_links = must_leave});
+                     .with_hard_links = must_leave,
+                     .pacer = &pacer_});
   for (int attempt = 1;; ++attempt) {
     const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
     const Result<Migrator::Outcome> outcome =

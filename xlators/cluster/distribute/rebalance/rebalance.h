@@ -108,6 +108,7 @@ class Rebalance : Component {
   bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.
   std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl found there.
   bool is_stopping_ = false;
+  qos::Pacer pacer_ = qos::Pacer::below(xlator());
   Nursery migrations_;
 };
 

@@ -154,7 +154,9 @@ void Scrubber::work(ScrubPass& pass, ScrubProgress& progress) {
   const Nanos began = lane_.now();
   const ScrubProgress after =
       offload([&, before = progress] { return pass.step(before); }, Priority::least);
-  owed_sleep_ += (lane_.now() - began) * idle_factor_;
+  const Nanos worked = lane_.now() - began;
+  const std::uint32_t share = pacer_.share();
+  owed_sleep_ += std::max(worked * idle_factor_, worked * (qos::full_share - share) / share);
   if (after.is_running && owed_sleep_ >= scrub_sleep_min)
     wait(lane_.now() + std::exchange(owed_sleep_, Nanos(0)));
   progress = after;

@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "core/dict.h"
 #include "core/sync.h"
+#include "protocol/qos/pacer.h"
 #include "xlators/storage/posix/checksums/scrub_pass.h"
 #include "xlators/storage/posix/options.h"
 
@@ -15,7 +17,8 @@ namespace ashlar::posix {
 /// On the lane.
 class Scrubber {
  public:
-  Scrubber(Lane& lane, Checksums& checksums) : lane_(lane), checksums_(checksums) {}
+  Scrubber(Lane& lane, Checksums& checksums, qos::Pacer pacer)
+      : lane_(lane), checksums_(checksums), pacer_(std::move(pacer)) {}
 
   /// Reads the saved state and starts the fiber. Suspends.
   void start(const Options& options);
@@ -48,6 +51,7 @@ class Scrubber {
 
   Lane& lane_;
   Checksums& checksums_;
+  qos::Pacer pacer_;
   bool is_wanted_ = false, is_paused_ = false;
   int idle_factor_ = 0;  ///< The scrubber sleeps this many times as long as it works.
   std::int64_t period_s_ = 0;
