@@ -105,6 +105,11 @@ class ChildGroup {
     if constexpr (FdFop<F>) {
       TRY(op.fd, child_fd(child, op.fd));
     }
+    return wind_opened(child, call, op);
+  }
+  /// As wind(), for a fop that has the child's own fd already. Suspends.
+  template <class F>
+  Result<typename F::Reply> wind_opened(std::size_t child, Call& call, F& op) {
     Result<typename F::Reply> reply = children_[child].xlator->fop(call, op);
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
@@ -158,6 +163,13 @@ class ChildGroup {
   }
   /// Returns the child's own fd. Opens the file on a child that was down at open time. May suspend.
   Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);
+  /// The child's own fd if data may be read through it right now, and otherwise null.
+  FdPtr opened_fd(std::size_t child, const FdPtr& fd) const {
+    if (!children_[child].is_up || has_lost_locks(*fd)) return {};
+    if (fd->is_anonymous()) return fd;
+    const OpenFd* open = open_fd(*fd);
+    return open ? open->fds[child] : FdPtr();
+  }
   /// Creates the group's fd on top of the children's fds.
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                 std::array<FdPtr, children_max> fds) const;

@@ -26,7 +26,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   }
   const std::uint64_t begin = group_.align_down(op.offset);
   const std::uint64_t end = std::min(wanted_end, size);
-  TRY(const StripeIo::ReadResult got, io_.read(call, *held, fd, begin, group_.align_up(end)));
+  TRY(const StripeIo::ReadResult got, io_.read(call, *held, fd, begin, group_.align_up(end), &hedges_));
   if (!(held->damaged() | held->unreadable()).empty()) {
     held->request_heal(ChangeType::data);
     heal_in_background(inode);
@@ -36,6 +36,18 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   group_.show_size(reply.stat, size);
   reply.at_end = end == size;
   return reply;
+}
+
+/// For a read that failed after its caller had got enough other fragments. Suspends.
+void Disperse::report_unreadable(std::size_t child, const InodePtr& file) {
+  Call own;
+  Result<HeldLockPtr> acquired = locks_.acquire(file, Fd::anonymous(file, O_RDWR), own, false);
+  if (!acquired) return;  // the next read that fails tries again
+  const LockRef held(locks_, std::move(*acquired));
+  if (!held->members().contains(child)) return;
+  held->report_unreadable(child);
+  held->request_heal(ChangeType::data);
+  heal_in_background(file);
 }
 
 /// The writes to one file run one after another.

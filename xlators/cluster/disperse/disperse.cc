@@ -21,6 +21,7 @@ Disperse::Disperse(Setup setup, Options options)
 
 Result<Void> Disperse::init() {
   TRY_VOID(group_.configure(options_));
+  hedges_.set_enabled(options_.hedges_reads);
   log_.debug("{}+{} fragments, coded with {}", group_.needed(), options_.redundancy,
              group_.codec().variant());
   status_.start(nursery_);
@@ -33,12 +34,16 @@ void Disperse::catch_up() {
   locks_.await_released();
 }
 
-void Disperse::fini() { catch_up(); }
+void Disperse::fini() {
+  hedges_.set_enabled(false);
+  catch_up();
+}
 
 Result<Void> Disperse::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
+  hedges_.set_enabled(options_.hedges_reads);
   return Void{};
 }
 
@@ -78,6 +83,7 @@ void Disperse::dump(StateDump& out) const {
   out.value("childs_up", group_.up().size());
   out.value("coded_with", group_.codec().variant());
   out.value("locks_kept", locks_.size());
+  hedges_.dump(out);
 }
 
 }  // namespace ashlar::disperse

@@ -187,6 +187,9 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <class F>
   Result<DictReply> get_from_all(Call& call, F& op);
 
+  // data.cc
+  void report_unreadable(std::size_t child, const InodePtr& file);
+
   // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted);
@@ -202,6 +205,13 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  HedgedReads hedges_{group_,
+                      nursery_,
+                      {.read = [this](std::size_t child, Call& call,
+                                      Read op) { return group_.wind_opened(child, call, op); },
+                       .report_damage = [this](std::size_t child, const Call&, const InodePtr& file) {
+                         report_unreadable(child, file);
+                       }}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

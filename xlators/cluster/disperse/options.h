@@ -22,6 +22,7 @@ struct Options {
   std::string node_uuid;
   bool repairs_damage = false;
   std::string read_policy = "gfid-hash";
+  bool hedges_reads = true;
   std::uint32_t heal_threads = 4;
   std::uint32_t heal_queue_length = 1024;
   std::string cpu_extensions = "auto";
@@ -58,6 +59,8 @@ struct Options {
           "The id of this node, for the heal daemon; unset: bricks of this host are its own"),
       key("read-policy", &Options::read_policy, "How the bricks to read from are chosen")
           .one_of("round-robin|gfid-hash"),
+      key("ashlar.hedged-reads", &Options::hedges_reads,
+          "Ask another brick as well if one answers a read late"),
       key("shd-max-threads", &Options::heal_threads, "Heals of a brick that run at a time")
           .range(1, 64),
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")

@@ -22,8 +22,27 @@ IoBuf flatten(const Payload& data) {
 
 // --- Reading ------------------------------------------------------------------------------------
 
+/// Asks `count` of the children in `left`, and with `hedges` more if some are late. Suspends.
+Answers<Read> StripeIo::read_fragments(Call& call, HeldLock& held, const Read& op, ChildSet left,
+                                       std::size_t count, HedgedReads* hedges) {
+  const Gfid& gfid = held.inode()->gfid();
+  const auto good_now = [this, &held] {
+    return held.members() - held.unreadable() - group_.unverified();
+  };
+  const ChildSet good = left & good_now();
+  if (hedges && good.size() > count) {
+    const ChildSet first = group_.choose(hedges->prefer_fast(good, count), count, gfid);
+    const HedgedReads::Plan plan{.first = first, .spares = good - first, .good_now = good_now};
+    return hedges->applies(call, op, plan) ? hedges->read_several(call, op, plan)
+                                           : group_.wind_all(first, call, op);
+  }
+  ChildSet asked = group_.choose(left - held.unreadable(), count, gfid);
+  if (asked.size() < count) asked |= group_.choose(left - asked, count - asked.size(), gfid);
+  return group_.wind_all(asked, call, op);
+}
+
 Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const FdPtr& fd,
-                                            std::uint64_t begin, std::uint64_t end) {
+                                            std::uint64_t begin, std::uint64_t end, HedgedReads* hedges) {
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const Gfid& gfid = held.inode()->gfid();
   const Read op{
@@ -35,12 +54,11 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
   while (!group_.is_enough(good)) {
     const std::size_t missing = group_.needed() - good.size();
     const ChildSet left = held.members() - tried;
-    ChildSet asked = group_.choose(left - held.unreadable(), missing, gfid);
-    if (asked.size() < missing) asked |= group_.choose(left - asked, missing - asked.size(), gfid);
-    if (asked.size() < missing) return std::unexpected(std::move(last));
-    const Answers<Read> answers = group_.wind_all(asked, call, op);
-    tried |= asked;
-    for (const std::size_t child : asked) {
+    if (left.size() < missing) return std::unexpected(std::move(last));
+    const Answers<Read> answers = read_fragments(call, held, op, left, missing, hedges);
+    const ChildSet answered = succeeded(answers) | failed(answers);
+    tried |= answered;
+    for (const std::size_t child : answered) {
       if (!*answers[child]) {
         if (last != Errno::io) last = answers[child]->error();
         if (answers[child]->error() == Errno::io) held.report_unreadable(child);
@@ -56,6 +74,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
         held.report_unreadable(child);
         continue;
       }
+      if (group_.is_enough(good)) continue;
       if (good.empty()) got.stat = reply.stat;
       fragments[child] = flatten(reply.data);
       good.add(child);

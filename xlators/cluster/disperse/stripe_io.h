@@ -1,6 +1,7 @@
 // The data path of disperse.
 #pragma once
 
+#include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
@@ -19,7 +20,7 @@ class StripeIo {
   /// cost  1 round trip; 1 more when a brick fails. Suspends.
   /// errors  io, notconn: too few fragments can be read · the bricks'
   Result<ReadResult> read(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
-                          std::uint64_t end);
+                          std::uint64_t end, HedgedReads* hedges = nullptr);
 
   /// Decodes into `data` the fragments of `bytes` bytes that `up_to_date` sent with a lookup.
   /// Returns false if too few came.
@@ -52,6 +53,8 @@ class StripeIo {
 
  private:
   struct Runs;
+  Answers<Read> read_fragments(Call& call, HeldLock& held, const Read& op, ChildSet left,
+                               std::size_t count, HedgedReads* hedges);
   Result<IoBuf> stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset);
   Result<Runs> divide(Call& call, HeldLock& held, const FdPtr& fd, const Change& change);
   void remember(HeldLock& held, const Runs& parts) const;

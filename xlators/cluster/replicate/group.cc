@@ -19,6 +19,12 @@ std::vector<std::string> split(std::string_view text, char separator) {
   return parts;
 }
 
+/// ENODATA is how a medium error reaches a reader that uses O_DIRECT.
+Result<Read::Reply> with_medium_error(Result<Read::Reply> reply) {
+  if (!reply && reply.error() == Errno::nodata) reply.error().code = Errno::io;
+  return reply;
+}
+
 }  // namespace
 
 Group::Group(Xlator& self, const std::vector<Xlator*>& xlators)
@@ -52,11 +58,16 @@ ChildSet* Group::missed_changes(Inode& inode) const {
 }
 
 Result<Read::Reply> Group::read(std::size_t child, Call& call, const Read& op) {
-  Result<Read::Reply> reply =
-      read_whole(op, domain(), [&](const Read& part) { return wind(child, call, part); });
-  // This is how a medium error reaches a reader that uses O_DIRECT.
-  if (!reply && reply.error() == Errno::nodata) reply.error().code = Errno::io;
-  return reply;
+  return with_medium_error(
+      read_whole(op, domain(), [&](const Read& part) { return wind(child, call, part); }));
+}
+
+Result<Read::Reply> Group::read_opened(std::size_t child, Call& call, const Read& op) {
+  const std::uint32_t session = (*this)[child].session;
+  return with_medium_error(read_whole(op, domain(), [&](Read& part) -> Result<Read::Reply> {
+    if (!(*this)[child].is_up || (*this)[child].session != session) return raise(Errno::notconn);
+    return wind_opened(child, call, part);
+  }));
 }
 
 }  // namespace ashlar::replicate

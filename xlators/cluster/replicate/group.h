@@ -28,6 +28,8 @@ class Group : public ChildGroup {
   /// Reads from one child; fewer bytes than asked for mean the end of the file.
   /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);
+  /// The same, if `op` has the child's own fd.
+  Result<Read::Reply> read_opened(std::size_t child, Call& call, const Read& op);
 
   /// The children that store no file data.
   /// An arbiter has no data, so it accepts any length.

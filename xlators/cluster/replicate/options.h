@@ -13,6 +13,7 @@ struct Options {
   std::int64_t read_subvolume_index = -1;
   std::int64_t read_hash_mode = 1;
   bool choose_local = true;
+  bool hedges_reads = true;
   std::uint32_t background_heals_max = 8;
   std::uint32_t waiting_heals_max = 128;
   std::string data_heal = "off";
@@ -70,6 +71,8 @@ struct Options {
           "client, 3 fewest reads under way, 4 lowest latency, 5 both")
           .range(0, 5),
       key("choose-local", &Options::choose_local, "Read from a brick on this host, if it is good"),
+      key("ashlar.hedged-reads", &Options::hedges_reads,
+          "Ask another brick as well if one answers a read late"),
       key("background-self-heal-count", &Options::background_heals_max,
           "Heals that a client runs at a time")
           .range(0, 256),

@@ -24,18 +24,21 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
         good = both;
     good -= tried;
     if (good.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = replicas_.choose(good, inode->gfid(), inode->is_dir());
+    const std::size_t child = replicas_.choose(
+        std::same_as<F, Read> ? hedges_.prefer_fast(good, 1) : good, inode->gfid(), inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {
       if constexpr (std::same_as<F, Read>)
-        return group_.read(child, call, op);
+        return read_data(call, op, child, good);
       else
         return group_.wind(child, call, op);
     }();
     --group_[child].reading;
+    const Nanos took = lane().now() - began;
     Nanos& latency = group_[child].latency;
-    latency += (lane().now() - began - latency) / 8;
+    latency += (took - latency) / 8;
+    if constexpr (std::same_as<F, Read>) hedges_.record_latency(child, took);
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
     if (reply || !is_child_failure(reply.error().code)) return reply;
@@ -45,6 +48,19 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     tried.add(child);
     if (!std::exchange(has_looked_again, true)) replicas_.forget(*inode);
   }
+}
+
+/// Reads from `child`, and from another one of `good` if that is late. Suspends.
+Result<Read::Reply> Replicate::read_data(Call& call, const Read& op, std::size_t child,
+                                         ChildSet good) {
+  const HedgedReads::Plan plan{.first = ChildSet::of(child),
+                               .spares = good - ChildSet::of(child),
+                               .good_now = [this, &op] {
+                                 const InodeState& known = replicas_.state(*op.fd->inode());
+                                 return replicas_.is_known(known) ? known.readable.data : ChildSet();
+                               }};
+  return hedges_.applies(call, op, plan) ? hedges_.read_one(call, op, plan)
+                                         : group_.read(child, call, op);
 }
 
 /// Marks the file for heal. The replica is not blamed, because it has every change, and may be the

@@ -47,6 +47,7 @@ Result<Void> Replicate::init() {
                                            children().size(), replicas_max));
   TRY_VOID(refuse_unbuilt(name(), options_));
   TRY_VOID(group_.configure(options_));
+  hedges_.set_enabled(options_.hedges_reads);
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
@@ -62,13 +63,17 @@ void Replicate::catch_up() {
   locks_.await_released();
 }
 
-void Replicate::fini() { catch_up(); }
+void Replicate::fini() {
+  hedges_.set_enabled(false);
+  catch_up();
+}
 
 Result<Void> Replicate::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
   TRY_VOID(refuse_unbuilt(name(), fresh));
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
+  hedges_.set_enabled(options_.hedges_reads);
   return Void{};
 }
 
@@ -138,6 +143,7 @@ void Replicate::dump(StateDump& out) const {
   dump_children();
   out.value("event_generation", group_.generation());
   out.value("eager_locks", locks_.size());
+  hedges_.dump(out);
   out.value("heal_crawls", daemon_.counts().crawls);
   out.value("healed", daemon_.counts().healed);
   out.value("heal_failed", daemon_.counts().failed);

@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
+#include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
 
@@ -106,6 +107,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<typename F::Reply> read(Call& call, F& op);
   template <class F>
   Result<Void> add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply);
+  Result<Read::Reply> read_data(Call& call, const Read& op, std::size_t child, ChildSet good);
   void report_unreadable(const Call& call, const InodePtr& file);
 
   // lookup.cc
@@ -204,6 +206,12 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   BackgroundHeals heals_;
   ChildStatus status_;
   MandatoryLocks mandatory_{group_};
+  HedgedReads hedges_{group_,
+                      nursery_,
+                      {.read = std::bind_front(&Group::read_opened, &group_),
+                       .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
+                         report_unreadable(call, file);
+                       }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;  ///< The children that are known to have pending heals.

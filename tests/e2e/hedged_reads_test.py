@@ -1,0 +1,89 @@
+"""Reads while one brick is slow, and the cost of hedged reads on a healthy volume."""
+
+import contextlib
+import mmap
+import os
+import signal
+import statistics
+import threading
+import time
+
+from lib.case import alone
+from lib.volume import Volume
+
+READS = int(os.environ.get("ASHLAR_HEDGED_READS", "2000"))
+BLOCK, BLOCKS = 4096, 1024
+UNCACHED = [("performance.read-ahead-size", "0"), ("performance.delegations", "off"), ("client.near-reads", "off")]
+
+
+def make(box, form, bricks):
+    volume = Volume.create(box.node(), form=form, bricks=bricks, options=UNCACHED)
+    mount = volume.node.mount(volume.node, volume.name, "attribute-timeout=600")
+    (mount / "f").write_bytes(b"".join(bytes([number % 256]) * BLOCK for number in range(BLOCKS)))
+    return volume, os.open(mount / "f", os.O_RDONLY | os.O_DIRECT)
+
+
+def latencies(descriptor, count=READS):
+    """Of scattered reads, in seconds and in ascending order."""
+    buffer, times = mmap.mmap(-1, BLOCK), []
+    for turn in range(count):
+        number = turn * 37 % BLOCKS
+        began = time.monotonic()
+        os.preadv(descriptor, [buffer], number * BLOCK)
+        times.append(time.monotonic() - began)
+        assert buffer[:] == bytes([number % 256]) * BLOCK
+    return sorted(times)
+
+
+@contextlib.contextmanager
+def delayed(pid):
+    """Lets the process run for a moment every 300 ms."""
+    done = threading.Event()
+
+    def stutter():
+        while not done.is_set():
+            os.kill(pid, signal.SIGSTOP)
+            time.sleep(0.3)
+            os.kill(pid, signal.SIGCONT)
+            time.sleep(0.001)
+
+    thread = threading.Thread(target=stutter)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+def check_each_brick(box, form, bricks):
+    volume, descriptor = make(box, form, bricks)
+    for index in range(bricks):
+        latencies(descriptor, 10)
+        with delayed(volume.brick_pid(index)):
+            times = latencies(descriptor)
+        # Without hedging, one read in a few dozen waits.
+        assert times[len(times) * 99 // 100] < 0.03 and sum(t > 0.1 for t in times) <= 2, (index, times[-30:])
+    os.close(descriptor)
+
+
+@alone
+def test_a_slow_replica_does_not_delay_reads(box):
+    check_each_brick(box, ("replica", "3"), 3)
+
+
+@alone
+def test_a_slow_fragment_does_not_delay_reads(box):
+    check_each_brick(box, ("disperse", "6", "redundancy", "2"), 6)
+
+
+@alone
+def test_a_healthy_volume_is_not_slower(box):
+    volume, descriptor = make(box, ("replica", "3"), 3)
+    medians = {"on": [], "off": []}
+    for value in ("on", "off") * 7:
+        volume.set("cluster.hedged-reads", value)
+        latencies(descriptor)
+        medians[value].append(statistics.median(latencies(descriptor)))
+    os.close(descriptor)
+    assert statistics.median(medians["on"]) < 1.03 * statistics.median(medians["off"]), medians

@@ -1,0 +1,143 @@
+// Hedged reads on replica 3 and on 4+2, in virtual time.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tests/unit/xlators/cluster/common/group_test.h"
+
+namespace ashlar {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A client with an open file, whose reads are counted and can be delayed for each brick.
+struct HedgingReader {
+  explicit HedgingReader(SimGroup& group)
+      : graph(group.start_client()), client(*graph, 1), reads(group.size()), delays(group.size()) {
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", content);
+    fd = open_file(client, "f");
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*graph, brick).before = [this, brick](std::string_view fop) {
+        if (fop != Read::name) return Errno::ok;
+        ++reads[brick];
+        if (delays[brick] > 0s) this_fiber::sleep_for(delays[brick]);
+        return Errno::ok;
+      };
+  }
+  /// Returns the latencies in ascending order.
+  std::vector<Nanos> read(int count, Nanos pause = 1ms) {
+    std::ranges::fill(reads, 0);
+    std::vector<Nanos> latencies;
+    for (int i = 0; i < count; ++i) {
+      const Nanos began = graph->lane().now();
+      EXPECT_EQ(client.read(fd).value_or("failed"), content);
+      latencies.push_back(graph->lane().now() - began);
+      this_fiber::sleep_for(pause);
+    }
+    std::ranges::sort(latencies);
+    return latencies;
+  }
+  std::size_t favourite() {
+    read(1);
+    return static_cast<std::size_t>(std::ranges::max_element(reads) - reads.begin());
+  }
+  void stop() {
+    fd = FdPtr();
+    graph->stop();
+  }
+
+  std::unique_ptr<Graph> graph;
+  GroupClient client;
+  std::string content = std::string(4096, 'a');
+  FdPtr fd;
+  std::vector<int> reads;
+  std::vector<Nanos> delays;
+};
+
+class HedgedReadsTest : public GroupTest {
+ public:
+  void on_both_types(const std::function<void(SimGroup&, HedgingReader&)>& body,
+                     const OptionMap& options = {}) {
+    for (const SimGroup::Plan& plan :
+         {SimGroup::Plan{.options = options},
+          SimGroup::Plan{.bricks = 6, .redundancy = 2, .options = options}})
+      REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+        HedgingReader reader(group);
+        body(group, reader);
+        reader.stop();
+      }));
+  }
+};
+
+TEST_F(HedgedReadsTest, AvoidsASlowBrickUntilItRecovers) {
+  on_both_types([](SimGroup&, HedgingReader& reader) {
+    const std::size_t slow = reader.favourite();
+    reader.delays[slow] = 300ms;
+    EXPECT_LT(reader.read(200).back(), 30ms);
+    EXPECT_LT(reader.reads[slow], 10);
+    reader.delays[slow] = 0s;
+    reader.read(100, 100ms);
+    reader.read(10);
+    EXPECT_EQ(reader.reads[slow], 10);
+  });
+}
+
+TEST_F(HedgedReadsTest, SendsNothingExtraWhileAllBricksAreEquallyFast) {
+  on_both_types([](SimGroup& group, HedgingReader& reader) {
+    for (const Nanos delay : {Nanos(0), Nanos(25ms)}) {
+      std::ranges::fill(reader.delays, delay);
+      reader.read(30);
+      reader.read(100);
+      int total = 0;
+      for (const int count : reader.reads) total += count;
+      EXPECT_EQ(total, group.is_dispersed() ? 400 : 100);
+    }
+  });
+}
+
+TEST_F(HedgedReadsTest, NeverAsksABrickThatHasMissedAWrite) {
+  on_both_types(
+      [](SimGroup& group, HedgingReader& reader) {
+        const std::size_t slow = reader.favourite(), stale = (slow + 1) % group.size();
+        SimGroup::gate(*reader.graph, stale).on_bytes = [](std::string_view fop, auto, auto) {
+          return fop == Write::name ? Errno::notconn : Errno::ok;
+        };
+        reader.content.assign(4096, 'b');
+        ASSERT_TRUE(reader.client.write(reader.fd, 0, reader.content));
+        reader.delays[slow] = 300ms;
+        reader.read(20);
+        EXPECT_EQ(reader.reads[stale], 0);
+      },
+      {{"background-heals", "0"}});
+}
+
+TEST_F(HedgedReadsTest, DropsLateAnswersAndEndsThemWithTheGraph) {
+  on_both_types([](SimGroup&, HedgingReader& reader) {
+    reader.delays[reader.favourite()] = 1h;
+    for (const char letter : {'b', 'c', 'd', 'e'}) {
+      reader.content.assign(4096, letter);
+      ASSERT_TRUE(reader.client.write(reader.fd, 0, reader.content));
+      EXPECT_LT(reader.read(1).back(), 30ms);
+    }
+  });
+}
+
+TEST_F(HedgedReadsTest, WaitsWhenSwitchedOff) {
+  on_both_types(
+      [](SimGroup&, HedgingReader& reader) {
+        reader.delays[reader.favourite()] = 300ms;
+        EXPECT_GE(reader.read(5).front(), 300ms);
+      },
+      {{"ashlar.hedged-reads", "off"}});
+}
+
+}  // namespace
+}  // namespace ashlar
