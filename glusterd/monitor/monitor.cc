@@ -99,6 +99,12 @@ NodeFacts Monitor::collect() {
   collect_disks(facts);
   ask_for_profiles(facts);
   ask_for_checksums(facts);
+  for (const VolumeFacts& volume : facts.volumes)
+    if (volume.is_self_heal_up.value_or(false)) facts.heals.push_back({volume.name, {}});
+  parallel(facts.heals, [this](HealFacts& heal) {
+    heal.sets = local_heal_progress(self_heal_, heal.volume, brick_timeout);
+    return Void{};
+  });
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   latest_ = std::move(facts);
   collected_at_ = lane_.now();

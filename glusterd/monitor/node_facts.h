@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/monitor/heal_metrics.h"
 #include "glusterd/quota/survey.h"
 
 namespace ashlar::glusterd {
@@ -69,6 +70,7 @@ struct NodeFacts {
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
+  std::vector<HealFacts> heals;
 };
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.
