@@ -15,6 +15,7 @@ cli_sources = files(
   'commands/volume_maintenance.cc', 'commands/volume_options.cc', 'commands/volume_profile.cc',
   'commands/volume_view.cc',
   'commands/volume_bitrot.cc',
+  'commands/volume_qos.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
   'render/heal.cc', 'render/heal_progress.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'render/snapshot.cc',

@@ -3,7 +3,7 @@ cli11_dep = dependency('CLI11')
 # The configuration, its files and the Raft core. This library starts no process and opens no connection.
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
-  'state/apply_bitrot.cc', 'state/apply_inherited.cc',
+  'state/apply_bitrot.cc', 'state/apply_qos.cc', 'state/apply_inherited.cc',
   'state/key_values.cc', 'state/pool_version.cc', 'state/state.cc', 'state/state_text.cc',
   'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
   'store/checksum.cc', 'store/file_ops.cc', 'store/store.cc', 'store/store_export.cc', 'store/store_load.cc',
@@ -38,7 +38,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'commands/snapshot.cc',
   'commands/system.cc', 'commands/volume_bricks.cc', 'commands/volume_create.cc', 'commands/volume_get.cc',
   'commands/volume_heal.cc', 'commands/volume_info.cc', 'commands/volume_lifecycle.cc',
-  'heal/progress.cc', 'monitor/heal_metrics.cc',
+  'heal/progress.cc', 'monitor/heal_metrics.cc', 'qos/volume_qos.cc', 'monitor/qos_metrics.cc',
   'commands/shared_storage.cc',
   'commands/volume_maintenance.cc', 'commands/volume_option.cc', 'commands/volume_profile.cc',
   'commands/volume_rebalance.cc', 'commands/volume_status.cc',

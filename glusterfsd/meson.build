@@ -11,7 +11,7 @@ glusterfsd_lib = static_library('ashlar-glusterfsd',
   'command_line.cc', 'heap_use.cc', 'service.cc', 'statedump_directory.cc',
   'admin/brick_bitrot.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
   'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
-  'admin/quota_ops.cc',
+  'admin/brick_qos.cc', 'admin/quota_ops.cc',
   places_h,
   override_options: jumbo,
   dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, dependency('nlohmann_json')])

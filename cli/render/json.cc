@@ -47,6 +47,8 @@ constexpr List lists[] = {
     {"volProfile/brick/cumulativeStats/fopStats/fop"},
     {"volProfile/brick/intervalStats/blockStats/block"},
     {"volProfile/brick/intervalStats/fopStats/fop"},
+    {"volQos/rule"},
+    {"volQos/silentBrick"},
     {"volQuota/limit"},
     {"volRebalance/node"},
     {"volRemoveBrick/node"},

@@ -81,7 +81,7 @@ WordTree::WordTree() {
         system_commands(), volume_bitrot_commands(), volume_brick_commands(),
         volume_feature_commands(), volume_heal_commands(), volume_lifecycle_commands(),
         volume_option_commands(), volume_profile_commands(), volume_maintenance_commands(),
-        volume_view_commands(), volume_quota_commands()})
+        volume_view_commands(), volume_quota_commands(), volume_qos_commands()})
     for (const Command& command : group) commands_.push_back(&command);
 }
 

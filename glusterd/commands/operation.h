@@ -77,6 +77,7 @@ std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
+std::span<const Operation> volume_qos_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> snapshot_operations();

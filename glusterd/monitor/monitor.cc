@@ -98,6 +98,7 @@ NodeFacts Monitor::collect() {
   collect_volumes(facts);
   collect_disks(facts);
   ask_for_profiles(facts);
+  facts.qos = collect_qos_facts(cluster_, bricks_, brick_timeout);
   ask_for_checksums(facts);
   for (const VolumeFacts& volume : facts.volumes)
     if (volume.is_self_heal_up.value_or(false)) facts.heals.push_back({volume.name, {}});

@@ -151,6 +151,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
   add_heal_metrics(out, facts.heals);
+  add_qos_metrics(out, facts.qos);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

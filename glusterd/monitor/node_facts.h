@@ -9,6 +9,7 @@
 
 #include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/heal_metrics.h"
+#include "glusterd/monitor/qos_metrics.h"
 #include "glusterd/quota/survey.h"
 
 namespace ashlar::glusterd {
@@ -71,6 +72,7 @@ struct NodeFacts {
   std::vector<BrickFacts> bricks;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<HealFacts> heals;
+  std::vector<QosFacts> qos;
 };
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.

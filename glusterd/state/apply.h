@@ -25,6 +25,7 @@ Outcome<Change> apply_command(ClusterState& state, const BarrierVolume& command)
 Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
+Outcome<Change> apply_command(ClusterState& state, const SetQosRule& command);
 
 /// errors  the volume is not started, or bitrot is not as `must_be_on` says
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);
@@ -51,5 +52,8 @@ Outcome<Void> check_places(const ClusterState& state, const std::vector<std::str
 /// Returns the volume's record for modification.
 /// errors  "Volume V does not exist"
 Outcome<VolumeRecord*> get_mutable(ClusterState& state, const std::string& name);
+
+/// The value of qos.rules; empty if the volume has no rules.
+std::string qos_rules_text(const Volume& volume);
 
 }  // namespace ashlar::glusterd

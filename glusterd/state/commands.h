@@ -124,6 +124,13 @@ struct SetBitrot {
   std::string value;
 };
 
+/// words  those of `volume qos` after "set" or "remove"
+struct SetQosRule {
+  std::string volume;
+  std::vector<std::string> words;
+  bool is_removal = false;
+};
+
 struct BarrierVolume {
   std::string volume;
   std::string value;
@@ -152,6 +159,6 @@ using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                  Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
                  ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits>;
+                 SetBitrot, SwitchQuota, SetQuotaLimits, SetQosRule>;
 
 }  // namespace ashlar::glusterd

@@ -45,6 +45,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQosRule, volume, words, is_removal)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(QuotaLimit, account, is_objects, hard, soft_percent,
                                                 name)
@@ -64,7 +65,7 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
     "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits"};
+    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "set-qos-rule"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

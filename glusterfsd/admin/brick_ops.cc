@@ -10,6 +10,7 @@
 #include "glusterfsd/admin/brick_bitrot.h"
 #include "glusterfsd/admin/brick_files.h"
 #include "glusterfsd/admin/brick_profile.h"
+#include "glusterfsd/admin/brick_qos.h"
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/quota_ops.h"
@@ -99,6 +100,7 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
   try {
     switch (procedure) {
       case msg::brick_status:
+        if (question.at("what") == "qos") return brick_qos_counters(*graph);
         return brick_status(*graph, question.at("what"));
       case msg::xlator_info:
         return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)

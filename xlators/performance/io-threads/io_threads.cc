@@ -3,10 +3,12 @@
 // Place     brick graph and client graph, one child.
 // Promise   Call::priority is set from the class of the fop, for the storage layer's thread pool.
 //           On a brick, at most thread-count fops run at once, and each priority has its own limit.
-//           Other fops wait, and clients take turns. A running fop may be waiting for a queued one,
+//           Other fops wait, and clients share by weight. A running fop may be waiting for a queued one,
 //           for example over a mandatory lock, so a queued fop is admitted anyway after stall_max,
 //           or watchdog-secs if set. On a client nothing is limited.
 #include <array>
+#include <optional>
+#include <vector>
 
 #include "client_activity.h"
 #include "core/xlator.h"
@@ -14,6 +16,8 @@
 #include "priorities.h"
 #include "protocol/local_file.h"
 #include "protocol/qos/pacer.h"
+#include "protocol/qos/peer.h"
+#include "protocol/qos/rules.h"
 
 namespace ashlar {
 namespace {
@@ -38,6 +42,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     bool cleanup_disconnected = false;
     bool pass_through = false;
     std::uint32_t background_share = 25;
+    std::string qos_rules;
     static constexpr auto keys = std::tuple{
         key("thread-count", &Options::thread_count, "Fops that run at once").range(1, 64),
         key("high-prio-threads", &Options::high, "Fops of high priority at once").range(1, 64),
@@ -56,6 +61,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
         key("ashlar.background-share", &Options::background_share,
             "Percentage of the time for heal, rebalance and scrub while clients are active")
             .range(5, 100),
+        key("ashlar.qos-rules", &Options::qos_rules, "Weights of clients and users"),
     };
   };
 
@@ -81,7 +87,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (options_.pass_through) return next(call, op);
     call.priority = priority_of<F>(call);
-    if (call.client && !is_background(call)) {
+    if (call.client && !qos::is_background(call)) {
       activity_.count();
       if constexpr (std::same_as<F, Read>) activity_.count_read();
     }
@@ -95,11 +101,17 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   Result<Void> init() override {
     is_bounded_ = has_storage_below(*this);
+    TRY(rules_, qos::decode_rules(options_.qos_rules));
+    for (const Xlator* above = this; !above->parents().empty();) {
+      above = above->parents().front();
+      if (above->type() == "protocol/server") server_index_ = above->index();
+    }
     return Void{};
   }
 
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(const Options fresh, load_options<Options>(map, name()));
+    TRY(rules_, qos::decode_rules(fresh.qos_rules));
     all_.resize(difference(options_.thread_count, fresh.thread_count));
     gates_[0].resize(difference(options_.high, fresh.high));
     gates_[1].resize(difference(options_.normal, fresh.normal));
@@ -135,14 +147,31 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     return static_cast<std::ptrdiff_t>(after) - static_cast<std::ptrdiff_t>(before);
   }
 
-  static bool is_background(const Call& call) {
-    return call.is_internal() && call.pid != pids::no_root_squash;
+  template <class F>
+  Priority priority_of(const Call& call) const {
+    if (options_.enable_least_priority && qos::is_background(call)) return Priority::least;
+    return fop_priority<F>();
   }
 
   template <class F>
-  Priority priority_of(const Call& call) const {
-    if (options_.enable_least_priority && is_background(call)) return Priority::least;
-    return fop_priority<F>();
+  static std::uint64_t cost_of(const F& op) {
+    constexpr std::uint64_t bytes_per_unit = 64 << 10;
+    if constexpr (std::same_as<F, Read>) return 1 + op.size / bytes_per_unit;
+    if constexpr (std::same_as<F, Write>) return 1 + op.data.size() / bytes_per_unit;
+    return 1;
+  }
+
+  /// Suspends.
+  Wake enter(FairGate& gate, const Call& call, std::uint64_t cost, Nanos deadline) const {
+    if (gate.try_enter()) return Wake::signaled;
+    FairGate::Claim claim{.client = call.client.get(), .uid = call.uid, .cost = cost};
+    if (call.client && server_index_)
+      if (const auto* peer = call.client->slots().get<qos::Peer>(*server_index_))
+        claim.host = peer->host;
+    for (const qos::Rule& rule : rules_)
+      if (rule.applies_to(claim.host, call.uid))
+        (rule.client.empty() ? claim.user_weight : claim.host_weight) = rule.weight;
+    return gate.enter(claim, deadline);
   }
 
   /// Runs the fop once both gates admit it. Suspends.
@@ -152,9 +181,9 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
         options_.watchdog_s > 0 ? std::chrono::seconds(options_.watchdog_s) : stall_max;
     const Nanos deadline = lane().now() + timeout;
     FairGate& gate = gates_[static_cast<std::size_t>(call.priority)];
-    const Wake first = gate.enter(call.client.get(), deadline);
+    const Wake first = enter(gate, call, cost_of(op), deadline);
     if (first == Wake::canceled) return gone(call);
-    const Wake second = all_.enter(call.client.get(), deadline);
+    const Wake second = enter(all_, call, cost_of(op), deadline);
     if (second == Wake::canceled) {
       if (first == Wake::signaled) gate.leave();
       return gone(call);
@@ -192,6 +221,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   Options options_;
   ClientActivity activity_;
+  std::vector<qos::Rule> rules_;
+  std::optional<std::size_t> server_index_;
   bool is_bounded_ = false;
   FairGate all_;
   std::array<FairGate, priority_count> gates_;  ///< By Priority.

@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/entry_keys.h"
+#include "protocol/local_file.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
 
@@ -123,6 +124,9 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (!session.is_trusted && op.name_.starts_with(clear_locks_prefix))
       return fail(Errno::perm, "server", "only root on a node of the pool may clear locks");
   }
+  if constexpr (std::same_as<F, Fgetxattr>)
+    if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))
+      return fail(Errno::opnotsupp, "server");
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
   all_groups::take_from(op.xdata, call);
@@ -150,6 +154,31 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   return outcome;
 }
 
+/// As run(), but a read or write first waits until its limits allow it.
+template <class F>
+Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
+  if constexpr (AnyOf<F, Read, Write>) {
+    constexpr std::size_t throttled_max = 512;
+    Throttle& throttle = server.throttle();
+    if (!throttle.has_rules() || !op.fd) return run(server, session, call.caller(), op);
+    std::uint64_t bytes = 0;
+    if constexpr (std::same_as<F, Read>)
+      bytes = op.size;
+    else
+      bytes = op.data.size();
+    const Nanos due = throttle.charge(session, call.caller(), *op.fd->inode(), bytes);
+    if (due > server.lane().now()) {
+      if (++session.throttled <= throttled_max) call.do_not_count();
+      const Result<Void> waited = throttle.wait(session, due);
+      Result<typename F::Reply> outcome =
+          waited ? run(server, session, call.caller(), op) : std::unexpected(waited.error());
+      --session.throttled;
+      return outcome;
+    }
+  }
+  return run(server, session, call.caller(), op);
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -161,7 +190,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
-  if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
+  if (fd_error == Errno::ok) outcome = run_limited(server, session, call, *op);
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
     // A disconnected client has no fd table. Its file is closed when the reply is destroyed.

@@ -36,6 +36,7 @@ struct Options {
   bool manage_gids = false;
   Seconds gid_timeout{300};
   std::uint32_t inode_lru_limit = 16384;
+  std::string qos_rules;
 
   static constexpr auto keys = std::tuple{
       key("transport-type", &Options::transport_type, "tcp, rdma, tcp,rdma or unix"),
@@ -82,6 +83,7 @@ struct Options {
       key("gid-timeout", &Options::gid_timeout, "Seconds for which looked up groups are kept"),
       key("inode-lru-limit", &Options::inode_lru_limit, "Unreferenced inodes that are kept")
           .range(0, 1048576),
+      key("ashlar.qos-rules", &Options::qos_rules, "Limits for clients and users"),
   };
 };
 

@@ -75,6 +75,8 @@ Result<Void> Server::init() {
   volume_id_ = find_volume_id(graph().spec());
   boot_id_ = boot_id(lane());
   inodes().set_lru_max(options_.inode_lru_limit);
+  TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
+  throttle_.configure(rules);
   TRY(const Endpoint wanted, endpoint_from_options());
   const ConnectionOptions connection_options{
       .outstanding_max = options_.outstanding_limit,
@@ -101,6 +103,8 @@ void Server::fini() {
 Result<Void> Server::reconfigure(const OptionMap& options) {
   TRY(Options changed, load_options<Options>(options, name()));
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
+  TRY(const std::vector<qos::Rule> rules, qos::decode_rules(changed.qos_rules));
+  throttle_.configure(rules);
   if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
   if (tls.is_enabled && !tls_.is_enabled) refuse_plain_connections();
   tls_ = tls;
@@ -159,9 +163,10 @@ void Server::lost(Connection& connection) {
   auto* session = connection.state<Session>();
   if (!session) return;
   session->is_lost = true;
+  throttle_.wake();
   const Nanos end = lane().now() + drain_timeout;
   for (Nanos pause = std::chrono::milliseconds(1);
-       connection.calls_in_progress() > 0 && !is_stopping_ && lane().now() < end;
+       connection.calls_in_progress() + session->throttled > 0 && !is_stopping_ && lane().now() < end;
        pause = std::min(2 * pause, pause_max))
     this_fiber::sleep_for(pause);
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);
@@ -231,6 +236,8 @@ msg::EntrylkContentionBody body_of(const EntrylkContention& event) {
 void Server::notify(Xlator&, const Event& event) {
   std::visit(
       [&]<class E>(const E& one) {
+        if constexpr (AnyOf<E, RecallLease, InodelkContention, EntrylkContention>)
+          if (one.client) throttle_.exempt(*one.client);
         if constexpr (std::same_as<E, ChildUp> || std::same_as<E, ChildDown>) {
           const bool is_up = std::same_as<E, ChildUp>;
           if (std::exchange(child_is_up_, is_up) != is_up)
@@ -249,6 +256,11 @@ void Server::notify(Xlator&, const Event& event) {
         }
       },
       event);
+}
+
+Result<Getxattr::Reply> Server::fop(Call& call, Getxattr& op) {
+  if (op.name_ != qos::counters.text) return next(call, op);
+  return Getxattr::Reply{.dict = throttle_.counters()};
 }
 
 void Server::dump(StateDump& out) const {

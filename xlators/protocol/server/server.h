@@ -16,6 +16,7 @@
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/options.h"
 #include "xlators/protocol/server/session.h"
+#include "xlators/protocol/server/throttle.h"
 
 namespace ashlar::server {
 
@@ -62,6 +63,9 @@ class Server final : public Xlator, public ClientSource {
   void notify(Xlator& from, const Event& event) override;
   void dump(StateDump& out) const override;
   std::vector<ConnectedClient> connected_clients() const override;
+  using Xlator::fop;
+  /// Answers qos::counters. The requests of clients do not pass here.
+  Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
 
   const Options& options() const { return options_; }
   /// Where it listens; for tests with port 0.
@@ -75,6 +79,7 @@ class Server final : public Xlator, public ClientSource {
   void map_identity(Session& session, Call& call);
   void lost(Connection& connection);
   void ended(Connection& connection);
+  Throttle& throttle() { return throttle_; }
   std::uint64_t new_call_id() { return ++last_call_id_; }
 
  private:
@@ -100,6 +105,7 @@ class Server final : public Xlator, public ClientSource {
   LocalLinkProgram local_links_;
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
+  Throttle throttle_{lane(), index()};
   std::string volume_id_;
   std::string boot_id_;
   /// The number of sessions for each Session::identity. A session counts until its last call ends.

@@ -1,3 +1,4 @@
+#include "protocol/qos/pacer.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/performance/io-threads/fair_gate.h"
 
@@ -195,6 +196,55 @@ TEST_F(IoThreadsTest, TakesClientsInTurn) {
   });
 }
 
+TEST_F(IoThreadsTest, SharesByWeightAndByCost) {
+  with_bottom("storage/fake", {}, [&] {
+    const auto served = [&](const FairGate::Claim& a, const FairGate::Claim& b) {
+      FairGate gate(1);
+      std::array<double, 2> counts{};
+      const Nanos end = lane.now() + seconds(1);
+      Nursery callers;
+      for (std::size_t i = 0; i < 16; ++i)
+        callers.spawn([&, i] {
+          while (lane.now() < end && gate.enter(i % 2 == 0 ? a : b, never) == Wake::signaled) {
+            ++counts[i % 2];
+            this_fiber::sleep_for(std::chrono::milliseconds(1));
+            gate.leave();
+          }
+        });
+      callers.join();
+      return counts[0] / counts[1];
+    };
+    EXPECT_NEAR(served({.host = "a", .host_weight = 4}, {.host = "b"}), 4, 0.3);
+    EXPECT_NEAR(served({.uid = 1, .user_weight = 4}, {.uid = 2}), 4, 0.3);
+    EXPECT_NEAR(served({.host = "a"}, {.host = "b", .cost = 3}), 3, 0.3);
+    EXPECT_NEAR(served({.host = "a", .user_weight = 4}, {.host = "b"}), 1, 0.1);
+  });
+}
+
+TEST_F(IoThreadsTest, GrantsBackgroundWorkLessTimeWhileClientsAreActive) {
+  with_bottom("storage/fake", {}, [&] {
+    hold_a_second();
+    qos::Pacer pacer = qos::Pacer::above(*child);
+    const auto work_for_ten_seconds = [&] {
+      int steps = 0;
+      for (const Nanos end = lane.now() + seconds(10); lane.now() < end; ++steps) {
+        pacer.pause();
+        this_fiber::sleep_for(std::chrono::milliseconds(10));
+      }
+      return steps;
+    };
+    EXPECT_EQ(work_for_ten_seconds(), 1000);
+    Nursery clients;
+    clients.spawn([&] {
+      Call call{.pid = 1, .client = ClientPtr(new Client("busy"))};
+      while (!this_fiber::stopping()) EXPECT_TRUE(send(call, Write{}));
+    });
+    this_fiber::sleep_for(seconds(2));
+    EXPECT_NEAR(work_for_ten_seconds(), 250, 30);
+    clients.close();
+  });
+}
+
 TEST_F(IoThreadsTest, FailsWhatWaitsForAClientThatIsGoneIfAsked) {
   with_bottom("storage/fake", {{"low-prio-threads", "1"}, {"cleanup-disconnected-reqs", "on"}},
               [&] {
@@ -237,13 +287,13 @@ TEST_F(IoThreadsTest, TellsHowManyWait) {
 TEST_F(IoThreadsTest, GateTakesPermitsAwayAsTheyComeBack) {
   with_bottom("storage/fake", {}, [&] {
     FairGate gate(2);
-    EXPECT_EQ(gate.enter(nullptr, never), Wake::signaled);
-    EXPECT_EQ(gate.enter(nullptr, never), Wake::signaled);
+    EXPECT_EQ(gate.enter({}, never), Wake::signaled);
+    EXPECT_EQ(gate.enter({}, never), Wake::signaled);
     gate.resize(-1);
     gate.leave();
-    EXPECT_EQ(gate.enter(nullptr, lane.now() + seconds(1)), Wake::timed_out);
+    EXPECT_EQ(gate.enter({}, lane.now() + seconds(1)), Wake::timed_out);
     gate.leave();
-    EXPECT_EQ(gate.enter(nullptr, never), Wake::signaled);
+    EXPECT_EQ(gate.enter({}, never), Wake::signaled);
     EXPECT_EQ(gate.waiting(), 0u);
   });
 }
