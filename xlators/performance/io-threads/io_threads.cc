@@ -3,9 +3,9 @@
 // Place     brick graph and client graph, one child.
 // Promise   Call::priority is set from the class of the fop, for the storage layer's thread pool.
 //           On a brick, at most thread-count fops run at once, and each priority has its own limit.
-//           Other fops wait, and clients share by weight. A running fop may be waiting for a queued one,
-//           for example over a mandatory lock, so a queued fop is admitted anyway after stall_max,
-//           or watchdog-secs if set. On a client nothing is limited.
+//           Other fops wait, and clients share by weight. A running fop may be waiting for a queued
+//           one, for example over a mandatory lock, so a queued fop is admitted anyway after
+//           stall_max, or watchdog-secs if set. On a client nothing is limited.
 #include <array>
 #include <optional>
 #include <vector>
