@@ -5,6 +5,7 @@
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
+#include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -205,6 +206,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  StateEvent children_event_{"EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
   HedgedReads hedges_{group_,
                       nursery_,
                       {.read = [this](std::size_t child, Call& call,

@@ -102,6 +102,8 @@ void Replicate::notify(Xlator& from, const Event& event) {
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
   clean_.remove(child);
+  quorum_event_.update(*this, group_.quorum().is_met(group_.up()));
+  children_event_.update(*this, !group_.up().empty());
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
 }

@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/hedged_reads.h"
+#include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
 
@@ -205,6 +206,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  StateEvent quorum_event_{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"};
+  StateEvent children_event_{"AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP"};
   MandatoryLocks mandatory_{group_};
   HedgedReads hedges_{group_,
                       nursery_,
