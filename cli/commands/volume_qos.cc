@@ -33,9 +33,9 @@ std::string qos_list_text(const nlohmann::json& data) {
   std::string out = fmt::format(row, "WHO", "WEIGHT", "IOPS", "BANDWIDTH");
   for (const nlohmann::json& rule : list(data, "rules")) {
     const std::int64_t iops = number(rule, "iops");
-    out += fmt::format(row, text(rule, "who"), number(rule, "weight"),
-                       iops > 0 ? std::to_string(iops) : "-",
-                       number(rule, "bandwidth") > 0 ? human_size(real(rule, "bandwidth")) + "/s" : "-");
+    out += fmt::format(
+        row, text(rule, "who"), number(rule, "weight"), iops > 0 ? std::to_string(iops) : "-",
+        number(rule, "bandwidth") > 0 ? human_size(real(rule, "bandwidth")) + "/s" : "-");
   }
   return out;
 }

@@ -15,8 +15,7 @@ const Operation* find_operation(std::string_view name) {
       system_operations,         volume_rebalance_operations,
       export_operations,         doctor_operations,
       snapshot_operations,       volume_bitrot_operations,
-      heal_progress_operations,
-      volume_qos_operations,
+      heal_progress_operations,  volume_qos_operations,
       volume_quota_operations,
   };
   for (const Group group : groups)

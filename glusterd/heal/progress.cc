@@ -80,7 +80,8 @@ VolumeHealProgress pool_heal_progress(Services& services, const std::string& vol
   VolumeHealProgress sets(record->volume.bricks.size() / set_size(record->volume));
   std::vector<std::optional<Pool::Node>> nodes = {std::nullopt};  // this node, then its peers
   for (const Pool::Node& node : services.pool.others())
-    if (node.is_connected && std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
+    if (node.is_connected &&
+        std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
       nodes.emplace_back(node);
   const cli_protocol::Request request{.op = std::string(pool_op::run_local),
                                       .args = {{"op", cli_protocol::op::volume_heal_progress},

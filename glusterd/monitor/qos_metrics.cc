@@ -18,7 +18,9 @@ std::vector<QosFacts> collect_qos_facts(const Cluster& cluster, Bricks& bricks, 
   const auto answers = parallel(asked, [&](const std::pair<std::string, Brick>& one) {
     BrickProcess* process = bricks.find(one.first, one.second);
     if (process == nullptr) return nlohmann::json::object();
-    return object_in(process->ask(msg::brick_status, {{"what", "qos"}}, wait).value_or(nlohmann::json()), "rules");
+    return object_in(
+        process->ask(msg::brick_status, {{"what", "qos"}}, wait).value_or(nlohmann::json()),
+        "rules");
   });
   std::vector<QosFacts> facts;
   for (std::size_t i = 0; i < asked.size(); ++i)
@@ -40,7 +42,8 @@ void add_qos_metrics(MetricsText& out, const std::vector<QosFacts>& rules) {
       out.sample({{"volume", rule.volume}, {"brick", rule.brick}, {"who", rule.who}},
                  static_cast<double>(rule.*field));
   };
-  add("ashlar_qos_requests_total", "Reads and writes to which a rule applied.", &QosFacts::requests);
+  add("ashlar_qos_requests_total", "Reads and writes to which a rule applied.",
+      &QosFacts::requests);
   add("ashlar_qos_bytes_total", "The bytes that they asked for.", &QosFacts::bytes);
   add("ashlar_qos_delayed_total", "Those that a limit delayed.", &QosFacts::delayed);
 }

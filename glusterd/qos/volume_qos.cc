@@ -30,7 +30,8 @@ Outcome<nlohmann::json> change_qos(Services& services, const Fields& fields) {
 Outcome<nlohmann::json> list_qos(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  TRY(const std::vector<qos::Rule> rules, or_refuse(qos::decode_rules(qos_rules_text(record->volume))));
+  TRY(const std::vector<qos::Rule> rules,
+      or_refuse(qos::decode_rules(qos_rules_text(record->volume))));
   nlohmann::json list = nlohmann::json::array();
   for (const qos::Rule& rule : rules)
     list.push_back({{"who", rule.subject()},
@@ -41,7 +42,8 @@ Outcome<nlohmann::json> list_qos(Services& services, const Fields& fields) {
 }
 
 /// One row of the status, from two samples of a rule's counters.
-nlohmann::json qos_usage(const nlohmann::json& before, const nlohmann::json& after, double seconds) {
+nlohmann::json qos_usage(const nlohmann::json& before, const nlohmann::json& after,
+                         double seconds) {
   const auto growth = [&](const char* name) {
     const std::uint64_t from = number_in(before, name), to = number_in(after, name);
     return static_cast<double>(to >= from ? to - from : to);  // a change of rules resets them
@@ -73,7 +75,8 @@ Outcome<nlohmann::json> qos_status(Services& services, const Fields& fields) {
       silent.push_back(brick_name(volume.bricks[i]));
       continue;
     }
-    const nlohmann::json earlier = object_in(*before[i], "rules"), later = object_in(*after[i], "rules");
+    const nlohmann::json earlier = object_in(*before[i], "rules"),
+                         later = object_in(*after[i], "rules");
     for (const auto& rule : later.items()) {
       nlohmann::json row = qos_usage(object_in(earlier, rule.key()), rule.value(),
                                      static_cast<double>(to_us - from_us) / 1e6);

@@ -26,7 +26,7 @@ bool is_key_in(std::span<const std::string_view> keys, const std::string& key) {
 constexpr std::string_view keys_of_version_2[] = {
     "network.checksums",           "performance.delegations", "performance.delegation-cache-size",
     "performance.read-ahead-size", "storage.linux-aio",       "storage.linux-io_uring",
-    "qos.background-share", "cluster.hedged-reads", "qos.rules"};
+    "qos.background-share",        "cluster.hedged-reads",    "qos.rules"};
 /// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
 constexpr std::string_view features_of_version_2[] = {"cluster.enable-shared-storage",
                                                       "cluster.nufa", "features.worm-file-level"};

@@ -65,7 +65,7 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "create-volume", "start-volume",  "stop-volume",    "delete-volume",        "add-bricks",
     "remove-bricks", "decommission",  "replace-brick",  "remove-thin-arbiter",  "delete-snapshot",
     "set-options",   "reset-options", "profile-volume", "switch-granular-heal", "barrier-volume",
-    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits", "set-qos-rule"};
+    "reset-uuid",    "set-bitrot",    "switch-quota",   "set-quota-limits",     "set-qos-rule"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -19,9 +19,11 @@ Result<nlohmann::json> brick_qos_counters(Graph& graph) {
     std::istringstream in{std::string(counters.get_text(subject.text()).value_or(""))};
     std::uint64_t requests = 0, bytes = 0, delayed = 0;
     in >> requests >> bytes >> delayed;
-    rules[std::string(subject.text())] = {{"requests", requests}, {"bytes", bytes}, {"delayed", delayed}};
+    rules[std::string(subject.text())] = {
+        {"requests", requests}, {"bytes", bytes}, {"delayed", delayed}};
   }
-  return nlohmann::json{{"time_us", graph.lane().now().count() / 1000}, {"rules", std::move(rules)}};
+  return nlohmann::json{{"time_us", graph.lane().now().count() / 1000},
+                        {"rules", std::move(rules)}};
 }
 
 }  // namespace ashlar

@@ -98,7 +98,8 @@ Result<Json> heal_progress(Graph& graph) {
   TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   return Json{{"sets", parallel(groups, [&](Xlator* group) {
                  Json set;
-                 if (const auto dict = get_xattr(*group, graph.inodes().root(), HealProgress::xattr))
+                 if (const auto dict =
+                         get_xattr(*group, graph.inodes().root(), HealProgress::xattr))
                    for (const auto& [name, field] : heal_progress_fields)
                      set[std::string(name)] = dict->get_int(name).value_or(0);
                  return set;

@@ -10,7 +10,7 @@ namespace ashlar::qos {
 
 /// In the slots of a Client, at the index of protocol/server.
 struct Peer final : Slot {
-  std::string host;         ///< The numeric address.
+  std::string host;          ///< The numeric address.
   Nanos unlimited_until{0};  ///< Until then, another client may be waiting for this one.
 };
 

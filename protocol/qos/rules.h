@@ -44,7 +44,8 @@ inline Result<std::uint64_t> parse_number(std::string_view what, std::string_vie
   const char* end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   if (error == std::errc() && stop == end && number >= low && number <= high) return number;
-  return fail(Errno::inval, {}, fmt::format("{} {}: give a number from {} to {}", what, text, low, high));
+  return fail(Errno::inval, {},
+              fmt::format("{} {}: give a number from {} to {}", what, text, low, high));
 }
 
 /// Returns the address as a brick prints it.
@@ -64,7 +65,8 @@ inline Result<std::string> parse_address(const std::string& text) {
 /// errors  inval, naming the word and what is allowed
 inline Result<Rule> parse_rule(std::span<const std::string> words) {
   if (words.empty() || words.size() % 2 != 0 || (words[0] != "uid" && words[0] != "client"))
-    return fail(Errno::inval, {}, "give 'uid NUMBER' or 'client ADDRESS', and a value for each setting");
+    return fail(Errno::inval, {},
+                "give 'uid NUMBER' or 'client ADDRESS', and a value for each setting");
   Rule rule;
   if (words[0] == "client") {
     TRY(rule.client, parse_address(words[1]));
@@ -80,7 +82,8 @@ inline Result<Rule> parse_rule(std::span<const std::string> words) {
       TRY(rule.iops, parse_number(key, value, 10, 100'000'000));
     } else if (key == "bandwidth") {
       rule.bytes_per_s = option_text::parse_size(value).value_or(Size{}).bytes;
-      if (rule.bytes_per_s < (std::uint64_t{1} << 20) || rule.bytes_per_s > (std::uint64_t{1} << 40))
+      if (rule.bytes_per_s < (std::uint64_t{1} << 20) ||
+          rule.bytes_per_s > (std::uint64_t{1} << 40))
         return fail(Errno::inval, {},
                     fmt::format("bandwidth {}: give the bytes per second, from 1MB to 1TB", value));
     } else {

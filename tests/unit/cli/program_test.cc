@@ -166,7 +166,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume heal <VOLNAME> progress",
       "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
-      "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}", "volume set {help|help-xml}"};
+      "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
+      "volume set {help|help-xml}"};
   const std::vector<std::string> global = {"doctor", "exit", "help", "help all", "quit"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",

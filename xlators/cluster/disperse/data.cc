@@ -26,7 +26,8 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   }
   const std::uint64_t begin = group_.align_down(op.offset);
   const std::uint64_t end = std::min(wanted_end, size);
-  TRY(const StripeIo::ReadResult got, io_.read(call, *held, fd, begin, group_.align_up(end), &hedges_));
+  TRY(const StripeIo::ReadResult got,
+      io_.read(call, *held, fd, begin, group_.align_up(end), &hedges_));
   if (!(held->damaged() | held->unreadable()).empty()) {
     held->request_heal(ChangeType::data);
     heal_in_background(inode);

@@ -15,10 +15,11 @@ Disperse::Disperse(Setup setup, Options options)
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
       status_(group_, {.is_available = [this](ChildSet up) { return group_.is_enough(up); },
-                       .child_changed = [this](std::size_t, bool) {
- locks_.close_all();
- children_event_.update(*this, group_.is_enough(group_.up()));
- },
+                       .child_changed =
+                           [this](std::size_t, bool) {
+                             locks_.close_all();
+                             children_event_.update(*this, group_.is_enough(group_.up()));
+                           },
                        .start_heal = [this] { daemon_.wake(); },
                        .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
 

@@ -207,13 +207,13 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   BackgroundHeals heals_;
   ChildStatus status_;
   StateEvent children_event_{"EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
-  HedgedReads hedges_{group_,
-                      nursery_,
-                      {.read = [this](std::size_t child, Call& call,
-                                      Read op) { return group_.wind_opened(child, call, op); },
-                       .report_damage = [this](std::size_t child, const Call&, const InodePtr& file) {
-                         report_unreadable(child, file);
-                       }}};
+  HedgedReads hedges_{
+      group_,
+      nursery_,
+      {.read = [this](std::size_t child, Call& call,
+                      Read op) { return group_.wind_opened(child, call, op); },
+       .report_damage = [this](std::size_t child, const Call&,
+                               const InodePtr& file) { report_unreadable(child, file); }}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

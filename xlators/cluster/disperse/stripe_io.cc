@@ -42,7 +42,8 @@ Answers<Read> StripeIo::read_fragments(Call& call, HeldLock& held, const Read& o
 }
 
 Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const FdPtr& fd,
-                                            std::uint64_t begin, std::uint64_t end, HedgedReads* hedges) {
+                                            std::uint64_t begin, std::uint64_t end,
+                                            HedgedReads* hedges) {
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const Gfid& gfid = held.inode()->gfid();
   const Read op{

@@ -24,8 +24,9 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
         good = both;
     good -= tried;
     if (good.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = replicas_.choose(
-        std::same_as<F, Read> ? hedges_.prefer_fast(good, 1) : good, inode->gfid(), inode->is_dir());
+    const std::size_t child =
+        replicas_.choose(std::same_as<F, Read> ? hedges_.prefer_fast(good, 1) : good, inode->gfid(),
+                         inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {
@@ -53,12 +54,11 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
 /// Reads from `child`, and from another one of `good` if that is late. Suspends.
 Result<Read::Reply> Replicate::read_data(Call& call, const Read& op, std::size_t child,
                                          ChildSet good) {
-  const HedgedReads::Plan plan{.first = ChildSet::of(child),
-                               .spares = good - ChildSet::of(child),
-                               .good_now = [this, &op] {
-                                 const InodeState& known = replicas_.state(*op.fd->inode());
-                                 return replicas_.is_known(known) ? known.readable.data : ChildSet();
-                               }};
+  const HedgedReads::Plan plan{
+      .first = ChildSet::of(child), .spares = good - ChildSet::of(child), .good_now = [this, &op] {
+        const InodeState& known = replicas_.state(*op.fd->inode());
+        return replicas_.is_known(known) ? known.readable.data : ChildSet();
+      }};
   return hedges_.applies(call, op, plan) ? hedges_.read_one(call, op, plan)
                                          : group_.read(child, call, op);
 }

@@ -209,12 +209,13 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   StateEvent quorum_event_{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"};
   StateEvent children_event_{"AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP"};
   MandatoryLocks mandatory_{group_};
-  HedgedReads hedges_{group_,
-                      nursery_,
-                      {.read = std::bind_front(&Group::read_opened, &group_),
-                       .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
-                         report_unreadable(call, file);
-                       }}};
+  HedgedReads hedges_{
+      group_,
+      nursery_,
+      {.read = std::bind_front(&Group::read_opened, &group_),
+       .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
+         report_unreadable(call, file);
+       }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;  ///< The children that are known to have pending heals.

@@ -214,8 +214,9 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   DictReply background_share() {
     DictReply reply;
-    reply.dict.set_uint(qos::background_share,
-                        activity_.is_busy(lane().now()) ? options_.background_share : qos::full_share);
+    reply.dict.set_uint(qos::background_share, activity_.is_busy(lane().now())
+                                                   ? options_.background_share
+                                                   : qos::full_share);
     return reply;
   }
 

@@ -166,7 +166,8 @@ void Server::lost(Connection& connection) {
   throttle_.wake();
   const Nanos end = lane().now() + drain_timeout;
   for (Nanos pause = std::chrono::milliseconds(1);
-       connection.calls_in_progress() + session->throttled > 0 && !is_stopping_ && lane().now() < end;
+       connection.calls_in_progress() + session->throttled > 0 && !is_stopping_ &&
+       lane().now() < end;
        pause = std::min(2 * pause, pause_max))
     this_fiber::sleep_for(pause);
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);

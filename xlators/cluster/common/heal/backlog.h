@@ -16,7 +16,7 @@ namespace ashlar::cluster {
 
 /// What an object's heal involves, judged without locks. It affects only the order and the pace.
 struct HealEstimate {
-  std::size_t margin = 0;   ///< How many more bricks can fail without the loss of the object's data.
+  std::size_t margin = 0;  ///< How many more bricks can fail without the loss of the object's data.
   std::uint64_t bytes = 0;  ///< The data that heal must examine.
 };
 

@@ -144,13 +144,15 @@ Result<DictReply> HealDaemon::answer(std::string_view wanted) {
 Result<DictReply> HealDaemon::report_progress() {
   Call call{.pid = pids::heal_info, .deadline = group_.lane().now() + std::chrono::seconds(2)};
   const ChildSet local = local_ & group_.up();
-  const auto counts = group_.wind_all(local.empty() ? group_.up() : local, call,
-                                      Getxattr{.loc = Loc::of(group_.inodes().root()),
-                                               .name_ = std::string(keys::xattrop_index_count.text)});
+  const auto counts =
+      group_.wind_all(local.empty() ? group_.up() : local, call,
+                      Getxattr{.loc = Loc::of(group_.inodes().root()),
+                               .name_ = std::string(keys::xattrop_index_count.text)});
   if (succeeded(counts).empty()) return std::unexpected(most_relevant_error(counts));
   std::int64_t indexed = 0;
   for (const std::size_t child : succeeded(counts))
-    indexed = std::max(indexed, (*counts[child])->dict.get_int(keys::xattrop_index_count).value_or(0));
+    indexed =
+        std::max(indexed, (*counts[child])->dict.get_int(keys::xattrop_index_count).value_or(0));
   std::uint64_t copied = 0;
   for (const auto& [gfid, heal] : running_) copied += heal.copied_bytes;
   const HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied,

@@ -67,8 +67,10 @@ TEST_F(HealOrderTest, HealsFilesWithOneGoodCopyFirst) {
     group.start_all();
     auto daemon = start_daemon(group);
     std::vector<bool> is_at_risk;
-    SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, std::uint64_t, std::uint64_t size) {
-      if (fop == Write::name) is_at_risk.push_back(size == std::string_view("only one copy").size());
+    SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, std::uint64_t,
+                                              std::uint64_t size) {
+      if (fop == Write::name)
+        is_at_risk.push_back(size == std::string_view("only one copy").size());
       return Errno::ok;
     };
     settle();
