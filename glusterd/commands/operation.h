@@ -10,6 +10,7 @@
 #include "glusterd/commands/checks/graph_check.h"
 #include "glusterd/commands/fields.h"
 #include "glusterd/commands/orphan_rollback.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/quota/quotas.h"
@@ -21,6 +22,7 @@
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 #include "glusterd/settings.h"
+#include "glusterd/snapshots/snapshots.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/this_node.h"
 #include "protocol/cli_protocol.h"
@@ -39,6 +41,8 @@ struct Services {
   ServerQuorum& quorum;
   SelfHeal& self_heal;
   Rebalances& rebalances;
+  Snapshots& snapshots;
+  GeorepSupervisor& georep;
   Quotas& quotas;
   Monitor& monitor;
   Portmap& portmap;
@@ -77,10 +81,13 @@ std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
 std::span<const Operation> volume_profile_operations();
 std::span<const Operation> volume_quota_operations();
+std::span<const Operation> georep_operations();
 std::span<const Operation> volume_qos_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
-std::span<const Operation> snapshot_operations();
+std::span<const Operation> snapshot_change_operations();
+std::span<const Operation> snapshot_config_operations();
+std::span<const Operation> snapshot_view_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();

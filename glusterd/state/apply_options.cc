@@ -16,8 +16,7 @@ bool is_on(std::string_view value) { return parse_boolean(value).value_or(false)
 
 // Rejects options that enable a feature this release lacks: accepting them would have no effect.
 Outcome<Void> check_is_served(const OptionSetting& setting) {
-  static constexpr std::string_view daemons[] = {"features.uss", "config.gfproxyd",
-                                                 "cluster.brick-multiplex"};
+  static constexpr std::string_view daemons[] = {"config.gfproxyd", "cluster.brick-multiplex"};
   if (std::ranges::find(daemons, setting.key) == std::end(daemons)) return Void{};
   if (!is_on(setting.value)) return Void{};
   return refuse(fmt::format("{} {} is not supported by this version of glusterd yet", setting.key,
@@ -200,6 +199,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
   if (is_enabled(next.volume, "features.worm") && is_enabled(next.volume, "features.read-only")) {
     return refuse("Commit failed on localhost. Please check log file for details.");
   }
+  TRY_VOID(check_georep_options(*current, next));
   ++next.volume.version;
   update_op_versions(next);
   *current = std::move(next);
@@ -209,6 +209,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
 Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) {
   if (command.volume == "all") return reset_cluster_options(state, command);
   TRY(VolumeRecord * record, get_mutable(state, command.volume));
+  const VolumeRecord before = *record;
   Change change{.volumes = {command.volume}, .message = std::string(reset_done)};
   if (command.key.empty()) {
     change.message = reset_every_option(*record, command.force);
@@ -218,6 +219,10 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) 
     const std::string key(option->key);
     TRY_VOID(check_may_reset(*option, record->volume.options.contains(key), command.force));
     drop_option(*record, key);
+  }
+  if (Outcome<Void> fits = check_georep_options(before, *record); !fits) {
+    *record = before;
+    return std::unexpected(std::move(fits).error());
   }
   ++record->volume.version;
   update_op_versions(*record);

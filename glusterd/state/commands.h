@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/georep.h"
 #include "glusterd/state/quota_limit.h"
+#include "glusterd/state/snapshot.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -157,8 +159,10 @@ struct ResetUuid {
 
 using Command =
     std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, SetOptions,
-                 ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume, ResetUuid,
-                 SetBitrot, SwitchQuota, SetQuotaLimits, SetQosRule>;
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
+                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
+                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
+                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
+                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, SetQosRule>;
 
 }  // namespace ashlar::glusterd

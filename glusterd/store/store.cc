@@ -5,7 +5,9 @@
 
 #include <algorithm>
 
+#include "glusterd/state/state_text.h"
 #include "glusterd/store/checksum.h"
+#include "glusterd/store/georep_file.h"
 #include "glusterd/store/quota_file.h"
 #include "glusterd/store/volfile_set.h"
 #include "glusterd/store/volume_text.h"
@@ -31,10 +33,11 @@ std::uint16_t Store::port_of(const std::string& volume, const Brick& brick) cons
 Result<Void> Store::save(const ClusterState& after, const Change& change) {
   // The first write is the commit point. Each command changes only one of these parts, except that
   // one may change the identity and the options; the new identity alone is still a valid
-  // configuration.
+  // configuration. A restore is committed by the volume's `info`; see load_snapshot_catalog().
   if (change.identity) TRY_VOID(save_identity(after));
   if (change.cluster_options) TRY_VOID(save_options(after));
   if (change.peers) TRY_VOID(save_peers(after));
+  if (change.snapshots) TRY_VOID(save_snapshot_catalog(after));
   if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
   return Void{};
@@ -69,6 +72,12 @@ Result<Void> Store::save_peers(const ClusterState& state) {
   return Void{};
 }
 
+// The file is in pool/, which an export for GlusterFS leaves out.
+Result<Void> Store::save_snapshot_catalog(const ClusterState& state) {
+  TRY_VOID(disk_.make_directory(path("pool"), 0700));
+  return replace_file(disk_, path("pool/snapshots.json"), encode(state.snapshot_catalog));
+}
+
 Result<Void> Store::remove_snapshots(const ClusterState& state) {
   TRY(const std::vector<std::string> names, list_directory(path("snaps")));
   for (const std::string& name : names) {
@@ -100,6 +109,7 @@ Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord&
     TRY_VOID(write_bricks(record, fresh, false));
     TRY_VOID(ops_.sync_directory(fresh + "/bricks"));
     TRY_VOID(save_quota_limits(ops_, record, fresh));
+    TRY_VOID(save_georep(ops_, record, fresh));
     TRY_VOID(ops_.write_file(fresh + "/info", info, 0600));
     TRY_VOID(ops_.write_file(fresh + "/node_state.info", initial_node_state(), 0600));
     TRY_VOID(ops_.write_file(fresh + "/snapd.info", "snapd-port=0\n", 0600));
@@ -126,6 +136,7 @@ Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord&
   const std::string info = print_volume_info(record);
   TRY_VOID(write_bricks(record, directory, true));
   TRY_VOID(save_quota_limits(ops_, record, directory));
+  TRY_VOID(save_georep(ops_, record, directory));
   TRY_VOID(ops_.write_file(directory + "/info.tmp", info, 0600));
   TRY_VOID(ops_.rename(directory + "/info.tmp", directory + "/info"));
   // The change is now committed. A failure below does not undo it.

@@ -40,8 +40,11 @@ struct Parts {
         quorum(lane, cluster, pool, bricks),
         self_heal(lane, settings, cluster),
         rebalances(lane, settings, cluster, pool, disk),
+        snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
+        georep(lane, settings, cluster, pool, portmap),
         quotas(lane, cluster, pool, bricks),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas),
+        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas,
+                georep),
         hooks(settings.working_directory + "/hooks/1"),
         graph_check(lane, settings),
         handshake(settings, cluster),
@@ -56,6 +59,8 @@ struct Parts {
                  .quorum = quorum,
                  .self_heal = self_heal,
                  .rebalances = rebalances,
+                 .snapshots = snapshots,
+                 .georep = georep,
                  .quotas = quotas,
                  .monitor = monitor,
                  .portmap = portmap,
@@ -68,9 +73,11 @@ struct Parts {
     monitor.close();
     pool.close();
     orphan_rollback.close();
+    snapshots.close();
     hooks.stop();
     self_heal.close();
     rebalances.close();
+    georep.close();
     quotas.close();
     bricks.disconnect();
   }
@@ -87,6 +94,8 @@ struct Parts {
   ServerQuorum quorum;
   SelfHeal self_heal;
   Rebalances rebalances;
+  Snapshots snapshots;
+  GeorepSupervisor georep;
   Quotas quotas;
   Monitor monitor;
   Hooks hooks;

@@ -10,7 +10,9 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/content_keys.h"
 #include "protocol/permissions.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -40,7 +42,8 @@ bool is_ordinary_name(const Loc& loc) {
   if (!loc.parent || !loc.is_named() || loc.name.size() > name_bytes_max || is_dot(loc.name) ||
       loc.name.contains('/'))
     return false;
-  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") || loc.name == ".landfill");
+  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") ||
+                                     loc.name == ".landfill" || loc.name == recycle::root_name);
 }
 
 Object* Answers::current(const Gfid& gfid) {
@@ -80,6 +83,7 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
   if (!object || !object->has_stored_times) return {};
   Lookup::Reply reply{.stat = object->stat};
   if (op.xdata.contains(keys::mdata)) reply.xdata.set_int(keys::mdata, 1);
+  if (object->content) reply.xdata.set_uint(content_keys::serial, object->content->serial);
   return reply;
 }
 
