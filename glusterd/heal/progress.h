@@ -13,7 +13,7 @@ namespace ashlar::glusterd {
 class SelfHeal;
 struct Services;
 
-/// One element for each replica or disperse set, in volume order; empty if no daemon reported on it.
+/// One element for each replica or disperse set, in volume order; empty if no daemon reported.
 using VolumeHealProgress = std::vector<std::optional<HealProgress>>;
 
 /// What this node's daemon reports. The result has no elements if the daemon is offline or does not

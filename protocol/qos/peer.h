@@ -1,17 +1,22 @@
-// What protocol/server tells the translators of a brick about a client's connection.
+// What protocol/server knows about a client's connection and its limits, and tells others.
 #pragma once
 
 #include <string>
 
 #include "core/call.h"
+#include "core/keys.h"
 #include "core/slots.h"
 
 namespace ashlar::qos {
 
+/// In the reply to a READ, with the value 1: a limit applies to the caller.
+inline constexpr KeyName limited{"ashlar.qos-limited"};
+
 /// In the slots of a Client, at the index of protocol/server.
 struct Peer final : Slot {
-  std::string host;          ///< The numeric address.
-  Nanos unlimited_until{0};  ///< Until then, another client may be waiting for this one.
+  std::string host;           ///< The numeric address.
+  bool logs_changes = false;  ///< It has asked for a write delegation.
+  Nanos recall_ends{0};       ///< Until then, it may be sending its log after a recall.
 };
 
 /// Whether the call comes from heal, rebalance or another part of the system.

@@ -4,6 +4,7 @@ import json
 import os
 import time
 
+from e2e.monitoring_test import metrics
 from lib.case import alone, timeout
 from lib.shell import wait_for
 from lib.volume import Volume
@@ -110,6 +111,25 @@ def test_heal_does_not_pause_without_clients(box):
             volume.start("force")
             volume.wait_for_bricks(mount, 3)
     assert seconds["100"] >= 0.9 * seconds["25"], seconds
+
+
+def test_progress_and_metrics_count_what_waits_for_a_brick(box):
+    volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
+    mount = volume.node.mount(volume.node, volume.name)
+    for number in range(5):
+        (mount / str(number)).touch()
+    volume.kill_brick(index=0)
+    write_files(mount, range(5), b"x" * 1000)
+
+    def is_counted():
+        volume.node.gluster("volume", "heal", volume.name, check=False)
+        now = progress(volume)
+        return (now.get("files"), now.get("bytes"), now.get("atRisk"), now["state"]) == (5, 5000, 0, "waiting")
+
+    wait_for("the backlog", is_counted, poll_s=1.5)
+    assert list(metrics(volume.node)["ashlar_heal_files_left"].values()) == [5]
+    volume.start("force")
+    wait_for("the heal", lambda: progress(volume)["state"] == "done")
 
 
 def test_progress_is_refused_without_redundancy(box):

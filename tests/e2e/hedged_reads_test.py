@@ -16,8 +16,10 @@ BLOCK, BLOCKS = 4096, 1024
 UNCACHED = [("performance.read-ahead-size", "0"), ("performance.delegations", "off"), ("client.near-reads", "off")]
 
 
-def make(box, form, bricks):
+def make(box, form, bricks, has_checksums=False):
     volume = Volume.create(box.node(), form=form, bricks=bricks, options=UNCACHED)
+    if has_checksums:
+        volume.node.gluster("volume", "bitrot", volume.name, "enable")
     mount = volume.node.mount(volume.node, volume.name, "attribute-timeout=600")
     (mount / "f").write_bytes(b"".join(bytes([number % 256]) * BLOCK for number in range(BLOCKS)))
     return volume, os.open(mount / "f", os.O_RDONLY | os.O_DIRECT)
@@ -57,7 +59,7 @@ def delayed(pid):
 
 
 def check_each_brick(box, form, bricks):
-    volume, descriptor = make(box, form, bricks)
+    volume, descriptor = make(box, form, bricks, has_checksums=True)
     for index in range(bricks):
         latencies(descriptor, 10)
         with delayed(volume.brick_pid(index)):

@@ -90,12 +90,18 @@ def test_replacing_a_host(box):
     wait_for_file(site, "server2", "/srv/disk1/data/hello.txt", "hello\n")
 
 
+@timeout(240)
+def test_quality_of_service(box):
+    quick_start(box).follow("docs/guide/quality-of-service.md")
+
+
 @timeout(300)
 def test_heal_and_split_brain(box):
     site = quick_start(box)
     kill_brick(site, "server2", "data")
     do(site, "client1", "echo more > /mnt/data/more.txt")
     site.follow(HEAL, "See what needs heal")
+    site.follow(HEAL, "Follow the progress")
     site.follow(HEAL, "Start a heal")
     wait_for_file(site, "server2", "/srv/disk1/data/more.txt", "more\n")
 

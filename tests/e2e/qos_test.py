@@ -6,7 +6,9 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from e2e.monitoring_test import metrics
 from lib.case import alone, as_user
+from lib.shell import wait_for
 from lib.volume import Volume
 
 SECONDS = int(os.environ.get("ASHLAR_QOS_SECONDS", "5"))
@@ -21,8 +23,8 @@ def rules(volume, verb):
     return json.loads(qos(volume, verb, "--json").stdout)["volQos"]["rule"]
 
 
-def make(box, options=()):
-    volume = Volume.create(box.node(), options=[*UNCACHED, *options])
+def make(box, options=(), **layout):
+    volume = Volume.create(box.node(), options=[*UNCACHED, *options], **layout)
     mount = volume.node.mount(volume.node, volume.name)
     for uid in (1000, 1001):
         (mount / str(uid)).write_bytes(b"x" * (4 << 20))
@@ -33,13 +35,12 @@ def make(box, options=()):
 def read_rate(mount, uid, threads=1):
     """Reads per second of that user's own file."""
     result = mmap.mmap(-1, 8)
-    directory = os.open(mount, os.O_PATH)
+    directory, end = os.open(mount, os.O_PATH), time.monotonic() + SECONDS
 
     def read(_):
         descriptor = os.open(str(uid), os.O_RDONLY | os.O_DIRECT, dir_fd=directory)
-        buffer, count, end = mmap.mmap(-1, 4096), 0, time.monotonic() + SECONDS
-        while time.monotonic() < end:
-            os.preadv(descriptor, [buffer], count * 37 % 1024 * 4096)
+        buffer, count = mmap.mmap(-1, 4096), 0
+        while os.preadv(descriptor, [buffer], count * 37 % 1024 * 4096) and time.monotonic() < end:
             count += 1
         return count
 
@@ -72,6 +73,7 @@ def test_rules_are_set_replaced_and_removed(box):
     ):
         refused = qos(volume, *words.split(), check=False)
         assert refused.returncode == 1 and complaint in refused.stderr, refused
+    volume.node.restart_glusterd()
     assert rules(volume, "list") == expected
     qos(volume, "remove", "uid", "1000")
     assert rules(volume, "list") == expected[1:]
@@ -82,12 +84,22 @@ def test_a_limit_holds_on_the_host_of_the_brick_and_spares_other_users(box):
     volume, mount = make(box)
     before = read_rate(mount, 1001)
     qos(volume, "set", "uid", "1000", "iops", "500")
-    assert rules(volume, "status")[0]["iops"] == 0
+    wait_for("the rule", lambda: rules(volume, "status"))
     with ThreadPoolExecutor(2) as pool:
         limited, other = pool.submit(read_rate, mount, 1000, 100), pool.submit(read_rate, mount, 1001)
         status = rules(volume, "status")[0]
     assert 450 <= limited.result() <= 550 and other.result() >= 0.8 * before, (limited.result(), other.result())
     assert status["delayedPercent"] > 50, status
+    assert sum(metrics(volume.node)["ashlar_qos_delayed_total"].values()) > 0
+
+
+@alone
+def test_hedged_reads_do_not_multiply_a_limit(box):
+    volume, mount = make(box, form=("replica", "3"), bricks=3)
+    qos(volume, "set", "uid", "1000", "iops", "500")
+    wait_for("the rule", lambda: len(rules(volume, "status")) == 3)
+    rate = read_rate(mount, 1000, 32)
+    assert 450 <= rate <= 550, rate
 
 
 @alone
@@ -101,6 +113,7 @@ def test_weights_divide_a_saturated_brick(box):
     ]
     volume, mount = make(box, slow)
     qos(volume, "set", "uid", "1000", "weight", "4")
+    wait_for("the rule", lambda: rules(volume, "status"))
     with ThreadPoolExecutor(2) as pool:
         heavy, light = pool.map(lambda uid: read_rate(mount, uid, 16), (1000, 1001))
     assert 3 <= heavy / light <= 5, (heavy, light)

@@ -9,6 +9,7 @@ fuzz_targets = {
   'messages_fuzz': [rpc_dep],
   'onc_fuzz': [rpc_dep],
   'peer_fuzz': [glusterd_dep],
+  'qos_rules_fuzz': [core_dep],
   'rdma_fuzz': [rpc_dep],
   'record_fuzz': [rpc_dep],
   'volfile_fuzz': [volfiles_dep],

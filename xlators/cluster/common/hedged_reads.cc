@@ -7,12 +7,16 @@
 #include <utility>
 
 #include "core/report.h"
+#include "protocol/qos/peer.h"
 
 namespace ashlar::cluster {
 namespace {
 
 constexpr std::uint32_t streak_to_change = 3;
 constexpr Nanos probe_interval = std::chrono::seconds(1);
+/// One short stall makes a child slow. The operator is told only if it does not recover.
+constexpr std::uint32_t slow_seconds_to_report = 6;
+constexpr Nanos limit_memory = std::chrono::seconds(10);
 /// A short-circuit read from the page cache is so short that a second fiber would slow it down.
 constexpr Nanos memory_latency_max = std::chrono::microseconds(10);
 constexpr std::uint32_t memory_reads_min = 16;
@@ -51,7 +55,7 @@ void HedgedReads::set_enabled(bool is_enabled) {
 }
 
 bool HedgedReads::applies(const Call& call, const Read& op, const Plan& plan) const {
-  if (!is_enabled_ || call.is_internal() || plan.spares.empty() || !op.fd) return false;
+  if (!is_enabled_ || qos::is_background(call) || plan.spares.empty() || !op.fd) return false;
   if (slow_.empty() && children_[plan.first.front()].from_memory >= memory_reads_min) return false;
   for (const std::size_t child : plan.first)
     if (!group_.opened_fd(child, op.fd)) return false;
@@ -143,19 +147,25 @@ void HedgedReads::probe(Race& race, const Read& op, const Plan& plan) {
   const Nanos now = group_.lane().now();
   for (const std::size_t child : plan.spares & slow_ & plan.good_now()) {
     ChildState& state = children_[child];
-    if (state.running > 0 || now < state.probe_after || !ask(race, child, op)) continue;
+    if (now < state.probe_after) continue;
     state.probe_after = now + probe_interval;
-    ++probes_;
+    if (state.running == 0 && ask(race, child, op)) ++probes_;
+    if (++state.slow_seconds != slow_seconds_to_report) continue;
+    const std::string& name = group_[child].xlator->name();
+    group_.log().warning("{} answers reads late, so other bricks serve them; check its disk", name);
+    post_event(group_.lane(), "BRICK_SLOW", {{"subvol", name}});
   }
 }
 
 /// Asks one more child for each answer that is missing.
 void HedgedReads::hedge(Race& race, const Read& op, const Plan& plan) {
   race.due = group_.lane().now() + race.delay;
-  const bool is_free = !(race.awaited & slow_).empty();
+  const bool awaits_slow = !(race.awaited & slow_).empty();
+  if (!awaits_slow && is_limited(race.call)) return;
   std::size_t missing = race.first.size() - race.replied.size();
   const ChildSet spares = (plan.spares & plan.good_now()) - race.asked;
   for (const std::size_t child : prefer_fast(spares, 1)) {
+    const bool is_free = awaits_slow && !slow_.contains(child);
     if (missing == 0 || (!is_free && credits_ < hedge_cost)) return;
     if (!ask(race, child, op)) continue;
     race.awaited.add(child);
@@ -166,14 +176,16 @@ void HedgedReads::hedge(Race& race, const Read& op, const Plan& plan) {
   }
 }
 
+bool HedgedReads::is_limited(const Call& call) {
+  std::erase_if(limited_until_, [&](const auto& one) { return one.second < group_.lane().now(); });
+  return limited_until_.contains(call.uid);
+}
+
 void HedgedReads::record_loss(std::size_t child) {
   ChildState& state = children_[child];
   if (!is_enabled_ || slow_.contains(child) || ++state.streak < streak_to_change) return;
-  state.streak = 0;
+  state.streak = state.slow_seconds = 0;
   slow_.add(child);
-  const std::string& name = group_[child].xlator->name();
-  group_.log().warning("{} answers reads late, so other bricks serve them; check its disk", name);
-  post_event(group_.lane(), "BRICK_SLOW", {{"subvol", name}});
   for (const std::unique_ptr<Race>& race : races_)
     if (race->awaited.contains(child) && race->hedged.empty()) race->changed.notify_one();
 }
@@ -201,7 +213,10 @@ void HedgedReads::request(Race& race, std::size_t child) {
   const Nanos began = group_.lane().now();
   Result<Read::Reply> answer = hooks_.read(child, race.call, op);
   --children_[child].running;
-  if (answer) record_answer(race, child, group_.lane().now() - began);
+  const bool has_limit = answer && answer->xdata.erase(qos::limited);
+  if (has_limit) limited_until_[race.call.uid] = group_.lane().now() + limit_memory;
+  if (answer && (!has_limit || slow_.contains(child)))
+    record_answer(race, child, group_.lane().now() - began);
   const bool has_unseen_damage =
       !answer && is_damage(answer.error().code) && (!race.has_caller || race.asked != race.first);
   if (race.has_caller) {
@@ -215,19 +230,22 @@ void HedgedReads::request(Race& race, std::size_t child) {
 }
 
 void HedgedReads::record_answer(const Race& race, std::size_t child, Nanos latency) {
-  std::uint32_t& streak = children_[child].streak;
-  if (slow_.contains(child)) {
-    streak = latency <= race.delay ? streak + 1 : 0;
-    if (streak < streak_to_change) return;
-    streak = 0;
-    slow_.remove(child);
-    group_.log().info("{} answers reads in time again", group_[child].xlator->name());
-  } else if (race.has_caller) {
-    streak = 0;
+  if (race.has_caller) {
     // The steps cancel each other when one sample in twenty is above the estimate.
     Nanos& usual = usual_latency(race.op.size);
     usual = latency > usual ? usual + usual / 8 : std::max(usual - usual / (8 * 19), delay_min / 2);
   }
+  ChildState& state = children_[child];
+  if (!slow_.contains(child)) {
+    if (race.has_caller) state.streak = 0;
+    return;
+  }
+  state.streak = latency <= race.delay ? state.streak + 1 : 0;
+  if (state.streak < streak_to_change) return;
+  state.streak = 0;
+  slow_.remove(child);
+  if (state.slow_seconds >= slow_seconds_to_report)
+    group_.log().info("{} answers reads in time again", group_[child].xlator->name());
 }
 
 Nanos& HedgedReads::usual_latency(std::uint32_t bytes) {

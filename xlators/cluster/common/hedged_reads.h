@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -65,7 +66,8 @@ class HedgedReads {
     std::uint32_t running = 0;  ///< Requests, including those that were left behind.
     /// In a row: reads that a hedge has won or, while the child is slow, timely answers.
     std::uint32_t streak = 0;
-    std::uint32_t from_memory = 0;  ///< Reads in a row that did not wait for anything.
+    std::uint32_t from_memory = 0;   ///< Reads in a row that did not wait for anything.
+    std::uint32_t slow_seconds = 0;  ///< Seconds with reads since it became slow.
     Nanos probe_after{0};
   };
 
@@ -78,6 +80,7 @@ class HedgedReads {
   void probe(Race& race, const Read& op, const Plan& plan);
   void hedge(Race& race, const Read& op, const Plan& plan);
   void record_loss(std::size_t child);
+  bool is_limited(const Call& call);
   void wake_when_due();
   Nanos& usual_latency(std::uint32_t bytes);
 
@@ -89,6 +92,8 @@ class HedgedReads {
   ChildSet slow_;
   /// By the magnitude of the size: an estimate of the 95th percentile, at least delay_min / 2.
   std::array<Nanos, 8> latencies_;
+  /// By uid. A read that a limit of `volume qos` delays says nothing about the brick.
+  std::map<std::uint32_t, Nanos> limited_until_;
   std::size_t credits_ = credits_max;
   std::uint64_t hedges_ = 0, probes_ = 0;
   std::vector<std::unique_ptr<Race>> races_;

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "protocol/all_groups.h"
+#include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/journal.h"
 #include "protocol/local_file.h"
@@ -159,28 +160,34 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   return outcome;
 }
 
-/// As run(), but a read or write first waits until its limits allow it.
+/// As run(), but the read or write first waits until its limits allow it.
 template <class F>
 Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
-  if constexpr (AnyOf<F, Read, Write>) {
-    constexpr std::size_t throttled_max = 512;
-    Throttle& throttle = server.throttle();
-    if (!throttle.has_rules() || !op.fd) return run(server, session, call.caller(), op);
-    std::uint64_t bytes = 0;
-    if constexpr (std::same_as<F, Read>)
-      bytes = op.size;
-    else
-      bytes = op.data.size();
-    const Nanos due = throttle.charge(session, call.caller(), *op.fd->inode(), bytes);
-    if (due > server.lane().now()) {
-      if (++session.throttled <= throttled_max) call.do_not_count();
-      const Result<Void> waited = throttle.wait(session, due);
-      Result<typename F::Reply> outcome =
-          waited ? run(server, session, call.caller(), op) : std::unexpected(waited.error());
-      --session.throttled;
-      return outcome;
-    }
-  }
+  constexpr std::size_t uncounted_max = 512;
+  constexpr bool is_write = std::same_as<F, Write>;
+  Throttle::Request request{session, call.caller(), *op.fd->inode(), 0, is_write};
+  if constexpr (is_write)
+    request.bytes = op.data.size();
+  else
+    request.bytes = op.size;
+  const std::optional<Nanos> due = server.throttle().charge(request);
+  const bool is_delayed = due && *due > server.lane().now();
+  if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();
+  const Result<Void> waited = is_delayed ? server.throttle().wait(request, *due) : Void{};
+  Result<typename F::Reply> outcome =
+      waited ? run(server, session, call.caller(), op) : std::unexpected(waited.error());
+  if (is_delayed) --session.throttled;
+  if (due && outcome && !is_write) outcome->xdata.set_int(qos::limited, 1);
+  return outcome;
+}
+
+template <class F>
+Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
+  if constexpr (AnyOf<F, Read, Write>)
+    if (server.throttle().has_rules() && op.fd) return run_limited(server, session, call, op);
+  if constexpr (std::same_as<F, Lease>)
+    if (op.xdata.contains(delegation::write_key))
+      server.throttle().peer_of(*session.client).logs_changes = true;
   return run(server, session, call.caller(), op);
 }
 
@@ -195,7 +202,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
-  if (fd_error == Errno::ok) outcome = run_limited(server, session, call, *op);
+  if (fd_error == Errno::ok) outcome = admit(server, session, call, *op);
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
     // A disconnected client has no fd table. Its file is closed when the reply is destroyed.

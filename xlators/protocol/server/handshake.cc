@@ -5,7 +5,6 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
-#include "protocol/qos/peer.h"
 #include "protocol/record_checksum_keys.h"
 #include "xlators/protocol/server/server.h"
 
@@ -99,7 +98,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   auto session = std::make_unique<Session>();
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
-  session->client->slots().get_or_make<qos::Peer>(index()).host = connection.peer().host;
+  throttle_.peer_of(*session->client).host = connection.peer().host;
   session->subdir_path = normal_path(text(dict, "subdir-mount"));
   session->username = text(dict, "username");
   session->password = text(dict, "password");

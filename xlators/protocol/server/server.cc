@@ -237,8 +237,7 @@ msg::EntrylkContentionBody body_of(const EntrylkContention& event) {
 void Server::notify(Xlator&, const Event& event) {
   std::visit(
       [&]<class E>(const E& one) {
-        if constexpr (AnyOf<E, RecallLease, InodelkContention, EntrylkContention>)
-          if (one.client) throttle_.exempt(*one.client);
+        if constexpr (AnyOf<E, RecallLease, InodelkContention>) throttle_.exempt(one);
         if constexpr (std::same_as<E, ChildUp> || std::same_as<E, ChildDown>) {
           const bool is_up = std::same_as<E, ChildUp>;
           if (std::exchange(child_is_up_, is_up) != is_up)

@@ -105,7 +105,7 @@ class Server final : public Xlator, public ClientSource {
   LocalLinkProgram local_links_;
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
-  Throttle throttle_{lane(), index()};
+  Throttle throttle_{*this};
   std::string volume_id_;
   std::string boot_id_;
   /// The number of sessions for each Session::identity. A session counts until its last call ends.

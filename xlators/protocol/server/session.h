@@ -72,8 +72,8 @@ struct Session final : Slot {
   std::int64_t op_version = 0;
   bool is_trusted = false;
   bool is_lost = false;
-  std::size_t throttled =
-      0;  ///< Calls that a limit has delayed, and the connection does not count.
+  /// Calls that a limit has delayed, and the connection does not count.
+  std::size_t throttled = 0;
   CallInProgress* calls = nullptr;  ///< Newest first.
 };
 

@@ -7,19 +7,22 @@
 #include <chrono>
 #include <utility>
 
-#include "protocol/qos/peer.h"
+#include "protocol/delegation.h"
 
 namespace ashlar::server {
 namespace {
 
 /// A caller that has been idle may catch up by this much.
 constexpr Nanos throttle_burst = std::chrono::milliseconds(100);
-constexpr Nanos throttle_exemption = std::chrono::seconds(2);
+constexpr Nanos exemption_for_lock = std::chrono::seconds(2);
+/// A brick revokes a recalled lease or delegation within this time, and what the holder has not
+/// written by then is lost.
+constexpr Nanos exemption_for_recall = std::chrono::seconds(60);
 /// A client reads through the brick shortly before it asks for a short circuit.
 constexpr Nanos throttle_memory = std::chrono::seconds(10);
 
 struct LimitedFile final : Slot {
-  Nanos until{0};
+  Nanos until{0}, exempt_until{0};
 };
 
 /// Advances `due` by the time that `amount` takes at `rate`, and returns it.
@@ -41,47 +44,72 @@ void Throttle::configure(const std::vector<qos::Rule>& rules) {
   changed_.notify_all();
 }
 
-Nanos Throttle::charge(const Session& session, const Call& call, Inode& file, std::uint64_t bytes) {
-  const Nanos now = lane_.now();
-  if (qos::is_background(call)) return now;
-  const qos::Peer& peer = session.client->slots().get_or_make<qos::Peer>(index_);
-  Nanos due = now;
+std::optional<Nanos> Throttle::charge(const Request& request) {
+  if (qos::is_background(request.call)) return {};
+  const Nanos now = server_.lane().now();
+  const std::string& host = peer_of(*request.session.client).host;
+  std::optional<Nanos> due;
   for (Account& account : accounts_) {
     const qos::Rule& rule = account.rule;
-    if (!rule.applies_to(peer.host, call.uid)) continue;
+    if (!rule.applies_to(host, request.call.uid)) continue;
     ++account.requests;
-    account.bytes += bytes;
+    account.bytes += request.bytes;
     if (rule.iops == 0 && rule.bytes_per_s == 0) continue;
-    file.slots().get_or_make<LimitedFile>(index_).until = now + throttle_memory;
-    if (now < peer.unlimited_until) continue;
-    const Nanos own = std::max(advance_due(account.request_due, 1, rule.iops, now),
-                               advance_due(account.byte_due, bytes, rule.bytes_per_s, now));
+    request.file.slots().get_or_make<LimitedFile>(server_.index()).until = now + throttle_memory;
+    const Nanos own =
+        is_exempt(request)
+            ? now
+            : std::max(advance_due(account.request_due, 1, rule.iops, now),
+                       advance_due(account.byte_due, request.bytes, rule.bytes_per_s, now));
     account.delayed += own > now;
-    due = std::max(due, own);
+    due = std::max(due.value_or(now), own);
   }
   return due;
 }
 
-Result<Void> Throttle::wait(const Session& session, Nanos due) {
-  const qos::Peer& peer = session.client->slots().get_or_make<qos::Peer>(index_);
+Result<Void> Throttle::wait(const Request& request, Nanos due) {
   const std::uint64_t version = version_;
   const Wake wake = changed_.wait_until(
-      [&] { return session.is_lost || version_ != version || lane_.now() < peer.unlimited_until; },
-      due);
+      [&] { return request.session.is_lost || version_ != version || is_exempt(request); }, due);
   if (wake == Wake::canceled) return fail(Errno::canceled, "server");
-  if (session.is_lost) return fail(Errno::notconn, "server");
+  if (request.session.is_lost) return fail(Errno::notconn, "server");
   return Void{};
 }
 
-void Throttle::exempt(Client& client) {
-  if (!has_rules()) return;
-  client.slots().get_or_make<qos::Peer>(index_).unlimited_until = lane_.now() + throttle_exemption;
+qos::Peer& Throttle::peer_of(Client& client) const {
+  return client.slots().get_or_make<qos::Peer>(server_.index());
+}
+
+void Throttle::exempt(const InodelkContention& notice) {
+  exempt_file(notice.gfid, exemption_for_lock);
+}
+
+/// The holder of a read delegation returns it without any write.
+void Throttle::exempt(const RecallLease& recall) {
+  if (recall.lease_type != delegation::renew_op)
+    return exempt_file(recall.gfid, exemption_for_recall);
+  if (!recall.client || !peer_of(*recall.client).logs_changes) return;
+  peer_of(*recall.client).recall_ends = server_.lane().now() + exemption_for_recall;
   changed_.notify_all();
 }
 
+void Throttle::exempt_file(const Gfid& gfid, Nanos duration) {
+  const InodePtr file = has_rules() ? server_.inodes().find(gfid) : InodePtr();
+  if (!file) return;
+  Nanos& until = file->slots().get_or_make<LimitedFile>(server_.index()).exempt_until;
+  until = std::max(until, server_.lane().now() + duration);
+  changed_.notify_all();
+}
+
+bool Throttle::is_exempt(const Request& request) const {
+  const Nanos now = server_.lane().now();
+  return now < request.file.slots().get_or_make<LimitedFile>(server_.index()).exempt_until ||
+         (request.is_write && now < peer_of(*request.session.client).recall_ends);
+}
+
 bool Throttle::is_limited(Inode& file) const {
-  const LimitedFile* limited = has_rules() ? file.slots().get<LimitedFile>(index_) : nullptr;
-  return limited != nullptr && lane_.now() < limited->until;
+  const auto* limited = has_rules() ? file.slots().get<LimitedFile>(server_.index()) : nullptr;
+  return limited != nullptr && server_.lane().now() < limited->until;
 }
 
 Dict Throttle::counters() const {

@@ -3,12 +3,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "core/dict.h"
 #include "core/inode.h"
 #include "core/sync.h"
+#include "core/xlator.h"
+#include "protocol/qos/peer.h"
 #include "protocol/qos/rules.h"
 #include "xlators/protocol/server/session.h"
 
@@ -16,22 +19,33 @@ namespace ashlar::server {
 
 class Throttle {
  public:
-  /// `index` is that of protocol/server, for its slots.
-  Throttle(Lane& lane, std::size_t index) : lane_(lane), index_(index) {}
+  /// A read or write.
+  struct Request {
+    const Session& session;
+    const Call& call;
+    Inode& file;
+    std::uint64_t bytes;
+    bool is_write;
+  };
+
+  explicit Throttle(Xlator& server) : server_(server) {}
 
   /// Replaces the rules, and lets the waiting requests go.
   void configure(const std::vector<qos::Rule>& rules);
   bool has_rules() const { return !accounts_.empty(); }
-  /// Charges a read or write to the rules that apply. Returns the lane time at which it may begin.
-  Nanos charge(const Session& session, const Call& call, Inode& file, std::uint64_t bytes);
+  /// Charges the request to the rules that apply. If one of them has a limit, returns the lane time
+  /// at which the request may begin.
+  std::optional<Nanos> charge(const Request& request);
   /// Waits for that time, or until a reason for waiting has gone. Suspends.
   /// errors  notconn: the client has disconnected · canceled
-  Result<Void> wait(const Session& session, Nanos due);
-  /// Another client waits for this one, which therefore is not limited for a moment.
-  void exempt(Client& client);
+  Result<Void> wait(const Request& request, Nanos due);
+  /// Lifts the limits on the requests for which another client now waits.
+  void exempt(const InodelkContention& notice);
+  void exempt(const RecallLease& recall);
+  qos::Peer& peer_of(Client& client) const;
   /// To be called when a session is lost.
   void wake() { changed_.notify_all(); }
-  /// Whether a limit has recently applied to the file, so that nobody may read it past the brick.
+  /// Whether a limit has recently applied to the file, which rules out short-circuit reads.
   bool is_limited(Inode& file) const;
   /// The reply to qos::counters.
   Dict counters() const;
@@ -43,8 +57,10 @@ class Throttle {
     std::uint64_t requests = 0, bytes = 0, delayed = 0;
   };
 
-  Lane& lane_;
-  const std::size_t index_;
+  void exempt_file(const Gfid& gfid, Nanos duration);
+  bool is_exempt(const Request& request) const;
+
+  Xlator& server_;
   std::vector<Account> accounts_;
   std::string encoded_rules_;
   std::uint64_t version_ = 0;

@@ -50,8 +50,8 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
     const Wake wake = woken_.wait_until([&] { return wakes_ != seen_wakes; }, due);
     if (wake == Wake::canceled) return;
     seen_wakes = wakes_;
-    if (!may_run(child) || !is_local(child)) continue;
-    local_.add(child);
+    if (!group_.up().contains(child) || !is_local(child)) continue;
+    has_local_child_ = true;
     for (std::size_t healed = 1; healed > 0 && may_run(child) && !this_fiber::stopping();) {
       const Result<std::size_t> swept = sweep(child);
       if (!swept)
@@ -139,13 +139,14 @@ Result<DictReply> HealDaemon::answer(std::string_view wanted) {
   return reply;
 }
 
+/// Asks all bricks, because the one that is behind has an empty index.
 /// cost  1 round trip, for which the bricks count their indices. Suspends.
-/// errors  notconn: no brick answers
+/// errors  notconn: no brick answers, or none is on this node
 Result<DictReply> HealDaemon::report_progress() {
+  if (!has_local_child_) return group_.raise(Errno::notconn, "no brick of this node is online");
   Call call{.pid = pids::heal_info, .deadline = group_.lane().now() + std::chrono::seconds(2)};
-  const ChildSet local = local_ & group_.up();
   const auto counts =
-      group_.wind_all(local.empty() ? group_.up() : local, call,
+      group_.wind_all(group_.up(), call,
                       Getxattr{.loc = Loc::of(group_.inodes().root()),
                                .name_ = std::string(keys::xattrop_index_count.text)});
   if (succeeded(counts).empty()) return std::unexpected(most_relevant_error(counts));
@@ -168,7 +169,8 @@ Result<DictReply> HealDaemon::report_progress() {
 /// An object without a margin is healed at full speed. Suspends.
 Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, const HealEstimate& estimate) {
   // A sweep and a full crawl can meet at one object.
-  const auto [place, is_first] = running_.emplace(inode->gfid(), RunningHeal{.estimate = estimate});
+  const auto [place, is_first] =
+      running_.emplace(inode->gfid(), RunningHeal{.estimate = estimate, .up = group_.up()});
   between_steps(*inode, 0);
   Result<Healed> outcome = work_.heal_object(daemon_call(), inode);
   if (is_first) running_.erase(place);
@@ -181,6 +183,8 @@ void HealDaemon::between_steps(const Inode& inode, std::uint64_t bytes) {
   if (found == running_.end()) return;
   RunningHeal& heal = found->second;
   heal.copied_bytes = std::min(heal.copied_bytes + bytes, heal.estimate.bytes);
+  // After the loss of another brick this file may be at risk, and so may others that wait for it.
+  if (!(heal.up - group_.up()).empty()) return;
   if (heal.estimate.margin > 0 && !nursery_.is_closing()) pacer_.pause();
 }
 

@@ -109,6 +109,7 @@ class HealDaemon {
 
   struct RunningHeal {
     HealEstimate estimate;
+    ChildSet up;  ///< When the heal began.
     std::uint64_t copied_bytes = 0;
   };
 
@@ -174,7 +175,8 @@ class HealDaemon {
   qos::Pacer pacer_ = qos::Pacer::below(group_.xlator());
   Backlog backlog_;  ///< Of the running sweep, or what the last one has left.
   std::map<Gfid, RunningHeal> running_;
-  ChildSet local_;  ///< The children on this node that have had a sweep.
+  int fruitless_restarts_ = 0;  ///< Sweeps in a row that gave way to a new one before any heal.
+  bool has_local_child_ = false;
   std::array<std::list<HealCrawl>, children_max> crawls_;
 };
 

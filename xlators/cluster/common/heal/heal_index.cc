@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t estimates_before_heal = 10000;
 /// A client that keeps creating directories must not postpone the heal of files for ever.
 constexpr int levels_before_files = 32;
+/// Nor must a brick that keeps reconnecting while the files are examined.
+constexpr int fruitless_restarts_max = 2;
 
 bool is_gone(Errno code) { return code == Errno::noent || code == Errno::stale; }
 
@@ -133,8 +135,10 @@ void HealDaemon::heal_files(std::size_t child, Index& index, HealCrawl& crawl) {
     if (one.type != 0 && one.type != S_IFDIR) files.push_back(&one);
   backlog_ = Backlog(files.size());
   const std::uint32_t generation = group_.generation();
+  const std::uint64_t healed_before = crawl.healed;
+  const bool may_restart = fruitless_restarts_ < fruitless_restarts_max;
   const auto is_current = [&] {
-    return group_.generation() == generation && !nursery_.is_closing();
+    return (group_.generation() == generation || !may_restart) && !nursery_.is_closing();
   };
   bool is_estimating = true;
   Condition estimated;
@@ -161,6 +165,8 @@ void HealDaemon::heal_files(std::size_t child, Index& index, HealCrawl& crawl) {
       backlog_.remove(one.estimate);
   });
   estimates.close();
+  const bool is_fruitless = !is_current() && crawl.healed == healed_before;
+  fruitless_restarts_ = is_fruitless ? fruitless_restarts_ + 1 : 0;
   if (!is_current()) wake();
 }
 

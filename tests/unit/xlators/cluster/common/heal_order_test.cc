@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/report.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "xlators/cluster/common/heal/backlog.h"
@@ -48,37 +49,78 @@ TEST(Backlog, CountsWhatOtherDaemonsHaveHealed) {
 
 class HealOrderTest : public GroupTest {};
 
-TEST_F(HealOrderTest, HealsFilesWithOneGoodCopyFirst) {
+/// Brick 2 misses a small write to each of 24 files, and brick 1 also a large one to `at_risk`.
+void make_backlog(SimGroup& group, int at_risk) {
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  const auto write_all = [&](int count, std::size_t bytes) {
+    for (int i = 0; i < count; ++i)
+      EXPECT_TRUE(client.write(open_file(client, std::to_string(i)), 0, std::string(bytes, 'x')));
+    this_fiber::sleep_for(3s);
+  };
+  for (int i = 0; i < 24; ++i) make_file(client, std::to_string(i), "");
+  group.stop(2);
+  write_all(24, 10);
+  group.stop(1);
+  write_all(at_risk, 8192);
+  graph->stop();
+  group.start_all();
+}
+
+TEST_F(HealOrderTest, HealsFilesWithoutAMarginFirst) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{.options = {{"quorum-type", "none"}}},
+                                     SimGroup::Plan{.bricks = 6, .redundancy = 2}})
+    REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+      make_backlog(group, 4);
+      auto daemon = start_daemon(group);
+      std::vector<bool> is_at_risk;
+      SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, auto, std::uint64_t size) {
+        if (fop == Write::name) is_at_risk.push_back(size > 1024);
+        return Errno::ok;
+      };
+      settle();
+      ASSERT_EQ(is_at_risk.size(), 24u);
+      // Four heals run at a time, so their writes may mix with those of the next four.
+      EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 8, true), 4);
+      EXPECT_TRUE(index_of(group.path(0)).empty());
+      daemon->stop();
+    }));
+}
+
+TEST_F(HealOrderTest, HealsWhileABrickKeepsReconnecting) {
   REQUIRE_BRICKS(simulate(1, {.options = {{"quorum-type", "none"}}}, [](SimGroup& group) {
-    auto graph = group.start_client();
-    GroupClient client(*graph, 1);
-    this_fiber::sleep_for(1s);
-    const auto write_all = [&](int count, std::string_view text) {
-      for (int i = 0; i < count; ++i)
-        EXPECT_TRUE(client.write(open_file(client, std::to_string(i)), 0, text));
-      this_fiber::sleep_for(3s);
-    };
-    for (int i = 0; i < 40; ++i) make_file(client, std::to_string(i), "");
-    group.stop(2);
-    write_all(40, "two copies");
-    group.stop(1);
-    write_all(4, "only one copy");
-    graph->stop();
-    group.start_all();
+    make_backlog(group, 0);
     auto daemon = start_daemon(group);
-    std::vector<bool> is_at_risk;
-    SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, std::uint64_t,
-                                              std::uint64_t size) {
-      if (fop == Write::name)
-        is_at_risk.push_back(size == std::string_view("only one copy").size());
+    // The examination of the files outlasts each connection of brick 1.
+    SimGroup::gate(*daemon, 0).before = [](std::string_view fop) {
+      if (fop == Lookup::name) this_fiber::sleep_for(2s);
       return Errno::ok;
     };
-    settle();
-    ASSERT_EQ(is_at_risk.size(), 40u);
-    // Four heals run at a time, so their writes may mix with those of the next four.
-    EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 8, true), 4);
-    EXPECT_TRUE(index_of(group.path(0)).empty());
+    for (int turn = 0; turn < 25; ++turn) {
+      this_fiber::sleep_for(5s);
+      group.stop(1);
+      group.start(1);
+    }
+    const auto& seen = SimGroup::gate(*daemon, 2).seen;
+    EXPECT_GT(std::ranges::count(seen, Write::name), 0);
     daemon->stop();
+  }));
+}
+
+TEST_F(HealOrderTest, PostsTheLossAndTheReturnOfQuorum) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    std::vector<std::string> events;
+    const ReportSink sink(Lane::current(), [&](const Report& one) { events.push_back(one.name); });
+    auto graph = group.start_client();
+    settle();
+    group.stop(0);
+    group.stop(1);
+    settle();
+    group.start_all();
+    settle();
+    graph->stop();
+    EXPECT_EQ(events, (std::vector<std::string>{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"}));
   }));
 }
 

@@ -6,11 +6,15 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/report.h"
+#include "protocol/qos/peer.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
 namespace {
@@ -45,6 +49,7 @@ struct HedgingReader {
     std::ranges::sort(latencies);
     return latencies;
   }
+  int total_reads() const { return std::accumulate(reads.begin(), reads.end(), 0); }
   std::size_t favourite() {
     read(1);
     return static_cast<std::size_t>(std::ranges::max_element(reads) - reads.begin());
@@ -96,9 +101,7 @@ TEST_F(HedgedReadsTest, SendsNothingExtraWhileAllBricksAreEquallyFast) {
       std::ranges::fill(reader.delays, delay);
       reader.read(30);
       reader.read(100);
-      int total = 0;
-      for (const int count : reader.reads) total += count;
-      EXPECT_EQ(total, group.is_dispersed() ? 400 : 100);
+      EXPECT_EQ(reader.total_reads(), group.is_dispersed() ? 400 : 100);
     }
   });
 }
@@ -128,6 +131,52 @@ TEST_F(HedgedReadsTest, DropsLateAnswersAndEndsThemWithTheGraph) {
       EXPECT_LT(reader.read(1).back(), 30ms);
     }
   });
+}
+
+TEST_F(HedgedReadsTest, ReportsASlowBrickOnceAndAShortStallNever) {
+  on_both_types([](SimGroup&, HedgingReader& reader) {
+    std::vector<std::string> events;
+    const ReportSink sink(reader.graph->lane(),
+                          [&](const Report& one) { events.push_back(one.name); });
+    const std::size_t slow = reader.favourite();
+    reader.delays[slow] = 50ms;
+    reader.read(4);
+    reader.delays[slow] = 0s;
+    reader.read(40, 250ms);
+    EXPECT_TRUE(events.empty());
+    reader.delays[slow] = 300ms;
+    reader.read(80, 250ms);
+    EXPECT_EQ(events, std::vector<std::string>{"BRICK_SLOW"});
+  });
+}
+
+TEST_F(HedgedReadsTest, DoesNotEvadeALimit) {
+  on_both_types([](SimGroup& group, HedgingReader& reader) {
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*reader.graph, brick).on_read = [](const Read&, Read::Reply& reply) {
+        reply.xdata.set_int(qos::limited, 1);
+      };
+    reader.delays[reader.favourite()] = 300ms;
+    reader.read(50);
+    EXPECT_EQ(reader.total_reads(), group.is_dispersed() ? 200 : 50);
+  });
+}
+
+TEST_F(HedgedReadsTest, MarksAFileForHealAfterALateError) {
+  on_both_types(
+      [](SimGroup& group, HedgingReader& reader) {
+        const std::size_t bad = reader.favourite();
+        settle();
+        ASSERT_TRUE(index_of(group.path(bad)).empty());
+        reader.delays[bad] = 3s;
+        SimGroup::gate(*reader.graph, bad).on_bytes = [](std::string_view fop, auto, auto) {
+          return fop == Read::name ? Errno::io : Errno::ok;
+        };
+        EXPECT_LT(reader.read(1).back(), 1s);
+        settle();
+        EXPECT_FALSE(index_of(group.path(bad)).empty());
+      },
+      {{"background-heals", "0"}});
 }
 
 TEST_F(HedgedReadsTest, WaitsWhenSwitchedOff) {
