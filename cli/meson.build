@@ -21,6 +21,7 @@ cli_sources = files(
   'commands/volume_view.cc',
   'commands/volume_audit.cc', 'commands/volume_bitrot.cc',
   'commands/volume_quota.cc', 'render/quota.cc',
+  'commands/volume_qos.cc', 'render/heal_progress.cc',
   'render/georep.cc',
   'render/heal.cc', 'render/json.cc', 'render/profile.cc', 'render/rebalance.cc', 'render/show.cc',
   'commands/snapshot_config.cc', 'render/snapshot.cc',

@@ -13,7 +13,7 @@ glusterfsd_lib = static_library('ashlar-glusterfsd',
   'admin/georep_ops.cc',
   'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
   'admin/brick_journal.cc', 'admin/lost_brick.cc', 'admin/quota_ops.cc', 'admin/snapshot_ops.cc',
-  'admin/brick_monitor.cc',
+  'admin/brick_monitor.cc', 'admin/brick_qos.cc',
   places_h,
   override_options: jumbo,
   dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, dependency('nlohmann_json')])

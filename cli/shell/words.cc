@@ -102,7 +102,8 @@ WordTree::WordTree() {
                                                volume_maintenance_commands(),
                                                volume_spare_commands(),
                                                volume_view_commands(),
-                                               volume_quota_commands()})
+                                               volume_quota_commands(),
+                                               volume_qos_commands()})
     for (const Command& command : group) commands_.push_back(&command);
 }
 

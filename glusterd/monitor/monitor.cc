@@ -116,6 +116,8 @@ NodeFacts Monitor::collect(Nanos max_age) {
   steps.spawn([&] { ask_for_profiles(facts); });
   steps.spawn([&] { ask_for_checksums(facts); });
   steps.spawn([&] { ask_for_journals(facts); });
+  steps.spawn([&] { ask_for_heals(facts); });
+  steps.spawn([&] { facts.qos = collect_qos_facts(cluster_, bricks_, brick_timeout); });
   if (recycle_daemons_ != nullptr)
     steps.spawn([&] { facts.recycle_bins = collect_recycle_facts(*recycle_daemons_); });
   steps.join();
@@ -185,6 +187,15 @@ void Monitor::ask_for_traffic(NodeFacts& facts) {
     // A brick of another release may lack the counters, or have them in another form.
     if (Result<Traffic> traffic = value_of_json<Traffic>(answer.value_or(Json()), brick.name))
       brick.traffic = *std::move(traffic);
+    return Void{};
+  });
+}
+
+void Monitor::ask_for_heals(NodeFacts& facts) {
+  for (const VolumeFacts& volume : facts.volumes)
+    if (volume.is_self_heal_up.value_or(false)) facts.heals.push_back({volume.name, {}});
+  parallel(facts.heals, [this](HealFacts& heal) {
+    heal.sets = local_heal_progress(self_heal_, heal.volume, brick_timeout);
     return Void{};
   });
 }

@@ -54,6 +54,7 @@ class Monitor {
   void ask_for_traffic(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);
+  void ask_for_heals(NodeFacts& facts);
   void ask_for_journals(NodeFacts& facts);
 
   Lane& lane_;

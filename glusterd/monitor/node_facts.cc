@@ -175,6 +175,8 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_quota_metrics(out, facts.quotas);
   add_snapshot_metrics(out, facts.snapshots);
   add_georep_metrics(out, facts.georep_workers);
+  add_heal_metrics(out, facts.heals);
+  add_qos_metrics(out, facts.qos);
   add_traffic_metrics(out, facts.bricks);  // last, because many clients can fill the page
   const bool is_complete = out.is_complete();
   return std::move(out).take() +

@@ -10,6 +10,8 @@
 
 #include "core/traffic.h"
 #include "glusterd/monitor/disk_watch.h"
+#include "glusterd/monitor/heal_metrics.h"
+#include "glusterd/monitor/qos_metrics.h"
 #include "glusterd/monitor/recycle_facts.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
@@ -85,6 +87,8 @@ struct NodeFacts {
   std::vector<nlohmann::json> georep_workers;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<SnapshotFacts> snapshots;
+  std::vector<HealFacts> heals;
+  std::vector<QosFacts> qos;
 };
 
 /// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.

@@ -136,6 +136,13 @@ struct SetBitrot {
   std::string value;
 };
 
+/// words  those of `volume qos` after "set" or "remove"
+struct SetQosRule {
+  std::string volume;
+  std::vector<std::string> words;
+  bool is_removal = false;
+};
+
 struct BarrierVolume {
   std::string volume;
   std::string value;
@@ -168,6 +175,6 @@ using Command =
                  SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                  ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
                  SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
-                 ChangeWebhook, SetEventOption>;
+                 ChangeWebhook, SetEventOption, SetQosRule>;
 
 }  // namespace ashlar::glusterd

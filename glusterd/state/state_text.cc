@@ -67,6 +67,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQosRule, volume, words, is_removal)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepSession, secondary, state, config,
                                                 checkpoint_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Georep, sessions, generations, acceptance)
@@ -141,7 +142,8 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "use-spare",
     "catch-up",
     "change-webhook",
-    "set-event-option"};
+    "set-event-option",
+    "set-qos-rule"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -12,6 +12,7 @@
 #include "glusterfsd/admin/brick_journal.h"
 #include "glusterfsd/admin/brick_monitor.h"
 #include "glusterfsd/admin/brick_profile.h"
+#include "glusterfsd/admin/brick_qos.h"
 #include "glusterfsd/admin/brick_status.h"
 #include "glusterfsd/admin/georep_ops.h"
 #include "glusterfsd/admin/heal_ops.h"
@@ -119,6 +120,7 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
     switch (procedure) {
       case msg::brick_status:
         if (question.at("what") == "journal") return journal_status(*graph);
+        if (question.at("what") == "qos") return brick_qos_counters(*graph);
         return brick_status(*graph, question.at("what"));
       case msg::xlator_info:
         if (question.at("action") == "monitor")

@@ -185,6 +185,9 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
       "volume geo-replication <VOLNAME> promote [force]",
+      "volume heal <VOLNAME> progress",
+      "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
+      "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
       "volume set {help|help-xml}",
       "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};
   const std::vector<std::string> global = {"doctor", "exit",     "health [--watch]",

@@ -15,12 +15,17 @@ Disperse::Disperse(Setup setup, Options options)
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
       status_(group_, {.is_available = [this](ChildSet up) { return group_.is_enough(up); },
-                       .child_changed = [this](std::size_t, bool) { locks_.close_all(); },
+                       .child_changed =
+                           [this](std::size_t, bool) {
+                             locks_.close_all();
+                             children_event_.update(*this, group_.is_enough(group_.up()));
+                           },
                        .start_heal = [this] { daemon_.wake(); },
                        .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
 
 Result<Void> Disperse::init() {
   TRY_VOID(group_.configure(options_));
+  hedges_.set_enabled(options_.hedges_reads);
   log_.debug("{}+{} fragments, coded with {}", group_.needed(), options_.redundancy,
              group_.codec().variant());
   status_.start(nursery_);
@@ -33,12 +38,16 @@ void Disperse::catch_up() {
   locks_.await_released();
 }
 
-void Disperse::fini() { catch_up(); }
+void Disperse::fini() {
+  hedges_.set_enabled(false);
+  catch_up();
+}
 
 Result<Void> Disperse::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
+  hedges_.set_enabled(options_.hedges_reads);
   return Void{};
 }
 
@@ -78,6 +87,7 @@ void Disperse::dump(StateDump& out) const {
   out.value("childs_up", group_.up().size());
   out.value("coded_with", group_.codec().variant());
   out.value("locks_kept", locks_.size());
+  hedges_.dump(out);
 }
 
 }  // namespace ashlar::disperse

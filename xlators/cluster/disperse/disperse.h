@@ -5,6 +5,7 @@
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
+#include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -187,6 +188,9 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <class F>
   Result<DictReply> get_from_all(Call& call, F& op);
 
+  // data.cc
+  void report_unreadable(std::size_t child, const InodePtr& file);
+
   // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted);
@@ -202,6 +206,14 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  StateEvent children_event_{"EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+  HedgedReads hedges_{
+      group_,
+      nursery_,
+      {.read = [this](std::size_t child, Call& call,
+                      Read op) { return group_.wind_opened(child, call, op); },
+       .report_damage = [this](std::size_t child, const Call&,
+                               const InodePtr& file) { report_unreadable(child, file); }}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

@@ -7,6 +7,8 @@
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
+#include "xlators/cluster/common/hedged_reads.h"
+#include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
 
@@ -106,6 +108,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<typename F::Reply> read(Call& call, F& op);
   template <class F>
   Result<Void> add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply);
+  Result<Read::Reply> read_data(Call& call, const Read& op, std::size_t child, ChildSet good);
   void report_unreadable(const Call& call, const InodePtr& file);
 
   // lookup.cc
@@ -203,7 +206,16 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   HealDaemon daemon_;
   BackgroundHeals heals_;
   ChildStatus status_;
+  StateEvent quorum_event_{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"};
+  StateEvent children_event_{"AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP"};
   MandatoryLocks mandatory_{group_};
+  HedgedReads hedges_{
+      group_,
+      nursery_,
+      {.read = std::bind_front(&Group::read_opened, &group_),
+       .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
+         report_unreadable(call, file);
+       }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;  ///< The children that are known to have pending heals.

@@ -2,8 +2,10 @@
 #include <array>
 
 #include "protocol/all_groups.h"
+#include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/journal.h"
+#include "protocol/local_file.h"
 #include "protocol/trace.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
@@ -129,6 +131,9 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (!session.is_trusted && journal::is_request(op.op))
       return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
   }
+  if constexpr (std::same_as<F, Fgetxattr>)
+    if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))
+      return fail(Errno::opnotsupp, "server");
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
   all_groups::take_from(op.xdata, call);
@@ -156,6 +161,37 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   return outcome;
 }
 
+/// As run(), but the read or write first waits until its limits allow it.
+template <class F>
+Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
+  constexpr std::size_t uncounted_max = 512;
+  constexpr bool is_write = std::same_as<F, Write>;
+  Throttle::Request request{session, call.caller(), *op.fd->inode(), 0, is_write};
+  if constexpr (is_write)
+    request.bytes = op.data.size();
+  else
+    request.bytes = op.size;
+  const std::optional<Nanos> due = server.throttle().charge(request);
+  const bool is_delayed = due && *due > server.lane().now();
+  if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();
+  const Result<Void> waited = is_delayed ? server.throttle().wait(request, *due) : Void{};
+  Result<typename F::Reply> outcome =
+      waited ? run(server, session, call.caller(), op) : std::unexpected(waited.error());
+  if (is_delayed) --session.throttled;
+  if (due && outcome && !is_write) outcome->xdata.set_int(qos::limited, 1);
+  return outcome;
+}
+
+template <class F>
+Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
+  if constexpr (AnyOf<F, Read, Write>)
+    if (server.throttle().has_rules() && op.fd) return run_limited(server, session, call, op);
+  if constexpr (std::same_as<F, Lease>)
+    if (op.xdata.contains(delegation::write_key))
+      server.throttle().peer_of(*session.client).logs_changes = true;
+  return run(server, session, call.caller(), op);
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -167,7 +203,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
-  if (fd_error == Errno::ok) outcome = run(server, session, call.caller(), *op);
+  if (fd_error == Errno::ok) outcome = admit(server, session, call, *op);
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
     // A disconnected client has no fd table. Its file is closed when the reply is destroyed.

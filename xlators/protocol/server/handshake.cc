@@ -99,6 +99,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   auto session = std::make_unique<Session>();
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
+  throttle_.peer_of(*session->client).host = connection.peer().host;
   session->subdir_path = normal_path(text(dict, "subdir-mount"));
   session->username = text(dict, "username");
   session->password = text(dict, "password");
