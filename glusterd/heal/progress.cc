@@ -41,16 +41,6 @@ nlohmann::json heal_progress_json(const VolumeHealProgress& sets) {
   return {{"sets", std::move(list)}};
 }
 
-/// The daemons of a set list the same files, so their numbers do not add up. The rate and the time
-/// are those of the daemon that is healing and has the most left.
-HealProgress merged_heal_progress(const HealProgress& a, const HealProgress& b) {
-  HealProgress merged = std::tie(a.is_healing, a.files) >= std::tie(b.is_healing, b.files) ? a : b;
-  merged.files = std::max(a.files, b.files);
-  merged.bytes = std::max(a.bytes, b.bytes);
-  merged.at_risk = std::max(a.at_risk, b.at_risk);
-  return merged;
-}
-
 Outcome<nlohmann::json> show_heal_progress(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   if (fields.boolean("is_local").value_or(false))
@@ -64,6 +54,14 @@ Outcome<nlohmann::json> show_heal_progress(Services& services, const Fields& fie
 }
 
 }  // namespace
+
+HealProgress merged_heal_progress(const HealProgress& a, const HealProgress& b) {
+  HealProgress merged = std::tie(a.is_healing, a.files) >= std::tie(b.is_healing, b.files) ? a : b;
+  merged.files = std::max(a.files, b.files);
+  merged.bytes = std::max(a.bytes, b.bytes);
+  merged.at_risk = std::max(a.at_risk, b.at_risk);
+  return merged;
+}
 
 VolumeHealProgress local_heal_progress(SelfHeal& self_heal, const std::string& volume, Nanos wait) {
   if (!self_heal.facts_of(volume).is_online) return {};

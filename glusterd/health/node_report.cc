@@ -2,12 +2,20 @@
 #include "glusterd/health/node_report.h"
 
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "glusterd/state/json_text.h"
 
 #ifndef ASHLAR_VERSION
 #define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
 #endif
+
+namespace ashlar {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HealProgress, files, bytes, at_risk, bytes_per_s,
+                                                seconds_left, is_healing)
+
+}  // namespace ashlar
 
 namespace ashlar::glusterd {
 
@@ -19,8 +27,6 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, 
                                                 heal_pending, load)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HealReport, bytes, at_risk, bytes_per_s,
-                                                seconds_left)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
                                                 is_inspected, heal_files, split_brains, heals, task)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeReport, version, lost_peers, volumes,
@@ -49,6 +55,9 @@ NodeReport report_of(const NodeFacts& facts) {
                                                        .free_bytes = disk.space.bytes_free,
                                                        .heal_pending = disk.heals_pending};
   }
+  for (const HealFacts& heal : facts.heals)
+    for (const std::optional<HealProgress>& set : heal.sets)
+      report.volumes[heal.volume].heals.push_back(set.value_or(HealProgress{}));
   return report;
 }
 

@@ -12,6 +12,7 @@
 #include "glusterd/doctor/findings.h"
 #include "glusterd/health/load.h"
 #include "glusterd/monitor/node_facts.h"
+#include "protocol/heal_progress.h"
 
 namespace ashlar::glusterd {
 
@@ -30,18 +31,13 @@ struct TaskReport {
   std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, time_left_s = 0;
 };
 
-/// What a self-heal daemon has left to do in one set.
-struct HealReport {
-  std::uint64_t bytes = 0, at_risk = 0, bytes_per_s = 0, seconds_left = 0;
-};
-
 struct VolumeReport {
   std::map<std::string, BrickReport> bricks;  // the node's own, by "HOST:/path"
   bool is_self_heal_down = false;
   /// Whether the next two counts are known. They cover the whole volume.
   bool is_inspected = false;
   std::uint64_t heal_files = 0, split_brains = 0;
-  std::vector<HealReport> heals;  // one for each set, or none
+  std::vector<HealProgress> heals;  // by this node's daemon: one for each set, or none
   TaskReport task;
 };
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "glusterd/heal/progress.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
 #include "volfiles/volume_options.h"
@@ -39,21 +40,19 @@ std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is
   return std::max<std::int64_t>(left, -1);
 }
 
-// The daemons of a set report on the same files, and the sets heal at the same time.
+// The sets heal at the same time.
 Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>& members) {
-  std::vector<HealReport> sets;
+  std::vector<HealProgress> sets;
   for (const PoolMember& member : members) {
     const VolumeReport* report = find_volume_report(member, volume);
     if (report == nullptr) continue;
     sets.resize(std::max(sets.size(), report->heals.size()));
     for (std::size_t i = 0; i < report->heals.size(); ++i)
-      for (const auto field : {&HealReport::bytes, &HealReport::at_risk, &HealReport::bytes_per_s,
-                               &HealReport::seconds_left})
-        sets[i].*field = std::max(sets[i].*field, report->heals[i].*field);
+      sets[i] = merged_heal_progress(sets[i], report->heals[i]);
   }
   if (sets.empty()) return nullptr;
-  HealReport total;
-  for (const HealReport& set : sets) {
+  HealProgress total;
+  for (const HealProgress& set : sets) {
     total.bytes += set.bytes;
     total.at_risk += set.at_risk;
     total.bytes_per_s += set.bytes_per_s;
@@ -94,6 +93,7 @@ class VolumeJudge {
   std::vector<Problem> problems_;
   std::int64_t redundancy_left_ = INT64_MAX;
   std::uint64_t size_bytes_ = 0, free_bytes_ = 0, online_ = 0, heal_files_ = 0, split_brains_ = 0;
+  bool has_uninspected_ = false;
 };
 
 // A brick in the state "unknown" has no problem of its own, because its node has one.
@@ -171,6 +171,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   const std::int64_t left = redundancy_of_set(volume_, is_online);
   online_ += online;
   heal_files_ += uninspected;
+  has_uninspected_ = has_uninspected_ || uninspected > 0;
   redundancy_left_ = std::min(redundancy_left_, left);
   add_capacity(set);
   if (left < 0)
@@ -204,9 +205,11 @@ void VolumeJudge::judge_heals() {
                     "FILE'",
                     name));
   if (heal_files_ <= split_brains_) return;
+  const bool may_be_split = has_uninspected_ && volume_.type == VolumeType::replicate;
   const bool heals = is_self_heal_enabled(volume_);
   add(Severity::degraded, "heals",
-      fmt::format("volume {} has files that need heal: {}", name, heal_files_ - split_brains_),
+      fmt::format("volume {} has files that need heal: {}{}", name, heal_files_ - split_brains_,
+                  may_be_split ? " (not examined for split brain)" : ""),
       fmt::format("Stop no other brick until they are healed. {}'gluster volume heal {}{}' {}",
                   online_ < volume_.bricks.size() ? "When all bricks are back, " : "", name,
                   heals ? "" : " enable", heals ? "heals them at once" : "switches self-heal on"));

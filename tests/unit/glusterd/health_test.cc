@@ -97,6 +97,8 @@ TEST(PoolReport, TrustsAnInspectionMoreThanTheIndex) {
   ReportedPool pool(VolumeType::replicate, 3);
   pool.brick_on(0).heal_pending = pool.brick_on(1).heal_pending = 7;
   EXPECT_EQ(pool.report()["volumes"][0]["heal_files"], 7);
+  EXPECT_EQ(pool.report()["problems"][0]["text"],
+            "volume v has files that need heal: 7 (not examined for split brain)");
   pool.volume_on(0).is_inspected = pool.volume_on(1).is_inspected = true;
   EXPECT_EQ(pool.report()["verdict"], "healthy") << "the files are only being written";
   pool.volume_on(1).heal_files = pool.volume_on(1).split_brains = 2;
