@@ -1,22 +1,29 @@
 // The live charts. The page keeps their history, so it starts when the page is opened.
 import {byteRate, count, latency} from './format.js';
 
-const WINDOW_S = 180;
+const WINDOW_S = 180;  // the time axis grows to this in steps of a minute
 const KINDS = ['read', 'write', 'other'];
 const PLOTS = [
-  {id: 'throughput', kinds: ['read', 'write'], format: byteRate, value: (load) => load.bytes},
-  {id: 'iops', kinds: KINDS, format: count, value: (load) => load.requests},
-  {id: 'latency', kinds: KINDS, format: latency, value: (load) => load.requests > 0 ? load.seconds / load.requests : null},
+  {id: 'throughput', kinds: ['read', 'write'], format: byteRate, base: 1024, least: 2048, value: (load) => load.bytes},
+  {id: 'iops', kinds: KINDS, format: count, least: 10, value: (load) => load.requests},
+  {id: 'latency', kinds: KINDS, format: latency, least: 1e-4,
+    value: (load) => load.requests > 0 ? load.seconds / load.requests : null},
 ];
 
 const samples = [];
 const color = (name) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 
+// The smallest round number that is at least `value`, in a unit that is a power of `base`.
+function roundUp(value, base = 1000) {
+  const unit = base ** Math.floor(Math.log(value) / Math.log(base));
+  return unit * ([1, 2, 4, 6, 10, 20, 40, 60, 100, 200, 400, 600].find((step) => step * unit >= value) ?? base);
+}
+
 function makeChart({id, kinds, format}) {
   const dataset = (kind) => ({label: kind, data: [], borderColor: color(kind), backgroundColor: color(kind)});
   const axis = (callback) => ({
     grid: {color: color('line'), drawBorder: false},
-    ticks: {color: color('muted'), maxTicksLimit: 4, callback},
+    ticks: {color: color('muted'), count: 3, callback},
   });
   return new window.Chart(document.getElementById(id), {
     type: 'line',
@@ -27,8 +34,8 @@ function makeChart({id, kinds, format}) {
       interaction: {mode: 'index', intersect: false},
       elements: {point: {radius: 0}, line: {borderWidth: 2, cubicInterpolationMode: 'monotone'}},
       scales: {
-        x: {type: 'linear', min: -WINDOW_S, max: 0, ...axis((seconds) => seconds === 0 ? 'now' : `${seconds} s`)},
-        y: {beginAtZero: true, ...axis((value) => format(value))},
+        x: {type: 'linear', max: 0, ...axis((seconds) => seconds === 0 ? 'now' : `${seconds} s`)},
+        y: {min: 0, ...axis((value) => format(value))},
       },
       plugins: {
         legend: {position: 'bottom', labels: {color: color('muted'), boxWidth: 10, boxHeight: 2}},
@@ -69,6 +76,10 @@ export function draw(scope) {
     for (const dataset of plot.chart.data.datasets) {
       dataset.data = samples.map((sample) => ({x: sample.time - newest.time, y: valueOf(sample, [dataset.label])}));
     }
+    const values = plot.chart.data.datasets.flatMap(({data}) => data.map(({y}) => y));
+    const {x, y} = plot.chart.options.scales;
+    x.min = -60 * Math.max(1, Math.ceil((newest.time - samples[0].time) / 60));
+    y.max = roundUp(Math.max(plot.least, ...values), plot.base);
     plot.chart.update();
   }
 }

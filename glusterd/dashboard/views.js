@@ -74,6 +74,9 @@ function volume(one) {
       element('div', 'sets', ...one.sets.map((set) => element('div', 'set', ...set.bricks.map(brick)))));
 }
 
+const STATE_ORDER = ['critical', 'degraded', 'warning', 'healthy', 'stopped'];
+const worstFirst = (volumes) => [...volumes].sort((a, b) => STATE_ORDER.indexOf(a.state) - STATE_ORDER.indexOf(b.state));
+
 const node = (one) => item(row(strong(one.name), pill(one.state)), spaceBar(one),
     row(muted(usedText(one)), muted(`${one.bricks_online} / ${plural(one.bricks, 'brick')}`)));
 
@@ -107,7 +110,7 @@ export function views(report) {
     verdict: [pill(report.verdict)],
     summary: summary(report),
     problems: report.problems.map(problem),
-    volumes: report.volumes.length > 0 ? report.volumes.map(volume) : [muted('There are no volumes.')],
+    volumes: report.volumes.length > 0 ? worstFirst(report.volumes).map(volume) : [muted('There are no volumes.')],
     nodes: report.nodes.map(node),
     tasks: orElse(report.volumes.flatMap(tasks), 'Nothing is running.'),
     clients: orElse(report.clients.map(client), 'No client is active.'),
