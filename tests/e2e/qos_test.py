@@ -73,7 +73,8 @@ def test_rules_are_set_replaced_and_removed(box):
     ):
         refused = qos(volume, *words.split(), check=False)
         assert refused.returncode == 1 and complaint in refused.stderr, refused
-    volume.node.restart_glusterd()
+    volume.node.kill_glusterd()
+    volume.node.start_glusterd()
     assert rules(volume, "list") == expected
     qos(volume, "remove", "uid", "1000")
     assert rules(volume, "list") == expected[1:]
