@@ -28,6 +28,8 @@ Result<Void> Copier::crawl() {
   while (!levels.empty()) {
     if (is_canceled_ || this_fiber::stopping()) return fail(Errno::canceled);
     TRY_VOID(step(levels));
+    // A step that copies no data does not suspend, and thousands of them can follow each other.
+    this_fiber::yield();
   }
   return Void{};
 }
