@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
@@ -50,13 +49,6 @@ struct History {
     this_fiber::sleep_for(5ms);
     EXPECT_EQ(brick->ask("pause", copy), "paused");
     Description expected = brick->describe();
-    // Without the clients' entry locks, racing changes can leave a handle without a name.
-    std::erase_if(expected, [&](const auto& handle) {
-      const std::string named = " is " + fs::path(handle.first).filename().string();
-      return handle.first.starts_with("/.glusterfs") &&
-             std::ranges::none_of(expected,
-                                  [&](const auto& one) { return one.second.contains(named); });
-    });
     EXPECT_EQ(brick->ask("resume", copy), "copying");
     EXPECT_EQ(brick->wait_for_copy(copy), "done");
     is_over = true;

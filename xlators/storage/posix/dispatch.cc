@@ -85,6 +85,13 @@ Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
     if constexpr (std::same_as<F, Open>)
       if ((op.flags & O_TRUNC) == 0) return serve(call, op);
     const Gate::Pass pass(changes_);
+    std::optional<BusyNames::Lock> names;
+    if constexpr (std::same_as<F, Rename>)
+      names.emplace(busy_names_, op.from, op.to);
+    else if constexpr (std::same_as<F, Link>)
+      names.emplace(busy_names_, op.to);
+    else if constexpr (EntryWrite<F> || std::same_as<F, Put>)
+      names.emplace(busy_names_, op.loc);
     if (!capture_ || !capture_->holds_space()) return serve(call, op);
     const std::shared_ptr<Capture> capture = capture_;
     Result<typename F::Reply> reply = serve_during_capture(*capture, call, op);

@@ -96,6 +96,39 @@ TEST_F(UnlinkedTest, AFileThatIsClosedWhileItsNameGoesLeavesNothing) {
   }
 }
 
+/// The rename must not miss an object that gets the target name after the rename has examined it.
+TEST_F(UnlinkedTest, AnObjectThatIsReplacedWhileItIsCreatedLeavesNoHandle) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    SimLane lane(seed);
+    lane.spawn([&] {
+      ASSERT_TRUE(start(lane));
+      const std::string source = "source" + std::to_string(seed);
+      Loc target = Loc::of(root(), "target" + std::to_string(seed));
+      const Gfid gfid = fresh();
+      const bool is_directory = seed % 3 == 0;
+      (void)(is_directory ? mkdir(root(), source) : create(root(), source)->inode());
+      Nursery beside;
+      beside.spawn([&] {
+        this_fiber::sleep_for(std::chrono::microseconds(3 * seed));
+        const Dict xdata = with_gfid(gfid);
+        const Errno made =
+            is_directory ? error_of(Mkdir{.loc = target, .mode = 0755, .xdata = xdata})
+            : seed % 3 == 1
+                ? error_of(Create{.loc = target, .flags = O_CREAT | O_EXCL, .xdata = xdata})
+                : error_of(Symlink{.loc = target, .linkname = "text", .xdata = xdata});
+        EXPECT_TRUE(made == Errno::ok || made == Errno::exist) << describe(made);
+      });
+      must(Rename{.from = Loc::of(root(), source), .to = target});
+      beside.join();
+      EXPECT_FALSE(exists(handle(gfid))) << "seed " << seed;
+      target = {};
+      stop();
+      lane.stop();
+    });
+    lane.run();
+  }
+}
+
 TEST_F(UnlinkedTest, AFileWhoseLastNamesGoAtOnceLeavesNothing) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SimLane lane(seed);
