@@ -10,6 +10,8 @@ template <class F>
 Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   if (!op.fd) return group_.raise(Errno::badf);
   const FdPtr keep = op.fd;
+  // A listing through an anonymous fd must stay on its child too.
+  if (op.fd->is_anonymous()) op.fd->slots().template get_or_make<OpenFd>(group_.index());
   OpenFd* open = group_.open_fd(*op.fd);
   if (op.offset == 0 || !open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);

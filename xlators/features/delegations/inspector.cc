@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "protocol/disperse_keys.h"
+#include "protocol/listing_keys.h"
 #include "protocol/recovery_keys.h"
 
 namespace ashlar::delegation {
@@ -23,6 +24,32 @@ std::unexpected<Error> refusal(std::string reason) {
 void request_counters(Dict& xdata) {
   xdata.set_int(afr_counters, 0);
   xdata.set_int(disperse_keys::dirty, 0);
+}
+
+void request_lock_counts(Dict& xdata) {
+  xdata.set_int(keys::inodelk_count, 0);
+  xdata.set_int(keys::entrylk_count, 0);
+}
+
+bool counts_locks(const Dict& xdata) {
+  return xdata.get_int(keys::inodelk_count).value_or(0) > 0 ||
+         xdata.get_int(keys::entrylk_count).value_or(0) > 0;
+}
+
+/// Without the counters, storage need not examine the files that it has seen before.
+Result<Readdir::Reply> read_page(Xlator& self, Call& call, const FdPtr& fd, std::uint64_t offset,
+                                 bool reads_counters) {
+  const auto send = [&](auto read) {
+    request_lock_counts(read.xdata);
+    return self.next(call, read);
+  };
+  Dict xdata;
+  if (!reads_counters) {
+    xdata.set_int(listing_keys::gfids_only, 1);
+    return send(Readdir{.fd = fd, .offset = offset, .size = page_bytes, .xdata = xdata});
+  }
+  request_counters(xdata);
+  return send(Readdirp{.fd = fd, .offset = offset, .size = page_bytes, .xdata = xdata});
 }
 
 }  // namespace
@@ -46,17 +73,19 @@ bool Inspector::was_locked_meanwhile(const Findings& findings, HolderId sender) 
   });
 }
 
+void Inspector::forget_lockers(const Gfid& gfid, std::uint64_t asked) {
+  const InodePtr inode = self_.inodes().find(gfid);
+  const Lockers* lockers = inode ? inode->slots().get<Lockers>(self_.index()) : nullptr;
+  if (lockers && lockers->last_request <= asked) inode->slots().drop(self_.index());
+}
+
 Result<bool> Inspector::is_locked(Call& call, const Gfid& gfid) {
   const std::uint64_t began = lock_requests_;
   Lookup count{.loc = Loc::of(self_.inodes().intern(gfid))};
-  count.xdata.set_int(keys::inodelk_count, 0);
-  count.xdata.set_int(keys::entrylk_count, 0);
+  request_lock_counts(count.xdata);
   TRY(const Lookup::Reply counted, self_.next(call, count));
-  if (counted.xdata.get_int(keys::inodelk_count).value_or(0) > 0 ||
-      counted.xdata.get_int(keys::entrylk_count).value_or(0) > 0)
-    return true;
-  if (const Lockers* lockers = lockers_of(gfid); lockers && lockers->last_request <= began)
-    count.loc.inode->slots().drop(self_.index());
+  if (counts_locks(counted.xdata)) return true;
+  forget_lockers(gfid, began);
   return false;
 }
 
@@ -68,15 +97,19 @@ void Inspector::forget_earlier_lockers(const InodePtr& inode, HolderId sender) {
 }
 
 /// The sender's own change in progress is no obstacle, although it has made the object dirty.
-Result<Void> Inspector::check_object(Call& call, HolderId sender, const Gfid& gfid,
-                                     const Dict& counters) {
+Result<Void> Inspector::check_object(Call& call, HolderId sender, const Findings& findings,
+                                     const Gfid& gfid, const Dict& xdata) {
   bool is_dirty = false;
-  for (const auto& [key, value] : counters) {
+  for (const auto& [key, value] : xdata) {
     const bool is_dirty_key = key == keys::afr_dirty || key == disperse_keys::dirty;
     if (!is_dirty_key && !key.text().starts_with("trusted.afr.")) continue;
     if (on_disk(value).find_first_not_of('\0') == std::string::npos) continue;
     if (!is_dirty_key) return refusal("an object needs heal");
     is_dirty = true;
+  }
+  if (!is_dirty && !counts_locks(xdata)) {
+    forget_lockers(gfid, findings.began);
+    return Void{};
   }
   const Lockers* lockers = lockers_of(gfid);
   if (!is_dirty && (!lockers || lockers->is_only(sender))) return Void{};
@@ -112,6 +145,7 @@ Result<Void> Inspector::find_name(Call& call, const InodePtr& directory, Finding
   if (directory->is_root()) return Void{};
   Readdirp ask{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY), .size = page_bytes};
   ask.xdata.set_int(ancestry, 1);
+  ask.xdata.set_int(listing_keys::gfids_only, 1);
   TRY(const Readdirp::Reply path, self_.next(call, ask));
   if (path.entries.size() < 2) return refusal("the directory has no name");
   findings.parent = path.entries[path.entries.size() - 2].stat.gfid;
@@ -127,9 +161,10 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
   look.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   recovery_keys::request(look.xdata);
   request_counters(look.xdata);
+  request_lock_counts(look.xdata);
   TRY(const Lookup::Reply found, self_.next(call, look));
   if (recovery_keys::unverified_in(found.xdata)) return refusal("the brick is unverified");
-  TRY_VOID(check_object(call, sender, directory->gfid(), found.xdata));
+  TRY_VOID(check_object(call, sender, findings, directory->gfid(), found.xdata));
   // The counters of the entries are read only if the heal index has any entry.
   bool reads_counters = found.xdata.get_int(keys::link_count) != 0;
   if (!reads_counters) {
@@ -140,13 +175,11 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
   const bool has_low_limit = limit < entries_max;
   if (has_low_limit) TRY_VOID(check_size(call, opened.fd, limit));
   for (std::uint64_t offset = 0;;) {
-    Readdirp read{.fd = opened.fd, .offset = offset, .size = page_bytes};
-    if (reads_counters) request_counters(read.xdata);
-    TRY(const Readdirp::Reply page, self_.next(call, read));
+    TRY(const Readdir::Reply page, read_page(self_, call, opened.fd, offset, reads_counters));
     for (const DirEntry& entry : page.entries) {
       if (entry.name == "." || entry.name == "..") continue;
       if (!entry.stat.is_valid()) return refusal("an entry is being changed or has no gfid");
-      TRY_VOID(check_object(call, sender, entry.stat.gfid, entry.dict));
+      TRY_VOID(check_object(call, sender, findings, entry.stat.gfid, entry.dict));
       findings.objects.push_back(entry.stat.gfid);
     }
     if (page.at_end || page.entries.empty()) break;

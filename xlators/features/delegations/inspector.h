@@ -48,11 +48,15 @@ class Inspector {
   };
 
   Lockers* lockers_of(const Gfid& gfid) const;
+  /// The inode had no lock at some time after lock request number `asked`.
+  void forget_lockers(const Gfid& gfid, std::uint64_t asked);
   /// Forgets the lockers of an inode that has no lock.
   Result<bool> is_locked(Call& call, const Gfid& gfid);
   Result<bool> has_heal_backlog(Call& call);
   Result<Void> check_size(Call& call, const FdPtr& fd, std::size_t limit);
-  Result<Void> check_object(Call& call, HolderId sender, const Gfid& gfid, const Dict& counters);
+  /// xdata  the object's counters and lock counts, which were requested after the inspection began
+  Result<Void> check_object(Call& call, HolderId sender, const Findings& findings, const Gfid& gfid,
+                            const Dict& xdata);
   Result<Void> find_name(Call& call, const InodePtr& directory, Findings& findings);
 
   Xlator& self_;

@@ -388,7 +388,8 @@ Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
 
 Result<std::uint64_t> Index::recount(std::size_t kind) {
   const std::uint64_t before = changes_;
-  Result<std::uint64_t> count = offload([&] { return store_.count(kind_of(kind)); });
+  const auto read = [&] { return store_.count(kind_of(kind)); };
+  Result<std::uint64_t> count = counts_[kind] == 0 ? offload_brief(read) : offload(read);
   if (!count && count.error().code == Errno::noent) count = 0;
   if (!count) return raise(count.error().code, std::move(count.error().detail));
   if (changes_ == before) counts_[kind] = *count;

@@ -75,4 +75,11 @@ void Locks::add_counts(const CountRequest& asked, const Loc& loc, const InodePtr
   set_maximum(counts, keys::parent_entrylk.text, is_locked ? 1 : 0);
 }
 
+void Locks::add_counts(const CountRequest& asked, std::vector<DirEntry>& entries) const {
+  if (locked_.empty()) return;
+  for (DirEntry& entry : entries)
+    if (const InodePtr inode = inodes().find(entry.stat.gfid); inode && find_locks(*inode))
+      add_counts(asked, inode.get(), entry.dict);
+}
+
 }  // namespace ashlar::locks

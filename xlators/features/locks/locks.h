@@ -249,6 +249,8 @@ class Locks final : public EveryFopXlator<Locks> {
   /// `found` is the inode that the name leads to, or null if the reply does not say.
   void add_counts(const CountRequest& asked, const Loc& loc, const InodePtr& found,
                   Dict& counts) const;
+  /// An entry that has no lock may get no counts.
+  void add_counts(const CountRequest& asked, std::vector<DirEntry>& entries) const;
   template <class F>
   void add_counts_of(const CountRequest& asked, const F& op, typename F::Reply& reply) const;
 
@@ -267,6 +269,7 @@ template <class F>
 void Locks::add_counts_of(const CountRequest& asked, const F& op, typename F::Reply& reply) const {
   if constexpr (FdFop<F>) {
     add_counts(asked, op.fd ? op.fd->inode().get() : nullptr, reply.xdata);
+    if constexpr (AnyOf<F, Readdir, Readdirp>) add_counts(asked, reply.entries);
   } else if constexpr (LocFop<F>) {
     InodePtr found;
     if constexpr (requires { reply.stat.gfid; })

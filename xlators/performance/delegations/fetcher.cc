@@ -140,12 +140,12 @@ Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
   TRY_VOID(log_.wait_for(directory));
   const InodePtr inode = self_.inodes().intern(directory, S_IFDIR);
   Call call = caller_flags::for_housekeeping();
-  Opendir open{.loc = Loc::of(inode)};
-  TRY(const Opendir::Reply opened, self_.next(call, open));
+  // To open and release the directory would take a round trip, and two requests to every brick.
+  const FdPtr fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY);
   std::vector<DirEntry> entries;
   for (bool at_end = false; !at_end;) {
     Readdirp read{
-        .fd = opened.fd, .offset = entries.empty() ? 0 : entries.back().d_off, .size = 128 * 1024};
+        .fd = fd, .offset = entries.empty() ? 0 : entries.back().d_off, .size = 128 * 1024};
     request_xattrs(read.xdata);
     TRY(Readdirp::Reply page, self_.next(call, read));
     at_end = page.at_end || page.entries.empty();

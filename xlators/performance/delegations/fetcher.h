@@ -26,7 +26,7 @@ class Fetcher {
   void fetch_content(const Gfid& gfid, const std::string& name, bool is_prefetch);
   /// Reads a whole directory, with the gfid of every entry.
   /// errors  again: a name is listed twice, or there are too many · those of the child
-  /// cost    2 round trips, and up to 2 more if it has subdirectories
+  /// cost    1 round trip, and up to 2 more if it has subdirectories
   Result<std::vector<DirEntry>> read_entries(const Gfid& directory);
 
  private:

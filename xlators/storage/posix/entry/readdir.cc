@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "protocol/listing_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -24,7 +25,6 @@ constexpr std::size_t brief_entries_max = 32;
 /// A directory's names from some position on.
 struct Names {
   std::vector<DirEntry> entries;
-  std::vector<ino_t> inos;  ///< Of the backend, one for each entry.
   bool at_end = false;
 };
 
@@ -65,7 +65,6 @@ bool take_entry(const NameRequest& request, int dirfd, const KernelEntry& entry,
                            .d_off = static_cast<std::uint64_t>(entry.d_off),
                            .d_type = type,
                            .name = std::string(name)});
-  names.inos.push_back(entry.d_ino);
   return true;
 }
 
@@ -109,6 +108,42 @@ Errno read_names(OpenFile& directory, const NameRequest& request, Names& names) 
     directory.position = position;
     // Only a call that returns no entries proves that the end is reached.
   }
+}
+
+/// Gives each entry its type and gfid. A directory's gfid is always read, because the inode number
+/// in its entry is not its own if it is a mount point. Suspends.
+/// cached  returns the Object with this backend inode number, or null
+/// cost    1 syscall for each directory, and for each other entry that is not cached
+template <class Cached>
+void add_gfids(const Call& call, int dirfd, std::vector<DirEntry>& entries, Cached cached) {
+  std::vector<DirEntry*> unknown;
+  for (DirEntry& entry : entries) {
+    if (entry.name == "." || entry.name == "..") continue;
+    entry.stat.mode = DTTOIF(entry.d_type);
+    if (const Object* object = entry.d_type == DT_DIR ? nullptr : cached(entry.d_ino))
+      entry.stat.gfid = object->gfid();
+    else
+      unknown.push_back(&entry);
+  }
+  auto read = [&] {
+    for (DirEntry* entry : unknown)
+      entry->stat.gfid = read_gfid(Node::of_name(dirfd, entry->name)).value_or(Gfid::null());
+  };
+  if (unknown.size() > brief_entries_max)
+    offload(read, call.priority);
+  else
+    offload_brief(read);
+}
+
+/// The last two entries of a directory's ancestry, without attributes.
+/// cost  1 syscall
+Result<Readdirp::Reply> locate_directory(const Brick& brick, const Gfid& gfid) {
+  TRY(EntryLocation place, offload_brief([&] { return brick.directory_location(gfid); }));
+  Readdirp::Reply reply{.entries = std::vector<DirEntry>(2), .at_end = true};
+  reply.entries.front().stat.gfid = place.parent;
+  reply.entries.back().stat.gfid = gfid;
+  reply.entries.back().name = std::move(place.name);
+  return reply;
 }
 
 /// The facts that the lane has cached about an entry.
@@ -170,7 +205,7 @@ Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
 
 }  // namespace
 
-/// cost  see read_names
+/// cost  see read_names and add_gfids
 Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
   TRY(op.fd, opened(*this, call, op.fd));
   if (!op.fd) return raise(Errno::badf);
@@ -182,8 +217,16 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
       .is_root = op.fd->inode()->is_root(),
       .skips_directories = op.xdata.get_int(keys::readdir_filter_directories).value_or(0) != 0};
   Names names;
+  const std::uint64_t before = ino_generation_;
   const Errno outcome = offload_brief([&] { return read_names(*directory, request, names); });
   if (outcome != Errno::ok) return raise(outcome);
+  if (op.xdata.contains(listing_keys::gfids_only))
+    add_gfids(call, directory->fd(), names.entries, [&](std::uint64_t ino) {
+      struct stat st{};
+      st.st_dev = brick_->device();
+      st.st_ino = ino;
+      return find_by_ino(st, before);
+    });
   return Readdir::Reply{.entries = std::move(names.entries), .at_end = names.at_end};
 }
 
@@ -271,6 +314,7 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
 
 /// Lists the path from the root to the fd's object, one entry for each level.
 Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
+  if (op.xdata.contains(listing_keys::gfids_only)) return locate_directory(*brick_, op.fd->gfid());
   Target target(*this, op.fd);
   const Settings& settings = *settings_;
   const XattrRequest request{*brick_, settings, op.xdata};

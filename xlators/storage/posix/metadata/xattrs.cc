@@ -32,8 +32,10 @@ constexpr std::array answered_elsewhere = {
     keys::connection_id.text,   keys::volume_id.text,
     keys::preop_parent_key.text};
 
-bool matches(const char* pattern, std::string_view text) {
-  return ::fnmatch(pattern, std::string(text).c_str(), 0) == 0;
+/// Most names differ from a pattern before its first wildcard, which is much faster to check.
+bool matches(std::string_view pattern, std::string_view text) {
+  return text.starts_with(pattern.substr(0, pattern.find_first_of("*?[\\"))) &&
+         ::fnmatch(std::string(pattern).c_str(), std::string(text).c_str(), 0) == 0;
 }
 
 bool is_pattern(std::string_view key) { return key.find_first_of("*?[") != std::string_view::npos; }
@@ -136,7 +138,7 @@ Result<Void> add_listed(const Dict& wanted, const Node& node, Dict& reply) {
     const bool is_wanted = std::ranges::any_of(wanted, [&](const Dict::Entry& entry) {
       const std::string_view key = entry.first.text();
       if (key == keys::list_xattr.text) return is_listed_by_list_xattr(name);
-      return key == name || (is_pattern(key) && matches(std::string(key).c_str(), name));
+      return key == name || (is_pattern(key) && matches(key, name));
     });
     if (is_wanted) TRY_VOID(add_value(node, name, reply));
   }

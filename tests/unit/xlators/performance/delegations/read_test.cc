@@ -257,6 +257,46 @@ TEST_F(ReadDelegationTest, NothingIsDelegatedWhileItNeedsHealOrIdentitiesAreMapp
   });
 }
 
+TEST_F(ReadDelegationTest, NothingIsDelegatedWhileAnotherClientHasLockedAnEntry) {
+  share("1", [&](App& holder, App& other) {
+    for (const std::uint32_t type : {Flock::write, Flock::unlock}) {
+      other.chmod(other.at("d").inode, 0755);
+      other.send(Inodelk{.loc = other.at("d/f"), .volume = "test", .flock = {.type = type}});
+      this_fiber::sleep_for(61s);
+      holder.names("d");
+      EXPECT_EQ(fops_of([&] { holder.names("d"); }) == 0, type == Flock::unlock);
+    }
+  });
+}
+
+TEST_F(ReadDelegationTest, ADelegationCoversFilesThatTheBrickHasNotSeenSinceItsStart) {
+  share("1", [&](App& holder, App& other) {
+    const InodePtr file = other.at("d/f").inode;
+    stop_brick(0);
+    start_brick(0);
+    hold(holder);
+    other.chmod(file, 0400);
+    EXPECT_EQ(holder.stat("d/f").mode & 0777, 0400u);
+  });
+}
+
+TEST_F(ReadDelegationTest, ADirectoryIsCachedInOneRoundTripAndOneForEachPage) {
+  volume.options["cluster.read-hash-mode"] = "4";  // the choice of a replica may vary
+  share("replica3", [&](App& holder, App& other) {
+    const InodePtr directory = other.mkdir(other.name("large"));
+    for (int i = 0; i < 300; ++i)
+      other.send(Symlink{.loc = Loc::of(directory, std::string(250, 'x') + std::to_string(i)),
+                         .linkname = "x"});
+    hold(holder);
+    EXPECT_EQ(holder.names("large"), other.names("large"));
+    other.chmod(other.at("d").inode, 0700);
+    this_fiber::sleep_for(61s);
+    const Loc small = holder.at("d");
+    const FdPtr fd = holder.send(Opendir{.loc = small}).fd;
+    EXPECT_LT(time_of([&] { holder.send(Readdirp{.fd = fd, .size = 4096}); }), 2.5 * round_trip);
+  });
+}
+
 TEST_F(ReadDelegationTest, TheCacheStaysWithinItsSize) {
   volume.options["performance.delegation-cache-size"] = "1MB";
   run("1", [&] {
