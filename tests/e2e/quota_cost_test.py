@@ -4,17 +4,13 @@ import json
 import os
 import statistics
 import uuid
-from pathlib import Path
 
 from lib.case import alone, timeout
 from lib.quota import quota, rows
+from lib.shell import cpu_ns
 from lib.volume import Volume
 
-DEPTH, LIMITS, FILES, ROUNDS = 8, 1000, 300, 15
-
-
-def cpu_ns(pid):
-    return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat"))
+DEPTH, LIMITS, FILES, TURNS, ROUNDS = 8, 1000, 20, 15, 15
 
 
 def set_limits(volume, paths):
@@ -32,16 +28,26 @@ def set_limits(volume, paths):
     assert len(rows(volume, "list")) == len(paths)
 
 
-def measure(folder, pids):
-    """The CPU time of each process for one round, in microseconds for each file."""
-    before = [cpu_ns(pid) for pid in pids]
+def create_rename_and_delete(folder):
     for number in range(FILES):
         (folder / f"new{number}").write_bytes(b"x" * 4096)
     for number in range(FILES):
         os.rename(folder / f"new{number}", folder / f"old{number}")
     for number in range(FILES):
         os.unlink(folder / f"old{number}")
-    return [(cpu_ns(pid) - start) / FILES / 1000 for pid, start in zip(pids, before)]
+
+
+def measure(sides):
+    """The CPU time of each process in one round, in microseconds for each file.
+
+    The sides take short turns, because the speed of a machine changes within a second.
+    """
+    before = {name: [cpu_ns(pid) for pid in pids] for name, (_, pids) in sides.items()}
+    for _ in range(TURNS):
+        for folder, _ in sides.values():
+            create_rename_and_delete(folder)
+    return {name: [(cpu_ns(pid) - start) / (TURNS * FILES) / 1000 for pid, start in zip(pids, before[name])]
+            for name, (_, pids) in sides.items()}
 
 
 @alone
@@ -58,9 +64,10 @@ def test_a_thousand_limits_cost_little(box):
             (mount / path).mkdir()
         sides[name] = (mount / chain[-1], (volume.brick_pid(), mount.client_pid()))
     set_limits(volume, paths)
-    rounds = [{name: measure(*side) for name, side in sides.items()} for _ in range(ROUNDS)]
+    rounds = [measure(sides) for _ in range(ROUNDS)]
     for name in sides:
         brick, client = (statistics.median(one[name][index] for one in rounds) for index in (0, 1))
         print(f"{name}: brick {brick:.0f} us, client {client:.0f} us for each file")
     ratio = statistics.median(sum(one["limited"]) / sum(one["plain"]) for one in rounds)
-    assert ratio < 1.05, f"quota costs {ratio - 1:.1%} more CPU time"
+    print(f"quota costs {ratio - 1:.1%} more CPU time")
+    assert ratio < 1.05, ratio

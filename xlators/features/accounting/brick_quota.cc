@@ -54,7 +54,7 @@ void BrickQuota::stop_and_save() {
   nursery_.close();
   SavedState state = estimate();
   state.is_exact = !wants_count_ && !has_new_repairs() && tracker_.unreadable() == 0;
-  if (state.is_exact) state.ledger = tracker_.ledger();
+  if (state.is_exact) state.ledger = tracker_.release_ledger();
   if (const Result<Void> saved = offload([&] { return file_.write(state); }); !saved)
     log_.warning("the brick will be counted at its next start: {}", describe(saved.error()));
 }

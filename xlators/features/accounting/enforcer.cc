@@ -26,6 +26,7 @@ void Enforcer::update(LimitTable limits, UsageTable elsewhere, std::string missi
   elsewhere_ = std::move(elsewhere);
   missing_ = std::move(missing);
   allowances_.clear();
+  ++revision_;
   for (const auto& [account, of_account] : limits_)
     allowances_[account] = {of_account,
                             usage_in(elsewhere_, account) + usage_in(on_missing_, account)};
@@ -43,12 +44,13 @@ Usage Enforcer::total(const Account& account) const {
          usage_in(on_missing_, account);
 }
 
-bool Enforcer::has_room(const Account& account, const Usage& growth, bool is_accepted) const {
+const Allowance* Enforcer::allowance_of(const Account& account) const {
   const auto found = allowances_.find(account);
-  if (found == allowances_.end()) return true;
-  const auto& [limits, elsewhere] = found->second;
-  const Usage after = max(ledger_.usage(account), {}) + elsewhere + growth -
-                      (is_accepted ? accepted_margin : Usage{});
+  return found == allowances_.end() ? nullptr : &found->second;
+}
+
+bool Allowance::has_room(const Usage& own, const Usage& growth, bool is_accepted) const {
+  const Usage after = max(own, {}) + elsewhere + growth - (is_accepted ? accepted_margin : Usage{});
   const bool adds_object = growth.objects() > 0;
   if (limits.objects != 0 && adds_object && after.objects() > limits.objects) return false;
   if (limits.bytes == 0) return true;
@@ -61,16 +63,24 @@ Result<Void> Enforcer::check(const Charge& before, const Charge& after, bool is_
   const Usage whole = after.usage(), growth = whole - before.usage();
   const bool moves = before.exists() && before.parent != after.parent;
   if (!moves && growth.bytes <= 0 && growth.objects() <= 0) return Void{};
-  bool fits = has_room(Account::user(after.uid), growth, is_accepted) &&
-              has_room(Account::group(after.gid), growth, is_accepted);
-  for (Gfid at = after.parent; fits && !at.is_null(); at = ledger_.parent_of(at)) {
-    const Account account = Account::directory(at);
-    if (!allowances_.contains(account)) continue;
-    const bool enters = moves && !ledger_.is_within(before.parent, at);
-    if (enters && after.is_directory()) return fail(Errno::xdev, "quota");
-    fits = has_room(account, enters ? whole : growth, is_accepted);
-  }
-  if (fits) return Void{};
+  const auto owner_has_room = [&](const Account& owner) {
+    const Allowance* const allowance = allowance_of(owner);
+    return allowance == nullptr || allowance->has_room(ledger_.usage(owner), growth, is_accepted);
+  };
+  bool crosses_limit = false;
+  const auto directory_has_room = [&](const Gfid& directory, const Usage& own,
+                                      CachedAllowance& cached) {
+    if (cached.revision != revision_)
+      cached = {revision_, allowance_of(Account::directory(directory))};
+    if (cached.allowance == nullptr) return true;
+    const bool enters = moves && !ledger_.is_within(before.parent, directory);
+    crosses_limit = enters && after.is_directory();
+    return !crosses_limit && cached.allowance->has_room(own, enters ? whole : growth, is_accepted);
+  };
+  if (owner_has_room(Account::user(after.uid)) && owner_has_room(Account::group(after.gid)) &&
+      ledger_.all_upwards(after.parent, directory_has_room))
+    return Void{};
+  if (crosses_limit) return fail(Errno::xdev, "quota");
   ++refusals_;
   return fail(Errno::dquot, "quota");
 }

@@ -13,6 +13,13 @@
 
 namespace ashlar::quota {
 
+/// What a check needs to know about an account that has limits.
+struct Allowance {
+  Limits limits;
+  Usage elsewhere;
+  bool has_room(const Usage& own, const Usage& growth, bool is_accepted) const;
+};
+
 /// The volume's usage is this brick's own, which is always current, plus the usage elsewhere, which
 /// glusterd sends periodically. Nothing here suspends.
 class Enforcer {
@@ -42,26 +49,22 @@ class Enforcer {
   std::uint64_t refusals() const { return refusals_; }
 
  private:
-  /// What a check needs to know about an account that has limits.
-  struct Allowance {
-    Limits limits;
-    Usage elsewhere;
-  };
   struct AccountHash {
     std::size_t operator()(const Account& account) const {
       return GfidHash()(account.gfid) ^ account.id;
     }
   };
 
-  bool has_room(const Account& account, const Usage& growth, bool is_accepted) const;
+  const Allowance* allowance_of(const Account& account) const;
 
   const Ledger& ledger_;
   LimitTable limits_;
   UsageTable elsewhere_;
   UsageTable on_missing_;
   std::string missing_;
-  /// The three tables above in one, because each fop looks up all its ancestors.
+  /// The three tables above in one.
   std::unordered_map<Account, Allowance, AccountHash> allowances_;
+  std::uint64_t revision_ = 0;  ///< Grows whenever allowances_ is rebuilt.
   std::uint64_t refusals_ = 0;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 namespace ashlar::quota {
 
@@ -27,24 +28,25 @@ void Ledger::add(const Gfid& gfid, const Charge& charge, const Usage& amount) {
   }
 }
 
-void Ledger::add_upwards(Gfid directory, const Usage& amount) {
-  while (!directory.is_null()) {
-    const auto row = directories_.try_emplace(directory).first;
-    row->second.usage += amount;
-    directory = row->second.parent;
-    if (directory.is_null() && row->second.usage == Usage{}) directories_.erase(row);
-  }
+void Ledger::add_upwards(const Gfid& directory, const Usage& amount) {
+  if (directory.is_null()) return;
+  Row* row = &*directories_.try_emplace(directory).first;
+  for (; row->second.parent != nullptr; row = row->second.parent) row->second.usage += amount;
+  row->second.usage += amount;
+  erase_if_unused(*row);
+}
+
+void Ledger::erase_if_unused(const Row& row) {
+  if (row.second.parent == nullptr && row.second.children == 0 && row.second.usage == Usage{})
+    directories_.erase(Gfid(row.first));
 }
 
 void Ledger::move(const Gfid& directory, const Gfid& parent) {
-  const Directory old = directories_[directory];
-  if (old.parent != parent) {
-    add_upwards(old.parent, -old.usage);
-    directories_[directory].parent = Gfid::null();
-    set_parent(directory, parent);
-    add_upwards(parent_of(directory), old.usage);
-  }
-  if (parent_of(directory).is_null() && old.usage == Usage{}) directories_.erase(directory);
+  if (parent_of(directory) == parent) return;
+  const Usage moved = usage(Account::directory(directory));
+  add_upwards(parent_of(directory), -moved);
+  set_parent(directory, parent);
+  add_upwards(parent_of(directory), moved);
 }
 
 Usage Ledger::usage(const Account& account) const {
@@ -55,13 +57,14 @@ Usage Ledger::usage(const Account& account) const {
 
 Gfid Ledger::parent_of(const Gfid& directory) const {
   const auto row = directories_.find(directory);
-  return row == directories_.end() ? Gfid::null() : row->second.parent;
+  const Row* const parent = row == directories_.end() ? nullptr : row->second.parent;
+  return parent == nullptr ? Gfid::null() : parent->first;
 }
 
-bool Ledger::is_within(Gfid directory, const Gfid& ancestor) const {
-  for (; !directory.is_null(); directory = parent_of(directory))
-    if (directory == ancestor) return true;
-  return false;
+bool Ledger::is_within(const Gfid& directory, const Gfid& ancestor) const {
+  return !all_upwards(directory, [&](const Gfid& at, const Usage&, const CachedAllowance&) {
+    return at != ancestor;
+  });
 }
 
 void Ledger::set_usage(const Account& account, const Usage& usage) {
@@ -72,8 +75,15 @@ void Ledger::set_usage(const Account& account, const Usage& usage) {
 }
 
 void Ledger::set_parent(const Gfid& directory, const Gfid& parent) {
+  Row& row = *directories_.try_emplace(directory).first;
+  if (Row* const old = std::exchange(row.second.parent, nullptr)) {
+    --old->second.children;
+    erase_if_unused(*old);
+  }
   // Damaged handles can form a cycle.
-  if (!is_within(parent, directory)) directories_[directory].parent = parent;
+  if (parent.is_null() || is_within(parent, directory)) return erase_if_unused(row);
+  row.second.parent = &*directories_.try_emplace(parent).first;
+  ++row.second.parent->second.children;
 }
 
 UsageTable Ledger::all_usage() const {
@@ -85,7 +95,7 @@ UsageTable Ledger::all_usage() const {
 std::string Ledger::encode_parents() const {
   std::string text;
   for (const auto& [gfid, row] : directories_)
-    text.append(gfid.text()).append(" ").append(row.parent.text()).append("\n");
+    text.append(gfid.text()).append(" ").append(parent_of(gfid).text()).append("\n");
   return text;
 }
 

@@ -1,7 +1,11 @@
 // Loads the charge of an object before a fop, and enters the difference after it.
 #include "xlators/features/accounting/tracker.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <mutex>
 
 namespace ashlar::quota {
@@ -18,7 +22,8 @@ Tracker::Change::Change(Tracker& tracker, InodePtr inode)
   if (state_.is_loaded) return;
   const std::lock_guard lock(state_.reading);
   if (state_.is_loaded) return;
-  state_.charge = tracker_.read(gfid(), inode_->is_dir());
+  const bool is_new = inode_->type() == 0 && tracker_.lacks_handle(gfid());
+  state_.charge = is_new ? Charge{} : tracker_.read(gfid(), inode_->is_dir());
   state_.is_loaded = true;
 }
 
@@ -43,6 +48,17 @@ void Tracker::enter(const Gfid& gfid, InodeState& state, const Charge& charge) {
   ledger_.enter(gfid, state.charge, charge);
   if (count_ && gfid.bytes[0] < count_->group) count_->ledger.enter(gfid, state.charge, charge);
   state.charge = charge;
+}
+
+/// A cheaper test than read() for an object that is about to be created: the kernel does not walk
+/// the brick's own path.
+bool Tracker::lacks_handle(const Gfid& gfid) const {
+  const std::string path = handle_path(".", gfid);
+  return root_ && offload_brief([&] {
+           struct stat st{};
+           return ::fstatat(::dirfd(root_.get()), path.c_str(), &st, AT_SYMLINK_NOFOLLOW) != 0 &&
+                  errno == ENOENT;
+         });
 }
 
 /// Does not suspend after it has read a directory, so the result cannot be overtaken by a rename.

@@ -1,7 +1,10 @@
 // Tracker: keeps a brick's ledger in step with its disk, through fops and through counts.
 #pragma once
 
+#include <dirent.h>
+
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -72,6 +75,8 @@ class Tracker {
   void load_ancestry(Gfid directory);
 
   const Ledger& ledger() const { return ledger_; }
+  /// No fop and no count may run from now on.
+  Ledger release_ledger() { return std::move(ledger_); }
   bool is_exact() const { return is_exact_; }
   /// How often an object could not be read since the last count began. It then counts as absent.
   std::uint64_t unreadable() const { return unreadable_; }
@@ -95,6 +100,7 @@ class Tracker {
   using Charges = std::vector<std::pair<Gfid, Charge>>;
 
   void enter(const Gfid& gfid, InodeState& state, const Charge& charge);
+  bool lacks_handle(const Gfid& gfid) const;
   Charge read(const Gfid& gfid, bool is_directory);
   Charge read_handle(const Gfid& gfid);
   Charge read_directory(const Gfid& gfid);
@@ -106,6 +112,8 @@ class Tracker {
 
   Xlator& owner_;
   const std::string brick_;
+  /// The brick's directory, or null. storage/posix has it open, so this does not block.
+  const std::unique_ptr<DIR, int (*)(DIR*)> root_{::opendir(brick_.c_str()), ::closedir};
   const Log log_{"quota"};
   Ledger ledger_;
   bool is_exact_;
