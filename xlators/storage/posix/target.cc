@@ -106,7 +106,12 @@ Result<Void> Target::resolve_open() {
 }
 
 DataFile Target::data() const {
-  return {*posix_.brick_, gfid(), node_, before_.st_ino, (open_flags() & O_APPEND) != 0};
+  return {*posix_.brick_,
+          gfid(),
+          node_,
+          before_.st_ino,
+          (open_flags() & O_APPEND) != 0,
+          S_ISREG(before_.st_mode) && before_.st_size > 0};
 }
 
 Iatt Target::iatt(const struct stat& st) const {

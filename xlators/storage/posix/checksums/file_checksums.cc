@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <limits>
 #include <span>
 #include <string>
 #include <string_view>
@@ -190,13 +191,17 @@ Errno FileChecksums::update_stamp(const Node& node) {
   }
 }
 
-Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& node, Lock& lock) {
+Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& node, Lock& lock,
+                                                                 bool needs_size) {
   const std::lock_guard guard(mutex_);
   const bool is_alone = changes_++ == 0 && !owner_.epochs().has_unchecked_changes();
   lock.is_changing_ = true;
   struct stat st{};
-  if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
-  if (!S_ISREG(st.st_mode)) return std::nullopt;
+  st.st_size = std::numeric_limits<off_t>::max();
+  if (needs_size) {
+    if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
+    if (!S_ISREG(st.st_mode)) return std::nullopt;
+  }
   if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
   // GlusterFS would take the file for corrupt if it served the brick again.
   if (may_be_signed_ && st.st_size > 0) {
@@ -262,10 +267,19 @@ Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
 }
 
 void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums) {
-  const std::lock_guard lock(mutex_);
-  const std::uint64_t count =
-      Blocks{first, std::min(first + sums.size(), covered_blocks())}.count();
-  if (count > 0) discard_after(node, store_sums(node, first, std::span(sums).first(count), false));
+  std::unique_lock lock(mutex_);
+  const auto covered =
+      std::span(sums).first(Blocks{first, std::min(first + sums.size(), covered_blocks())}.count());
+  if (covered.empty()) return;
+  if (first < blocks_in_xattr || !file_ || !is_stored_)
+    return discard_after(node, store_sums(node, first, covered, false));
+  // The record stays as it is, so changes of other blocks need not wait for this write.
+  const SharedFd file = file_;
+  lock.unlock();
+  const Errno written = write_sums(file->get(), first, std::as_bytes(covered));
+  if (written == Errno::ok) return;
+  lock.lock();
+  if (file == file_) discard_after(node, written);
 }
 
 void FileChecksums::clear(const Node& node, Blocks blocks) {

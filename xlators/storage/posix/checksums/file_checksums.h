@@ -57,9 +57,11 @@ class FileChecksums {
 
   /// Call this before a change of the locked blocks, within an Epochs::Change. Returns the file's
   /// size, or nothing if it has no checksums. An empty file gets them here.
-  /// cost  1 syscall; 2 for the first change in an epoch, and a commit of the journal if the file
-  ///       had none in the previous epoch
-  Result<std::optional<std::uint64_t>> begin_change(const Node& node, Lock& lock);
+  /// Without `needs_size`, the file must be a regular one that has had data, and the size is given
+  /// as the largest possible.
+  /// cost  1 syscall for the size; 1 for the first change in an epoch, and a commit of the journal
+  ///       if the file had none in the previous epoch
+  Result<std::optional<std::uint64_t>> begin_change(const Node& node, Lock& lock, bool needs_size);
   /// As begin_change, for the scrubber, which has locked the whole file. Returns as covered().
   Result<std::uint64_t> begin_renewal(const Node& node);
   /// Stores checksums from the block `first` on, as far as the file is covered.

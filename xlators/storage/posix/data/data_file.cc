@@ -182,7 +182,10 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   FileChecksums& file = **found;
   const bool is_append = edit.data != nullptr && appends_;
   FileChecksums::Lock lock(file, is_append ? Blocks{} : Blocks::of_bytes(edit.offset, edit.size));
-  const Result<std::optional<std::uint64_t>> begun = file.begin_change(node_, lock);
+  const bool writes_whole_blocks = edit.data != nullptr && !is_append &&
+                                   edit.offset % block_bytes == 0 && edit.size % block_bytes == 0;
+  const Result<std::optional<std::uint64_t>> begun =
+      file.begin_change(node_, lock, !had_data_ || !writes_whole_blocks);
   if (!begun) return minus_errno_of(begun.error());
   const std::optional<std::uint64_t> file_bytes = *begun;
   if (!file_bytes) {
@@ -199,11 +202,15 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   if (const Errno read = edit.size > 0 ? partial.examine(file, edit.size) : Errno::ok;
       read != Errno::ok)
     return -static_cast<ssize_t>(read);
+  // After a wait for the disk, the data would no longer be in the processor's cache.
+  Sums sums = edit.data != nullptr ? sums_of_write(*edit.data, edit.offset, edit.size) : Sums();
   const ssize_t done = apply();
   if (done < 0 || (edit.data != nullptr && done == 0)) return done;
-  if (edit.data != nullptr) edit.size = static_cast<std::uint64_t>(done);
+  if (edit.data != nullptr && std::cmp_not_equal(done, edit.size)) {
+    edit.size = static_cast<std::uint64_t>(done);
+    sums = sums_of_write(*edit.data, edit.offset, edit.size);
+  }
   const Blocks blocks = Blocks::of_bytes(edit.offset, edit.size);
-  Sums sums = edit.data != nullptr ? sums_of_write(*edit.data, edit.offset, edit.size) : Sums();
   if (edit.data == nullptr) file.clear(node_, blocks);
   if (edit.size == 0) return done;
   Blocks replaced = blocks;

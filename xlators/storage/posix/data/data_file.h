@@ -22,9 +22,15 @@ class DataFile {
   /// node     must outlive this object, and be open except for truncate()
   /// ino      its inode number; 0 costs a syscall
   /// appends  it was opened with O_APPEND
+  /// had_data the caller has seen that it is a regular file and not empty, which can save a syscall
   DataFile(const Brick& brick, const Gfid& gfid, const Node& node, ino_t ino = 0,
-           bool appends = false)
-      : brick_(brick), gfid_(gfid), node_(node.borrow()), ino_(ino), appends_(appends) {}
+           bool appends = false, bool had_data = false)
+      : brick_(brick),
+        gfid_(gfid),
+        node_(node.borrow()),
+        ino_(ino),
+        appends_(appends),
+        had_data_(had_data) {}
 
   int fd() const { return node_.fd(); }
 
@@ -37,8 +43,8 @@ class DataFile {
 
   /// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2),
   /// an error after some bytes gives a short count, and the write of the rest reports the error.
-  /// cost  2 syscalls, and 4 for each block that keeps some old data; see also
-  ///       FileChecksums::begin_change
+  /// cost  1 syscall for whole blocks of a file that had data; else 2, and 4 for each block that
+  ///       keeps some old data. See also FileChecksums::begin_change
   ssize_t write(std::vector<iovec> parts, std::uint64_t offset) const;
   /// As write. errors  those of write(2), also after some bytes
   Errno write_all(std::span<const std::byte> data, std::uint64_t offset) const;
@@ -57,7 +63,7 @@ class DataFile {
   const Gfid gfid_;
   const Node node_;
   const ino_t ino_;
-  const bool appends_;
+  const bool appends_, had_data_;
 };
 
 }  // namespace ashlar::posix
