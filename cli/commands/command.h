@@ -54,6 +54,7 @@ struct Exchange {
   const Reply& reply;
   bool xml = false;
   bool is_for_terminal = false;
+  bool json = false;  ///< The XML is converted to JSON, so it need not equal GlusterFS's.
   bool failed() const { return reply.op_ret != 0; }
   /// The exit code for a failed reply.
   int exit_code() const { return -reply.op_ret & 0xff; }

@@ -136,6 +136,7 @@ std::string scrub_node_text(const nlohmann::json& node) {
   std::string progress;
   for (const nlohmann::json& brick : list(node, "bricks")) {
     progress += fmt::format("Brick {}: {}", text(brick, "path"), scrub_activity(brick));
+    if (!flag(brick, "online")) progress += ", not included in the figures above";
     if (is_scrubber_busy(brick))
       progress += fmt::format(", {}% done", number(brick, "permille") / 10);
     if (of_scrubber(brick, "permille") > 0)
@@ -190,13 +191,23 @@ void add_scrub_node(XmlDocument& xml, const nlohmann::json& node) {
   xml.end();
 }
 
+std::string offline_brick_warnings(const nlohmann::json& data) {
+  std::string out;
+  for (const nlohmann::json& node : list(data, "nodes"))
+    for (const nlohmann::json& brick : list(node, "bricks"))
+      if (!flag(brick, "online"))
+        out += fmt::format("Warning: the figures leave out brick {} on {}, which is offline\n",
+                           text(brick, "path"), text(node, "name"));
+  return out;
+}
+
 Output show_bitrot(const Exchange& exchange) {
   if (exchange.failed() || exchange.request.op != cli_protocol::op::volume_scrub_status)
     return show_message(exchange,
                         fmt::format("Bitrot command failed : {}\n", exchange.reply.op_errstr));
   const nlohmann::json& data = exchange.reply.data;
   const std::string& volume = text(exchange.request.args, "volname");
-  if (!exchange.xml) return success(scrub_text(volume, data));
+  if (!exchange.xml) return {.out = scrub_text(volume, data), .err = offline_brick_warnings(data)};
   XmlDocument xml;
   xml.begin_envelope(exchange.reply);
   xml.begin("volBitrot");
@@ -206,7 +217,7 @@ Output show_bitrot(const Exchange& exchange) {
   xml.element("scrubFrequency", text(data, "frequency"));
   xml.element("logLocation", text(data, "log_directory"));
   for (const nlohmann::json& node : list(data, "nodes")) add_scrub_node(xml, node);
-  return document(xml.finish());
+  return {.out = xml.finish(), .err = offline_brick_warnings(data)};
 }
 
 }  // namespace

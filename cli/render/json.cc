@@ -318,8 +318,9 @@ Output as_json(const Reply& reply, Output shown) {
     Ordered document = envelope(has_failed ? -1 : 0, reply.op_errno, reason);
     document["output"] = text;
     json = print(document);
+    shown.err.clear();
   }
-  return {.out = std::move(json), .err = "", .exit_code = shown.exit_code};
+  return {.out = std::move(json), .err = std::move(shown.err), .exit_code = shown.exit_code};
 }
 
 std::string json_failure(int op_errno, std::string_view reason) {

@@ -118,10 +118,21 @@ Output show_quota_list(const Exchange& exchange) {
   }
   Output output = success(quota_heading(kind, is_objects));
   XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
+  // GlusterFS reports success even if a path does not exist, and scripts may rely on that.
+  const auto is_missing = [](const nlohmann::json& data) { return data.contains("error"); };
+  if (const auto missing = std::find_if(rows.begin(), rows.end(), is_missing);
+      exchange.json && missing != rows.end()) {
+    output.exit_code = 2;
+    xml.begin_envelope(
+        {.op_ret = -1,
+         .op_errno = ENOENT,
+         .op_errstr = fmt::format("{}: {}", text(*missing, "name"), text(*missing, "error"))});
+  } else {
+    xml.begin_envelope(exchange.reply);
+  }
   xml.begin("volQuota");
   for (const nlohmann::json& data : rows) {
-    if (data.contains("error"))
+    if (is_missing(data))
       output.err += fmt::format("{:40} {}\n", text(data, "name"), text(data, "error"));
     else if (exchange.xml)
       add_quota_row(xml, quota_row(data, is_objects, false), kind, is_objects);

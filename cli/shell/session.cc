@@ -71,8 +71,8 @@ int Session::execute(const Command& command, Args args, const Words& words) {
     if (reply && reply->op_ret == 0 && command.await != nullptr)
       reply = command.await(*this, *reply);
     if (!reply) return report_no_answer(command, reply.error());
-    Output shown = command.show(
-        {*request, *reply, options_.xml || options_.json, console_.shows_on_terminal()});
+    Output shown = command.show({*request, *reply, options_.xml || options_.json,
+                                 console_.shows_on_terminal(), options_.json});
     return print(options_.json ? as_json(*reply, std::move(shown)) : shown);
   } catch (const BadReply& bad) {
     log_.error("reply to {}: {}", request->op, bad.what());

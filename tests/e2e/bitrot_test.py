@@ -187,6 +187,18 @@ def test_a_scrub_pauses_and_continues_after_a_restart(box):
     assert total(volume, "scrubbedFiles") == 300 and scrub_status(volume)[0]["lastScrubTime"]
 
 
+def test_the_status_names_the_bricks_that_it_leaves_out(box):
+    volume, _ = start(box, "replica3")
+    assert bitrot(volume, "scrub", "status").stderr == ""
+    volume.kill_brick(index=1)
+    warning = f"Warning: the figures leave out brick {volume.bricks[1]} on localhost, which is offline\n"
+    for form in ((), ("--xml",), ("--json",)):
+        assert bitrot(volume, "scrub", "status", *form).stderr == warning
+    report = bitrot(volume, "scrub", "status").stdout
+    assert f"\nBrick {volume.bricks[1]}: offline, not included in the figures above\n" in report, report
+    assert [brick["activity"] for brick in scrub_status(volume)[0]["brick"]] == ["idle", "offline", "idle"]
+
+
 def test_the_commands_answer_as_in_glusterfs(box):
     volume = Volume.create(box.node(), start=False)
 

@@ -66,6 +66,19 @@ def test_the_output_equals_that_of_glusterfs(box):
            "disable-xml.xml", "list-disabled.txt", "enable.txt", "list-nolimits.txt")
 
 
+def test_json_reports_a_missing_path_and_keeps_warnings(box):
+    volume, mount = box.mounted_volume(bricks=2)
+    (mount / "team").mkdir()
+    quota(volume, "enable")
+    done = quota(volume, "list", "/missing", "/team", "--json", check=False)
+    document = json.loads(done.stdout)
+    assert (done.returncode, document["opRet"], document["opErrno"]) == (2, -1, errno.ENOENT), done
+    assert document["opErrstr"] == "/missing: No such file or directory"
+    assert [row["path"] for row in document["volQuota"]["limit"]] == ["/team"]
+    volume.kill_brick(index=1)
+    assert "leaves out the subvolume" in quota(volume, "list", "/team", "--json").stderr
+
+
 def test_user_and_group_limits_hold_across_directories(box):
     volume, mount = box.mounted_volume()
     for name in ("a", "b"):
