@@ -53,6 +53,7 @@ def parse_arguments():
     parser.add_argument("--quick", action="store_true", help="only tests marked @quick")
     parser.add_argument("--retry", action="store_true", help="run a failed test once more")
     parser.add_argument("--jobs", type=int, default=1, help="how many sandboxes run at a time")
+    parser.add_argument("--show-output", action="store_true", help="also print the output of tests that pass")
     parser.add_argument("--list", action="store_true", help="only list the tests")
     parser.add_argument("--inside", nargs=3, help=argparse.SUPPRESS)  # scratch, module, test
     options = parser.parse_args()
@@ -182,6 +183,8 @@ def run_isolated(options, path, names):
         record["label"] = f"{label}:{record['name']}"
     if child.returncode != 0 and all(record["outcome"] != "failed" for record in records):
         records[-1].update(outcome="failed", text=f"taking the sandbox down: exit {child.returncode}")
+    if options.show_output:
+        records[-1]["output"] = text
     if any(record["outcome"] == "failed" for record in records):
         records[-1]["output"] = text
         _keep_logs(options, scratch, records[0]["label"] if len(names) == 1 else label)
