@@ -140,6 +140,10 @@ Output show_umount(const Exchange& exchange) {
 
 Parsed parse_execute(Session&, Args args) {
   if (args.empty()) return std::unexpected(Refusal::usage());
+  if (args[0] == "gsec_create")
+    return std::unexpected(Refusal::failure(
+        "gsec_create is not needed: geo-replication uses TLS instead of ssh. Run 'gluster volume "
+        "geo-replication VOLNAME accept NAMES' on the secondary"));
   return request(cli_protocol::op::system_execute,
                  {{"command", args[0]}, {"args", Words(args.begin() + 1, args.end())}});
 }

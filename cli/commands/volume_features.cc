@@ -68,8 +68,13 @@ Parsed parse_session_verb(const std::string& verb, Args rest, nlohmann::json fie
   fields["force"] = take_last_word(rest, verb == "delete" ? "reset-sync-time" : "force");
   if (verb == "create") {
     // There is no ssh, so its port and its keys are not needed.
-    fields["no_verify"] = !take_last_word(rest, "push-pem") && take_last_word(rest, "no-verify");
-    if (rest.size() == 2 && rest[0] == "ssh-port" && parse_count(rest[1], 65535)) rest = {};
+    const bool pushes_keys = take_last_word(rest, "push-pem");
+    fields["no_verify"] = !pushes_keys && take_last_word(rest, "no-verify");
+    if (rest.size() == 2 && rest[0] == "ssh-port" && parse_count(rest[1], 65535)) {
+      fields["ignored"].push_back("ssh-port");
+      rest = {};
+    }
+    if (pushes_keys) fields["ignored"].push_back("push-pem");
   }
   if (!rest.empty()) return std::unexpected(Refusal::usage());
   return request(cli_protocol::op::volume_geo_replication, std::move(fields));

@@ -37,31 +37,23 @@ std::vector<GeorepCell> georep_cells(const Json& row) {
     const Json& value = field(row, key);
     return value.is_null() ? "N/A" : value.is_string() ? text(row, key) : value.dump();
   };
-  const bool is_active = text(row, "state") == "Active";
-  const bool is_scanning = is_active && number(row, "scan_percent") >= 0;
+  const bool is_scanning = text(row, "state") == "Active" && number(row, "scan_percent") >= 0;
   return {
       {"PRIMARY NODE", "primary_node", text(row, "node")},
       {"PRIMARY VOL", nullptr, text(row, "volume")},
       {"PRIMARY BRICK", "primary_brick", text(row, "brick")},
-      {"SECONDARY USER", "secondary_user", "root"},
+      {"SECONDARY USER", "secondary_user", text(row, "user")},
       {"SECONDARY", "secondary", text(row, "secondary")},
       {"SECONDARY NODE", "secondary_node", text(row, "secondary_node")},
       {"STATUS", "status", text(row, "state")},
-      {"CRAWL STATUS", "crawl_status",
-       is_scanning ? "Hybrid Crawl"
-       : is_active ? "Changelog Crawl"
-                   : "N/A"},
+      {"CRAWL STATUS", "crawl_status", shown("crawl_status")},
       {"LAST_SYNCED", "last_synced", shown("last_synced_text")},
       {"ENTRY", "entry", shown("entry"), true},
       {"DATA", "data", shown("data"), true},
       {"META", "meta", shown("meta"), true},
       {"FAILURES", "failures", shown("failures"), true},
       {"CHECKPOINT TIME", "checkpoint_time", shown("checkpoint_text"), true},
-      {"CHECKPOINT COMPLETED", "checkpoint_completed",
-       row.contains("checkpoint_reached_text")                                 ? "Yes"
-       : row.contains("checkpoint_text") && row.contains("checkpoint_reached") ? "No"
-                                                                               : "N/A",
-       true},
+      {"CHECKPOINT COMPLETED", "checkpoint_completed", shown("checkpoint_completed"), true},
       {"CHECKPOINT COMPLETION TIME", "checkpoint_completion_time", shown("checkpoint_reached_text"),
        true},
       {"LAG", nullptr, row.contains("lag") ? lag_text(number(row, "lag")) : "N/A"},
@@ -83,8 +75,10 @@ std::string georep_notes(const Json& row, bool has_details) {
   if (text(row, "state") == "Active" && number(row, "scan_percent") >= 0)
     notes += fmt::format("{}: the scan is at {}%, and {} bytes are sent\n", session,
                          number(row, "scan_percent"), number(row, "bytes_sent"));
-  if (const std::string errors = optional_text(row, "errors"); has_details && !errors.empty())
-    notes += fmt::format("{}: these items fail, and are retried:\n{}\n", session, errors);
+  if (const std::string errors = optional_text(row, "errors"); !errors.empty())
+    notes +=
+        fmt::format("{}: items that fail and are retried: {}{}\n", session, number(row, "failures"),
+                    has_details ? '\n' + errors : "; see 'status detail'");
   return notes;
 }
 
@@ -120,9 +114,7 @@ void add_georep_sessions(XmlDocument& xml, const Json& sessions) {
     xml.begin("sessions");
     for (const Json* row : rows) {
       xml.begin("session");
-      xml.element("session_secondary",
-                  fmt::format("{}:ssh://{}:{}", text(*row, "node_uuid"), text(*row, "secondary"),
-                              text(*row, "secondary_id")));
+      xml.element("session_secondary", text(*row, "session"));
       xml.begin("pair");
       for (const GeorepCell& cell : georep_cells(*row))
         if (cell.element != nullptr) xml.element(cell.element, cell.value);
@@ -187,9 +179,7 @@ Output show_georep_config(const Exchange& exchange) {
   return success(exchange.xml ? xml.finish() : out);
 }
 
-}  // namespace
-
-Output show_geo_replication(const Exchange& exchange) {
+Output show_georep_reply(const Exchange& exchange) {
   if (exchange.failed() && !exchange.xml)
     return {.out = "geo-replication command failed\n",
             .err = exchange.reply.op_errstr + "\n",
@@ -206,6 +196,21 @@ Output show_geo_replication(const Exchange& exchange) {
   return success(fmt::format("{} geo-replication session between {} & {}::{} has been successful\n",
                              participles.at(text(args, "verb")), text(args, "volname"),
                              text(args, "host"), text(args, "secondary")));
+}
+
+}  // namespace
+
+/// The notices go to standard error, because scripts parse the standard output.
+Output show_geo_replication(const Exchange& exchange) {
+  Output output = show_georep_reply(exchange);
+  if (exchange.failed()) return output;
+  for (const Json* source : {&exchange.request.args, &exchange.reply.data})
+    for (const Json& name : field(*source, "ignored"))
+      output.err += fmt::format(
+          "{} has no effect: Ashlar replicates with its own worker over TLS, without ssh or "
+          "rsync\n",
+          as_text(name));
+  return output;
 }
 
 }  // namespace ashlar::cli

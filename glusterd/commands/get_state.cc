@@ -6,8 +6,10 @@
 #include "glusterd/commands/operation.h"
 #include "glusterd/commands/peer.h"
 #include "glusterd/commands/volume_get.h"
+#include "glusterd/georep/status.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/snapshot_daemon.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/volume_options.h"
 
@@ -154,7 +156,6 @@ void add_rebalance(StateText& out, const Services& services, const Volume& volum
   out.value("time_left", counts.time_left_s);
 }
 
-// This release runs no snapshot or geo-replication daemons, so their lines are constant.
 void add_daemons(StateText& out, const Services& services, const Volume& volume) {
   const bool has_snapd = services.portmap.port_of(snapshot_daemon_name(volume.name)).has_value();
   out.value("snapd_svc.online_status", has_snapd ? "Online" : "Offline");
@@ -163,11 +164,41 @@ void add_daemons(StateText& out, const Services& services, const Volume& volume)
   const bool heals = services.self_heal.facts_of(volume.name).is_online;
   out.value("shd_svc.online_status", heals ? "Online" : "Offline");
   out.value("shd_svc.inited", heals ? "True" : "False");
-  out.value("gsync_count", 0);
+}
+
+/// GlusterFS has a pair for each brick of a session. Here, as in the status, a session is one pair.
+void add_sessions(StateText& out, std::vector<Json> sessions, const Volume& volume) {
+  constexpr std::pair<const char*, const char*> keys_and_fields[] = {
+      {"session_secondary", "session"},
+      {"primary_node", "node"},
+      {"primary_volume", "volume"},
+      {"primary_brick", "brick"},
+      {"secondary_user", "user"},
+      {"secondary", "secondary"},
+      {"secondary_node", "secondary_node"},
+      {"status", "state"},
+      {"crawl_status", "crawl_status"},
+      {"last_synced", "last_synced_text"},
+      {"entry", "entry"},
+      {"data", "data"},
+      {"meta", "meta"},
+      {"failures", "failures"},
+      {"checkpoint_time", "checkpoint_text"},
+      {"checkpoint_completed", "checkpoint_completed"},
+      {"checkpoint_completion_time", "checkpoint_reached_text"}};
+  std::erase_if(sessions, [&](const Json& row) { return text_in(row, "volume") != volume.name; });
+  out.value("gsync_count", sessions.size());
+  for (std::size_t i = 0; i < sessions.size(); ++i)
+    for (const auto& [key, field] : keys_and_fields) {
+      const Json value = sessions[i].value(field, Json("N/A"));
+      out.value(fmt::format("pair{}.{}", i + 1, key),
+                value.is_string() ? value.get<std::string>() : value.dump());
+    }
 }
 
 void add_volume(StateText& out, Services& services, const ClusterState& state,
-                const VolumeRecord& record, std::size_t number, bool with_clients) {
+                const VolumeRecord& record, const std::vector<Json>& sessions, std::size_t number,
+                bool with_clients) {
   const Volume& volume = record.volume;
   const std::string prefix = fmt::format("Volume{}.", number);
   const bool is_profiled = is_enabled(volume, "diagnostics.latency-measurement") &&
@@ -183,19 +214,30 @@ void add_volume(StateText& out, Services& services, const ClusterState& state,
   add_bricks(out, services, volume, prefix, with_clients);
   add_counts(out, services, state, volume);
   add_daemons(out, services, volume);
+  add_sessions(out, sessions, volume);
   for (const std::string& key : record.option_order)
     out.value("options." + key, volume.options.at(key));
   out.set_prefix("");
   out.gap();
 }
 
-void add_services(StateText& out) {
+/// The bricks do the work of GlusterFS's bitrot daemons, as in `volume status`.
+bool runs_bitrot(Services& services, const ClusterState& state) {
+  for (const auto& [name, record] : state.volumes)
+    for (const Brick& brick : services.bricks.local_bricks(record.volume))
+      if (is_enabled(record.volume, "features.bitrot") &&
+          services.bricks.facts_of(name, brick).is_online)
+        return true;
+  return false;
+}
+
+void add_services(StateText& out, bool has_bitrot) {
   out.section("Services");
   int number = 0;
-  for (const char* name : {"bitd", "scrub", "quotad"}) {
+  for (const std::string_view name : {"bitd", "scrub", "quotad"}) {
     out.set_prefix(fmt::format("svc{}.", ++number));
     out.value("name", name);
-    out.value("online_status", "Offline");
+    out.value("online_status", has_bitrot && name != "quotad" ? "Online" : "Offline");
     out.gap();
   }
   out.set_prefix("");
@@ -214,11 +256,12 @@ std::string whole_state(Services& services, bool with_clients) {
   out.gap();
   add_peers(out, services, state);
   out.section("Volumes");
+  const std::vector<Json> sessions = georep_status(services);
   std::size_t number = 0;
   for (const auto& [name, record] : state.volumes)
-    add_volume(out, services, state, record, ++number, with_clients);
+    add_volume(out, services, state, record, sessions, ++number, with_clients);
   out.gap();
-  add_services(out);
+  add_services(out, runs_bitrot(services, state));
   out.section("Misc");
   out.value("Base port", services.settings.base_port);
   return out.text();

@@ -22,7 +22,7 @@ void check_georep(Services& services, Findings& findings) {
         fmt::format("See 'gluster volume geo-replication {} status detail'", words);
     if (state == "Faulty")
       findings.problem(topic, fmt::format("{} is faulty: {}", session, text_in(row, "fault")),
-                       "It continues by itself when the cause is gone");
+                       "Remove the cause; the session then continues by itself");
     else if (state != "Active" && state != "Initializing...")
       findings.warning(topic, fmt::format("{} does not run; its status is {}", session, state),
                        "Start, resume or delete it");

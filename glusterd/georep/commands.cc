@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -83,10 +84,15 @@ Outcome<std::string> configure_georep(Services& services, const Fields& fields,
     TRY(command.value, georep_config_value(command.key, value, services.lane.wall_time().sec));
   }
   TRY_VOID(services.cluster.commit(command));
-  std::string message = "geo-replication config updated successfully";
-  if (!value.empty() && is_ignored_georep_config(command.key))
-    message += fmt::format("\n{} has no effect in Ashlar", command.key);
-  return message;
+  return std::string("geo-replication config updated successfully");
+}
+
+/// The names among `settings` that have no effect.
+Json ignored_among(const std::map<std::string, std::string>& settings) {
+  Json names = Json::array();
+  for (const auto& entry : settings)
+    if (is_ignored_georep_config(entry.first)) names.push_back(entry.first);
+  return names;
 }
 
 Outcome<std::string> change_georep_session(Services& services, const Fields& fields,
@@ -121,7 +127,10 @@ Outcome<Json> change_georep(Services& services, const Fields& fields) {
       : command.verb == "promote"
           ? promote_georep(services, record, command)
           : change_georep_session(services, fields, record.volume, command));
-  return Json{{"message", message}};
+  if (command.verb != "config") return Json{{"message", message}};
+  TRY(const std::string key, fields.text("key"));
+  TRY(const std::string name, georep_config_name(key));
+  return Json{{"message", message}, {"ignored", ignored_among({{name, ""}})}};
 }
 
 Outcome<Json> show_georep_config(Services& services, const Fields& fields) {
@@ -135,9 +144,11 @@ Outcome<Json> show_georep_config(Services& services, const Fields& fields) {
         fmt::format("Geo-replication session between {} and {} does not exist.", volume, url));
   std::map<std::string, std::string> all = georep_config(*session);
   TRY(const std::string key, fields.text("key"));
-  if (key.empty()) return Json{{"config", all}};
-  TRY(const std::string name, georep_config_name(key));
-  return Json{{"config", Json::object({{name, all[name]}})}};
+  if (!key.empty()) {
+    TRY(const std::string name, georep_config_name(key));
+    all = {{name, all[name]}};
+  }
+  return Json{{"config", all}, {"ignored", ignored_among(all)}};
 }
 
 /// The fields that are empty select all sessions.

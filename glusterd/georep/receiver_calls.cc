@@ -45,6 +45,16 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
 
 }  // namespace
 
+std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
+                                                    std::string_view error) {
+  if (!error.contains("knows no port of " + georep_receiver_name(target.volume)))
+    return std::nullopt;
+  return fmt::format(
+      "{0} does not accept geo-replication for volume {1}: the volume is not a secondary, is not "
+      "started, or has no brick on {0}",
+      target.host, target.volume);
+}
+
 Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
                               const GeorepTarget& target) {
   Ipc request{.op = georep::ipc::probe};
@@ -59,12 +69,15 @@ Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
         target.host, target.volume));
   if (!reply && reply.error() == Errno::acces)
     return refuse(fmt::format("no TLS connection to {}: {}", target.host, reply.error().detail));
-  if (!reply)
-    return refuse(
-        fmt::format("{} not reachable. Start volume {} there, and run 'gluster volume "
-                    "geo-replication {} accept "
-                    "NAMES' ({})",
-                    target.host, target.volume, target.volume, describe(reply.error())));
+  if (!reply) {
+    const std::string error = describe(reply.error());
+    if (const std::optional<std::string> why = explain_missing_receiver(target, error))
+      return refuse(fmt::format(
+          "{}. To make it a secondary, run 'gluster volume geo-replication {} accept NAMES' there, "
+          "with the common names of this pool's certificates",
+          *why, target.volume));
+    return refuse(fmt::format("cannot use the secondary on {}: {}", target.host, error));
+  }
   if (const auto refusal = reply->get_text(georep::keys::refusal))
     return refuse(std::string(*refusal));
   const std::optional<Gfid> id = Gfid::parse(reply->get_text(georep::keys::secondary).value_or(""));

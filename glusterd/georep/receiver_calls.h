@@ -2,11 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
 
 #include "glusterd/settings.h"
 #include "glusterd/state/state.h"
 
 namespace ashlar::glusterd {
+
+/// If `error` says that the secondary's glusterd has answered but runs no receiver, returns the
+/// possible reasons.
+std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
+                                                    std::string_view error);
 
 /// Connects to the secondary as a worker would, and returns the id of its volume. Suspends.
 /// errors  it cannot be reached, or would refuse this primary

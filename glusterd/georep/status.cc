@@ -1,10 +1,13 @@
 // Merges the configuration of the sessions with the reports of their workers.
 #include "glusterd/georep/status.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 
 #include "glusterd/georep/config.h"
+#include "glusterd/georep/receiver_calls.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -41,13 +44,17 @@ Json georep_row(const Volume& volume, const GeorepSession& session,
            {"fault", volume.status == VolumeStatus::started
                          ? "no worker runs; it needs a node with a brick and the pool's majority"
                          : "the volume is stopped"}};
+  if (const auto why = explain_missing_receiver(session.secondary, text_in(row, "fault")))
+    row["fault"] = *why + ". If it has been promoted, stop this session";
   const auto on_node = std::ranges::find(volume.bricks, text_in(row, "node_uuid"),
                                          [](const Brick& brick) { return brick.node.text(); });
   const Brick& brick = on_node == volume.bricks.end() ? volume.bricks.front() : *on_node;
   row.update({{"volume", volume.name},
               {"secondary", session.url()},
               {"secondary_node", session.secondary.host},
-              {"secondary_id", session.secondary.id.text()},
+              {"session", fmt::format("{}:ssh://{}:{}", brick.node.text(), session.url(),
+                                      session.secondary.id.text())},
+              {"user", "root"},
               {"node", brick.host},
               {"node_uuid", brick.node.text()},
               {"brick", brick.path},
@@ -61,6 +68,10 @@ Json georep_row(const Volume& volume, const GeorepSession& session,
       row[key + "_text"] = local_time_text(time_s);
   if (const auto synced_s = static_cast<std::int64_t>(number_in(row, "last_synced")); synced_s != 0)
     row["lag"] = std::max<std::int64_t>(now_s - synced_s, 0);
+  if (text_in(row, "state") == "Active")
+    row["crawl_status"] = row.value("scan_percent", -1) >= 0 ? "Hybrid Crawl" : "Changelog Crawl";
+  if (session.checkpoint_s != 0 && row.contains("checkpoint_reached"))
+    row["checkpoint_completed"] = number_in(row, "checkpoint_reached") != 0 ? "Yes" : "No";
   return row;
 }
 

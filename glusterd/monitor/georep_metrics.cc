@@ -26,7 +26,7 @@ void add_georep_metrics(MetricsText& out, const std::vector<nlohmann::json>& wor
       [](const nlohmann::json& one) {
         return number_in(one, "entry") + number_in(one, "data") + number_in(one, "meta");
       });
-  add("failed_items", "Pending items whose last attempt has failed.", field("failures"));
+  add("failed_items", "Items that fail or cannot finish, and are retried.", field("failures"));
   add("items_total", "Items that were made equal.", field("finished"));
   add("sent_bytes_total", "File data that was sent to the secondary.", field("bytes_sent"));
 }

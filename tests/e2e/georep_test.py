@@ -8,7 +8,9 @@ import itertools
 import os
 import random
 import shutil
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from e2e.monitoring_test import metrics
 from lib import network, rebalance, trees
@@ -44,10 +46,14 @@ def test_the_commands_of_a_session(box):
     status = gluster(session.primary, "status", check=False).stdout
     assert status.startswith("No active geo-replication sessions for data")
     assert "does not exist" in refusal(session.command("start", check=False))
-    assert "accept" in refusal(session.command("create", check=False))
+    refused = refusal(session.command("create", check=False))
+    assert "is not a secondary" in refused and "copy accept NAMES" in refused and "brick process" not in refused, refused
+    assert "TLS instead of ssh" in refusal(node.gluster("system::", "execute", "gsec_create", check=False))
     gluster(session.secondary, "accept", node.name)
     assert "is a secondary" in gluster(session.secondary, "status").stdout
-    assert session.command("create", "push-pem").stdout.startswith("Creating geo-replication session between data & ")
+    created = session.command("create", "ssh-port", "22", "push-pem")
+    assert created.stdout.startswith("Creating geo-replication session between data & ")
+    assert "ssh-port has no effect" in created.stderr and "push-pem has no effect" in created.stderr
     assert "already created" in refusal(session.command("create", check=False))
     assert "geo-replication needs" in refusal(node.gluster("volume", "reset", "data", "force", check=False))
     assert session.status()["status"] == "Created"
@@ -60,7 +66,9 @@ def test_the_commands_of_a_session(box):
     header, _, row = session.command("status", "detail").stdout.splitlines()[1:4]
     assert header.index("CRAWL STATUS") == row.index("Changelog Crawl") and header.split()[-1] == "LAG"
     wait_for("the metrics", lambda: list(metrics(node)["ashlar_georep_active"].values()) == [1])
-    assert "no effect" in session.command("config", "sync-jobs", "5").stdout
+    for words in (("sync-jobs", "5"), ("sync-jobs", "5", "--xml"), ("sync-jobs",), ("--json",), ()):
+        assert session.command("config", *words).stderr.startswith("sync_jobs has no effect"), words
+    assert session.command("config", "log-level").stderr == ""
     assert session.command("config", "sync_jobs").stdout == "5\n"
     assert "exact copy" in refusal(session.command("config", "ignore-deletes", "true", check=False))
     assert "still active" in refusal(session.command("delete", check=False))
@@ -80,6 +88,70 @@ def test_the_commands_of_a_session(box):
     session.command("stop")
     session.command("delete")
     assert not list(node.file("/run/gluster/georep").iterdir())
+
+
+def state_of(node):
+    """The `key: value` lines of get-state."""
+    lines = node.file(node.gluster("get-state").stdout.split()[-1]).read_text().splitlines()
+    return dict(line.split(": ", 1) for line in lines if ": " in line)
+
+
+def test_get_state_and_the_status_after_promote(box):
+    session = Session.between_new_sites(box)
+    node = session.primary.node
+    assert state_of(node)["svc1.online_status"] == "Offline"
+    node.gluster("volume", "bitrot", "data", "enable")
+    session.command("config", "checkpoint", "now")
+    session.wait_for("the checkpoint", lambda status: status["checkpoint_completed"] == "Yes")
+    state, status = state_of(node), session.status()
+    assert [state[f"svc{number}.online_status"] for number in (1, 2, 3)] == ["Online", "Online", "Offline"]
+    assert state["Volume1.gsync_count"] == "1" and state_of(session.secondary.node)["Volume1.gsync_count"] == "0"
+    for key in ("primary_brick", "secondary", "status", "crawl_status", "failures", "checkpoint_completion_time"):
+        assert state[f"Volume1.pair1.{key}"] == str(status[key]), key
+    gluster(session.secondary, "promote")
+    session.wait_for("the reason", lambda status: "If it has been promoted, stop this session" in status["fault"], 20)
+
+
+def test_an_item_that_cannot_finish_counts_as_failed(box):
+    session = Session.between_new_sites(box)
+    node, far = session.primary.node, session.secondary.node
+    (session.source / "first").mkdir()
+    session.wait_until_synced()
+    writable = far.mount(far, "copy", "client-pid=-1")
+    (writable / "first").rename(writable / "unknown")
+    (session.source / "first").rename(session.source / "second")
+    session.wait_for("the failure", lambda status: status["failures"] == 1, 20)
+    assert "items that fail and are retried: 1" in session.command("status").stdout
+    assert "/second: the directory has another name" in session.command("status", "detail").stdout
+    assert "cannot replicate 1 items" in node.gluster("doctor", check=False).stdout
+    wait_for("the metrics", lambda: list(metrics(node)["ashlar_georep_failed_items"].values()) == [1])
+    session.command("start", "force")
+    session.assert_equal()
+    assert session.status()["failures"] == 0
+
+
+def test_a_name_that_keeps_changing_does_not_hold_back_last_synced(box):
+    session = Session.between_new_sites(box)
+    network._slow_down(session.secondary.node, "delay", 50_000)
+    log, numbers, stop = session.source / "log", itertools.count(), threading.Event()
+
+    def rotate():
+        while not stop.wait(0.05):
+            os.link(log, session.source / f"log.{next(numbers)}")
+            (session.source / "new").touch()
+            (session.source / "new").rename(log)
+
+    log.touch()
+    session.wait_until_synced()
+    with ThreadPoolExecutor() as threads:
+        rotation = threads.submit(rotate)
+        try:
+            wait_for("the first rotations", (session.target / "log.20").exists)
+            session.wait_until_synced(timeout_s=30)
+        finally:
+            stop.set()
+        rotation.result()
+    session.assert_equal()
 
 
 def test_strangers_are_refused(box):

@@ -105,10 +105,11 @@ class Session:
         except AssertionError as error:
             raise AssertionError(f"{error}; the status is {self.status()}") from None
 
-    def wait_until_synced(self):
+    def wait_until_synced(self, timeout_s=90):
         """Waits until all changes so far are on the secondary. The worker keeps running, unlike with a checkpoint."""
         now = time.strftime("%Y-%m-%d %H:%M:%S")
-        self.wait_for("the session", lambda status: status["last_synced"] != "N/A" and status["last_synced"] > now)
+        self.wait_for("the session", lambda status: status["last_synced"] != "N/A" and status["last_synced"] > now,
+                      timeout_s)
 
     def assert_equal(self):
         wanted = manifest(self.source)

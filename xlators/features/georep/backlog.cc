@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 namespace ashlar::georep {
@@ -25,6 +26,11 @@ Ranges whole_file() {
 
 std::string label_of(const Gfid& gfid) { return fmt::format("<gfid:{}>", gfid.text()); }
 std::string label_of(const Name& name) { return label_of(name.parent) + '/' + name.name; }
+
+/// An item can be stuck although each attempt succeeds.
+std::string_view failure_text(std::string_view error) {
+  return error.empty() ? "the name keeps coming back on the secondary" : error;
+}
 
 /// Calls `work` for each key, with up to concurrent_items calls at a time. Suspends.
 template <class Key, class Work>
@@ -87,7 +93,7 @@ bool Backlog::attempt(std::map<Key, Item>& items, const std::vector<Key>& keys, 
     if (done) {
       ++finished_;
       if (item.has_news)
-        item = {.origin = item.origin};
+        item = {.origin = item.origin, .caught_up_rounds = item.caught_up_rounds};
       else
         items.erase(key);
       return;
@@ -149,11 +155,9 @@ Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::size
   for (const Gfid& gfid : effects.created) add_object(gfid, whole_file(), {.round = origin.round});
   // An earlier worker may have died after it created the object.
   if (!effects.object.is_null() && !origin.is_scanned) add_object(effects.object, {}, origin);
-  if (effects.has_displaced) {
-    // A lookup can miss a name while its directory is being renamed, so the next round looks again.
-    add_name(name, origin);
-    ++displaced;
-  }
+  if (effects.has_displaced) ++displaced;
+  // A lookup can miss a name while its directory is being renamed, so the next round looks again.
+  if (effects.has_displaced && effects.object.is_null()) add_name(name, origin);
   return done;
 }
 
@@ -177,12 +181,26 @@ void Backlog::clean_parking(std::uint64_t round) {
   for_each_concurrently(names_.due(Lane::current().now()), [&](const Gfid& gfid) {
     if (!may_proceed_()) return;
     const Result<std::vector<Name>> inside = names_.discard_if_obsolete(gfid);
-    if (!inside)
+    parking_errors_.erase(gfid);
+    if (!inside) {
+      // The status already shows an unreachable brick, and the next attempt may be minutes away.
+      if (inside.error() != Errno::notconn) parking_errors_[gfid] = describe(inside.error());
       return log_.debug("cannot examine the parked {} yet: {}", label_of(gfid),
                         describe(inside.error()));
+    }
     for (const Name& name : *inside)
       if (!dirty_names_.contains(name)) add_name(name, {.round = round, .is_scanned = true});
   });
+  std::erase_if(parking_errors_, [&](const auto& entry) { return !names_.is_parked(entry.first); });
+}
+
+void Backlog::count_caught_up_round() {
+  for (auto& [name, item] : dirty_names_) {
+    if (item.is_stuck()) continue;
+    ++item.caught_up_rounds;
+    if (item.is_stuck() && (item.waits || item.error.empty()))
+      log_.warning("cannot replicate {}: {}", label_of(name), failure_text(item.error));
+  }
 }
 
 std::set<std::uint64_t> Backlog::open_rounds() const {
@@ -194,7 +212,9 @@ std::set<std::uint64_t> Backlog::open_rounds() const {
 }
 
 bool Backlog::has_new_items() const {
-  return std::ranges::any_of(dirty_names_, [](const auto& entry) { return entry.second.has_news; });
+  return std::ranges::any_of(dirty_names_, [](const auto& entry) {
+    return entry.second.has_news && !entry.second.is_stuck();
+  });
 }
 
 Backlog::Summary Backlog::summary() const {
@@ -203,17 +223,20 @@ Backlog::Summary Backlog::summary() const {
               .finished = finished_,
               .bytes_sent = copier_.bytes_sent(),
               .errors = {}};
+  const auto add_failure = [&](const auto& key, std::string_view error) {
+    if (++out.failures <= listed_errors_max)
+      out.errors.push_back(fmt::format("{}: {}", label_of(key), error));
+  };
   const auto count_failures = [&](const auto& items) {
-    for (const auto& [key, item] : items) {
-      if (item.error.empty()) continue;
-      out.failures += item.waits ? 0 : 1;
-      if (out.errors.size() < listed_errors_max)
-        out.errors.push_back(label_of(key) + ": " + item.error);
-    }
+    for (const auto& [key, item] : items)
+      if (item.is_stuck() || (!item.error.empty() && !item.waits))
+        add_failure(key, failure_text(item.error));
   };
   count_failures(directories_);
   count_failures(dirty_names_);
   count_failures(objects_);
+  for (const auto& [gfid, error] : parking_errors_)
+    add_failure(gfid, "cannot remove it from /.georep/parked: " + error);
   for (const auto& entry : objects_)
     ++(entry.second.ranges.ends().empty() ? out.attributes : out.data);
   return out;

@@ -44,6 +44,9 @@ class Backlog {
   Result<bool> work(std::int64_t unchanged_before_s);
   /// Removes obsolete parked objects. That can add names of `round`. Suspends.
   void clean_parking(std::uint64_t round);
+  /// Called after a round that has read all journals to their ends. A name that outlasts several
+  /// such rounds counts as failed, because no record can be expected that lets it finish.
+  void count_caught_up_round();
 
   /// The rounds that have unfinished items.
   std::set<std::uint64_t> open_rounds() const;
@@ -64,6 +67,9 @@ class Backlog {
     bool waits = false;    ///< For another name, which is no failure.
     std::string error = {};
     Nanos due{}, interval{};
+    int caught_up_rounds = 0;
+
+    bool is_stuck() const { return caught_up_rounds >= 5; }
   };
   template <class Key>
   static Item& add(std::map<Key, Item>& items, const Key& key, Origin origin);
@@ -83,6 +89,7 @@ class Backlog {
   Copier copier_{primary_, secondary_};
   std::map<Name, Item> dirty_names_;
   std::map<Gfid, Item> objects_, directories_;
+  std::map<Gfid, std::string> parking_errors_;
   std::uint64_t finished_ = 0;
 };
 

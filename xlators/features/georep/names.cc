@@ -80,7 +80,9 @@ Result<Void> Names::give(const Name& name, const Iatt& source, Effects& effects)
     } else if (!present) {
       given = create(name, source, effects.created);
     } else if (present->is_dir()) {
-      return fail(Errno::inprogress, "georep", "the directory still has its old name");
+      return fail(
+          Errno::inprogress, "georep",
+          "the directory has another name on the secondary; if that lasts, run 'start force'");
     } else {
       given = secondary_.link(*present, name);
     }

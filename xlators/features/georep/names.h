@@ -38,6 +38,7 @@ class Names {
   /// Removes a parked object that the secondary no longer needs.
   /// Returns the names that must leave a directory before it can be removed.
   Result<std::vector<Name>> discard_if_obsolete(const Gfid& gfid);
+  bool is_parked(const Gfid& gfid) const { return parked_.contains(gfid); }
   std::size_t parked_count() const { return parked_.size(); }
 
  private:

@@ -30,6 +30,12 @@ constexpr std::int64_t clock_margin_s = 3600;
 /// The worker stops reading the journals while it has this many failed items.
 constexpr std::uint64_t failures_max = 200'000;
 
+std::unexpected<Error> link_error(const Error& error) {
+  return fail(
+      error.code, {},
+      "cannot use the secondary: " + (error.detail.empty() ? describe(error) : error.detail));
+}
+
 }  // namespace
 
 class Worker final : public Xlator {
@@ -54,7 +60,9 @@ class Worker final : public Xlator {
       do {
         const Result<Void> ended = run_session();
         backlog_.reset();
-        const std::string why = describe(ended.error());
+        const Error& error = ended.error();
+        const bool is_explained = error.origin.empty() && !error.detail.empty();
+        const std::string why = is_explained ? error.detail : describe(error);
         if (std::exchange(fault_, why) != why && !this_fiber::stopping()) log_.warning("{}", why);
       } while (this_fiber::sleep_for(poll_interval) != Wake::canceled);
     });
@@ -98,14 +106,17 @@ class Worker final : public Xlator {
       const Nanos began = lane().now();
       TRY_VOID(check_lease());
       marks[round] = {reader.position(), reader.complete_until_s()};
+      ++unsaved_rounds_;
       const bool is_busy = backlog_->summary().failures < failures_max && read(reader, round);
       TRY(const bool has_worked, backlog_->work(progress_.unchanged_before_s));
       if (!scan_progress_) backlog_->clean_parking(round);
+      if (!scan_progress_ && !is_busy) backlog_->count_caught_up_round();
       const std::set<std::uint64_t> open = backlog_->open_rounds();
       std::erase_if(marks, [&](const auto& mark) { return !open.contains(mark.first); });
       const Mark done = marks.empty() ? Mark{reader.position(), reader.complete_until_s()}
                                       : marks.begin()->second;
       TRY_VOID(save(done, has_worked));
+      unsaved_rounds_ = 0;
       if (!is_busy && !backlog_->has_new_items()) this_fiber::sleep_until(began + poll_interval);
     }
     return fail(Errno::canceled, "georep");
@@ -117,8 +128,7 @@ class Worker final : public Xlator {
     request.xdata.set_gfid(keys::primary, Gfid::parse(options_.primary_id).value_or(Gfid::null()));
     if (options_.is_sharded) request.xdata.set_int(keys::sharded, 1);
     Result<Ipc::Reply> reply = secondary_.send(std::move(request));
-    if (!reply)
-      return fail(reply.error().code, {}, "cannot use the secondary: " + describe(reply.error()));
+    if (!reply) return link_error(reply.error());
     if (const auto refusal = reply->xdata.get_text(keys::refusal))
       return fail(Errno::perm, {}, std::string(*refusal));
     const std::optional<Progress> stored =
@@ -178,7 +188,8 @@ class Worker final : public Xlator {
     for (const Gfid& gfid : batch.directories)
       backlog_->add_directory(gfid, {.round = round, .is_scanned = true});
     scan_progress_ = reader.scan_progress();
-    fault_.clear();
+    // After two failed rounds in a row, only a complete round shows that the fault is gone.
+    if (unsaved_rounds_ <= 2) fault_.clear();
     for (const journal::Reader::Failure& failure : reader.failures())
       if (failure.is_needed)
         fault_ = fmt::format("cannot read the journal of brick {}: {}", failure.brick,
@@ -205,7 +216,7 @@ class Worker final : public Xlator {
     Ipc request{.op = ipc::save};
     if (must_store) request.xdata.set_bytes(keys::progress, next.encode());
     if (const Result<Ipc::Reply> saved = secondary_.send(std::move(request)); !saved)
-      return fail(saved.error().code, {}, "cannot use the secondary: " + describe(saved.error()));
+      return link_error(saved.error());
     if (must_store) next_idle_save_ = lane().now() + idle_save_interval;
     progress_ = std::move(next);
     return Void{};
@@ -242,6 +253,7 @@ class Worker final : public Xlator {
   Progress progress_;
   std::optional<double> scan_progress_;
   std::string fault_;
+  std::uint64_t unsaved_rounds_ = 0;  ///< Rounds that began since the last one that was saved.
   Nanos lease_end_{}, next_idle_save_{};
 };
 
