@@ -50,7 +50,6 @@ Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>
     for (std::size_t i = 0; i < report->heals.size(); ++i)
       sets[i] = merged_heal_progress(sets[i], report->heals[i]);
   }
-  if (sets.empty()) return nullptr;
   HealProgress total;
   for (const HealProgress& set : sets) {
     total.bytes += set.bytes;
@@ -58,6 +57,8 @@ Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>
     total.bytes_per_s += set.bytes_per_s;
     total.seconds_left = std::max(total.seconds_left, set.seconds_left);
   }
+  // A daemon that has not examined the files yet knows neither their size nor their risk.
+  if (total.bytes == 0 && total.at_risk == 0 && total.bytes_per_s == 0) return nullptr;
   return {{"bytes", total.bytes},
           {"at_risk", total.at_risk},
           {"bytes_per_s", total.bytes_per_s},

@@ -113,6 +113,13 @@ TEST(PoolReport, DoesNotAddUpTheDaemonsOfOneSet) {
   EXPECT_EQ(pool.report()["volumes"][0]["heal_progress"]["bytes"], 100);
 }
 
+TEST(PoolReport, ShowsNoProgressBeforeADaemonHasExaminedTheFiles) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.brick_on(0).heal_pending = 40;
+  pool.volume_on(0).heals.push_back({.files = 40});
+  EXPECT_TRUE(pool.report()["volumes"][0]["heal_progress"].is_null());
+}
+
 TEST(PoolReport, ListsAFindingOfSeveralNodesOnce) {
   ReportedPool pool(VolumeType::replicate, 3);
   for (const std::size_t node : {0u, 2u}) {
