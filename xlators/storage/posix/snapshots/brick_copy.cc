@@ -157,6 +157,8 @@ Result<Void> BrickCopy::create() {
   return Void{};
 }
 
+Result<Void> BrickCopy::write_back() const { return require_call(::syncfs(parent_.get())); }
+
 Result<Void> BrickCopy::finish(const std::vector<Gfid>& unnamed,
                                const std::vector<Gfid>& without_gfid) {
   for (const Gfid& gfid : unnamed) {

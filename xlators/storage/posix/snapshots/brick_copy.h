@@ -57,6 +57,8 @@ class BrickCopy {
   Result<Void> create();
   /// errors  nospc: too little is free to go on
   Result<Void> check_space() const;
+  /// Writes back what has been copied so far.
+  Result<Void> write_back() const;
   /// Makes the copy durable, and then gives it its name. `unnamed` lists the objects whose copies
   /// may have got no name, and `without_gfid` those whose handles were only temporary.
   Result<Void> finish(const std::vector<Gfid>& unnamed, const std::vector<Gfid>& without_gfid);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <climits>
 #include <memory>
 #include <utility>
@@ -127,7 +128,20 @@ Result<Void> Capture::copy() {
   TRY(const std::string estimate,
       offload([this] { return read_inventory(brick_, inventory_keys::count); }, Priority::low));
   files_estimate_ = std::stoull(estimate);
-  return copier_.crawl();
+  Nursery beside;
+  beside.spawn([this] { keep_writing_back(); });
+  Result<Void> crawled = copier_.crawl();
+  beside.close();
+  return crawled;
+}
+
+/// One sync of a large copy at the end would keep the file system's journal busy, and every writer
+/// waiting, for a long time.
+void Capture::keep_writing_back() {
+  constexpr Nanos interval = std::chrono::milliseconds(250);
+  while (this_fiber::sleep_for(interval) != Wake::canceled)
+    if (const Result<Void> written = offload([this] { return copy_.write_back(); }); !written)
+      return fail_with(written.error());
 }
 
 void Capture::run() {

@@ -70,6 +70,7 @@ class Capture {
   void fail_with(const Error& error);
   Result<Void> outcome() const;
   Result<Void> copy();
+  void keep_writing_back();
 
   const Brick& brick_;
   const Log& log_;
