@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 
 #include "core/daemon.h"
 #include "core/log_settings.h"
@@ -35,8 +36,8 @@ int serve(const Settings& settings, Daemon& daemon) {
   int status = 0;
   RealLane lane;
   lane.spawn([&] {
-    Glusterd glusterd(lane, settings);
-    const Result<Void> served = glusterd.run([&] { daemon.ready(); });
+    const auto glusterd = std::make_unique<Glusterd>(lane, settings);  // large for a fiber's stack
+    const Result<Void> served = glusterd->run([&] { daemon.ready(); });
     if (!served) {
       const std::string reason = describe(served.error());
       Log("management").error("cannot start: {}", reason);
