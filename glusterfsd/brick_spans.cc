@@ -8,7 +8,7 @@
 #include "client/implicit_xlators.h"
 #include "client/span_xlators.h"
 #include "glusterfsd/admin/brick_files.h"
-#include "protocol/trace.h"
+#include "protocol/monitoring/trace.h"
 
 namespace ashlar {
 

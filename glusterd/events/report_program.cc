@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/trace.h"
+#include "protocol/monitoring/trace.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volfile_names.h"
 #include "volfiles/volume_options.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/fiber.h"
-#include "protocol/heal_progress.h"
+#include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::glusterd {
 

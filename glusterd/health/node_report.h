@@ -12,7 +12,7 @@
 #include "glusterd/doctor/findings.h"
 #include "glusterd/health/load.h"
 #include "glusterd/monitor/node_facts.h"
-#include "protocol/heal_progress.h"
+#include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::glusterd {
 

@@ -10,7 +10,7 @@
 #include <mutex>
 
 #include "glusterd/state/json_text.h"
-#include "protocol/traffic_json.h"
+#include "protocol/monitoring/traffic_json.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

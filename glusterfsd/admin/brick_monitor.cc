@@ -13,7 +13,7 @@
 #include "core/iobuf.h"
 #include "core/lane.h"
 #include "core/traffic.h"
-#include "protocol/traffic_json.h"
+#include "protocol/monitoring/traffic_json.h"
 
 namespace ashlar {
 namespace {

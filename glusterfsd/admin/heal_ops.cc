@@ -11,7 +11,7 @@
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
 #include "protocol/heal.h"
-#include "protocol/heal_progress.h"
+#include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar {
 namespace {

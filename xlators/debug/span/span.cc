@@ -13,7 +13,7 @@
 
 #include "core/report.h"
 #include "core/xlator.h"
-#include "protocol/trace.h"
+#include "protocol/monitoring/trace.h"
 
 namespace ashlar {
 namespace {

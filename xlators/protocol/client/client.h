@@ -146,7 +146,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string boot_id_;  ///< Of the brick's host; empty if the brick sends none.
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
-  bool accepts_traces_ = false;  ///< See protocol/trace.h.
+  bool accepts_traces_ = false;  ///< See protocol/monitoring/trace.h.
   bool is_same_host_ = false;    ///< The brick is on this host.
   bool has_local_link_ = false;  ///< See rpc/shm/link.h.
   Pace local_pace_;

@@ -6,7 +6,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/journal.h"
 #include "protocol/local_file.h"
-#include "protocol/trace.h"
+#include "protocol/monitoring/trace.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/server.h"
 

@@ -5,8 +5,8 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
+#include "protocol/monitoring/trace.h"
 #include "protocol/record_checksum_keys.h"
-#include "protocol/trace.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {

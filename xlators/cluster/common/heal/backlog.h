@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/fiber.h"
-#include "protocol/heal_progress.h"
+#include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::cluster {
 
