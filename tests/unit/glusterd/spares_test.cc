@@ -113,7 +113,7 @@ TEST_F(RemoteClaim, ARollbackLeavesADirectoryThatHasBecomeABrick) {
     };
     ASSERT_EQ(serve(brick_action::claim, Volume{.name = "", .id = before.id}), 0);
     ASSERT_TRUE(parts_->cluster.commit(
-        AddBricks{.volume = "v", .bricks = {added}, .force = true, .node_names = {added.host}}));
+        AddBricks{.volume = "v", .bricks = {added}, .node_names = {added.host}, .force = true}));
     ASSERT_EQ(serve(brick_action::undo, before), 0);
     EXPECT_TRUE(has_volume_id(added.path));
   });
