@@ -9,6 +9,7 @@ from lib.case import expect_errno, only_ashlar, quick
 from lib.gfapi_client import GfapiClient
 from lib.mount import Mount
 from lib.shell import is_alive, wait_for
+from lib.snapshots import take
 from lib.volume import Volume
 
 REPLICA = {"form": ("replica", "3"), "bricks": 3}
@@ -193,6 +194,17 @@ def test_shutdown_stops_bricks_and_daemons_cleanly(box):
     assert node.pids("glusterfsd") == [] and node.pids("glusterfs") == [mount.client_pid()]
     for log in [*(node.logs / "bricks").glob("*.log"), node.logs / "glustershd.log"]:
         assert "ending: SIGTERM" in log.read_text() and log.read_text().endswith("ended\n"), log
+
+
+def test_shutdown_stops_the_daemons_of_optional_features(box):
+    node = box.node()
+    only_ashlar(node, "has no such script")
+    volume = Volume.create(node, options=[("features.recycle-days", "1"), ("features.uss", "on")])
+    take(volume, "snap", activate=True)
+    wait_for("both daemons and the snapshot's brick", lambda: len(node.pids("glusterfs") + node.pids("glusterfsd")) == 4)
+    node.kill_glusterd(signal.SIGTERM)
+    assert stop_bricks(node).returncode == 0
+    assert node.pids("glusterfs") + node.pids("glusterfsd") == []
 
 
 def test_shutdown_kills_a_brick_that_does_not_stop(box):
