@@ -133,6 +133,8 @@ void HealDaemon::heal_files(std::size_t child, Index& index, HealCrawl& crawl) {
   std::vector<Listed*> files;
   for (Listed& one : index.objects)
     if (one.type != 0 && one.type != S_IFDIR) files.push_back(&one);
+  // The sweep of a child with an empty index must not reset the count of restarts.
+  if (files.empty()) return;
   backlog_ = Backlog(files.size());
   const std::uint32_t generation = group_.generation();
   const std::uint64_t healed_before = crawl.healed;
