@@ -47,10 +47,12 @@ std::optional<FinishedSpan> read_span(const Report& report, const Volume& volume
       .start_ns = start,
       .duration_ns = duration,
       .error = code == 0 ? "" : std::string(describe(static_cast<Errno>(code))),
-      .attributes = {{"ashlar.volume", volume.name}}};
+      .attributes = {}};
+  const std::string own = "ashlar.";
+  span.attributes[own + "volume"] = volume.name;
   for (const char* key : {"fop", "xlator", "gfid", "errno"})
     if (std::string value = text(key); !value.empty())
-      span.attributes[std::string("ashlar.") + key] = std::move(value);
+      span.attributes[own + key] = std::move(value);
   return span;
 }
 

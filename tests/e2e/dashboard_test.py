@@ -71,5 +71,6 @@ def test_a_large_pool_loads_quickly_and_names_stay_text(box):
         page.screenshot("large")
         for width in (1440, 400):
             page.call("Emulation.setDeviceMetricsOverride", width=width, height=1000, deviceScaleFactor=1, mobile=False)
-            assert page.evaluate("[...document.querySelectorAll('.brick b')].every((b) => b.scrollWidth <= b.clientWidth)")
+            names = "[...document.querySelectorAll('.brick b')]"
+            assert page.evaluate(f"{names}.every((name) => name.scrollWidth <= name.clientWidth)")
             wait_for("a page that fits", lambda: page.evaluate("document.documentElement.scrollWidth <= innerWidth"))

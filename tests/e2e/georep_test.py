@@ -47,7 +47,8 @@ def test_the_commands_of_a_session(box):
     assert status.startswith("No active geo-replication sessions for data")
     assert "does not exist" in refusal(session.command("start", check=False))
     refused = refusal(session.command("create", check=False))
-    assert "is not a secondary" in refused and "copy accept NAMES" in refused and "brick process" not in refused, refused
+    assert "is not a secondary" in refused and "copy accept NAMES" in refused, refused
+    assert "brick process" not in refused, refused
     assert "TLS instead of ssh" in refusal(node.gluster("system::", "execute", "gsec_create", check=False))
     gluster(session.secondary, "accept", node.name)
     assert "is a secondary" in gluster(session.secondary, "status").stdout

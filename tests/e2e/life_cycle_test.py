@@ -201,7 +201,7 @@ def test_shutdown_stops_the_daemons_of_optional_features(box):
     only_ashlar(node, "has no such script")
     volume = Volume.create(node, options=[("features.recycle-days", "1"), ("features.uss", "on")])
     take(volume, "snap", activate=True)
-    wait_for("both daemons and the snapshot's brick", lambda: len(node.pids("glusterfs") + node.pids("glusterfsd")) == 4)
+    wait_for("two daemons and two bricks", lambda: len(node.pids("glusterfs") + node.pids("glusterfsd")) == 4)
     node.kill_glusterd(signal.SIGTERM)
     assert stop_bricks(node).returncode == 0
     assert node.pids("glusterfs") + node.pids("glusterfsd") == []

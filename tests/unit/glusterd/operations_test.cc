@@ -152,7 +152,7 @@ TEST_F(Operations, OptionsOfTheClusterAreTheirOwn) {
     const auto get = [&](const std::string& key) {
       return data(op::volume_get, {{"volname", "all"}, {"key", key}})["options"];
     };
-    EXPECT_EQ(get("all").size(), 10u);
+    EXPECT_EQ(get("all").size(), 11u);
     EXPECT_EQ(get("cluster.op-version")[0]["value"], "100000");
     EXPECT_EQ(get("cluster.op-version")[0]["is_default"], false);
     EXPECT_EQ(get("cluster.server-quorum-ratio")[0]["is_default"], true);

@@ -291,6 +291,7 @@ TEST_F(ReadDelegationTest, ADirectoryIsCachedInOneRoundTripAndOneForEachPage) {
     EXPECT_EQ(holder.names("large"), other.names("large"));
     other.chmod(other.at("d").inode, 0700);
     this_fiber::sleep_for(61s);
+    holder.names("large");  // renews the lease
     const Loc small = holder.at("d");
     const FdPtr fd = holder.send(Opendir{.loc = small}).fd;
     EXPECT_LT(time_of([&] { holder.send(Readdirp{.fd = fd, .size = 4096}); }), 2.5 * round_trip);
