@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "protocol/monitoring/trace.h"
+
 namespace ashlar::write_behind {
 namespace {
 
@@ -56,6 +58,7 @@ void WriteQueue::add(const Call& call, const Write& op) {
   }
   // A chunk keeps its number when it grows, because a fop may be waiting for its earlier data.
   Chunk& last = waiting_.back();
+  if (trace::is_sampled(call.id)) last.call.id = call.id;
   last.data.append(op.data);
   last.range.end = std::max(last.range.end, end);
   std::vector<Writer>& others = last.other_writers;
