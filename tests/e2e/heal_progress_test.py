@@ -128,6 +128,8 @@ def test_progress_and_metrics_count_what_waits_for_a_brick(box):
 
     wait_for("the backlog", is_counted, poll_s=1.5)
     assert list(metrics(volume.node)["ashlar_heal_files_left"].values()) == [5]
+    volume.kill_brick(index=1)
+    wait_for("the risk", lambda: list(metrics(volume.node)["ashlar_heal_files_at_risk"].values()) == [5], poll_s=0.5)
     volume.start("force")
     wait_for("the heal", lambda: progress(volume)["state"] == "done")
 

@@ -157,8 +157,10 @@ Result<DictReply> HealDaemon::report_progress() {
         std::max(indexed, (*counts[child])->dict.get_int(keys::xattrop_index_count).value_or(0));
   std::uint64_t copied = 0;
   for (const auto& [gfid, heal] : running_) copied += heal.copied_bytes;
-  const HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied,
-                                                  sweeping_.is_locked(), group_.lane().now());
+  HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied,
+                                            sweeping_.is_locked(), group_.lane().now());
+  // No sweep can examine the files now, and none of them would survive the loss of another brick.
+  if (group_.up().size() < work_.heal_policy().children_min) progress.at_risk = progress.files;
   DictReply reply;
   for (const auto& [name, field] : heal_progress_fields)
     reply.dict.set_uint(DictKey(name), progress.*field);
