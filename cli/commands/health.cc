@@ -2,6 +2,7 @@
 #include "cli/render/health.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <nlohmann/json.hpp>
@@ -41,6 +42,8 @@ Output health_once(Session& session, bool is_watching) {
   };
   const Result<Reply> reply =
       session.call(request(cli_protocol::op::health, {{"fresh", !is_watching}}));
+  if (!reply && ::geteuid() != 0)
+    return failed(static_cast<int>(reply.error().code), "run it as root on a node of the pool");
   if (!reply)
     return failed(static_cast<int>(reply.error().code),
                   fmt::format("glusterd does not answer: {}. Start it with 'systemctl start "

@@ -170,7 +170,9 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
   findings.otherwise_good(
       "bricks", fmt::format("all bricks on this node are running: {}", facts.bricks.size()));
   findings.otherwise_good("attributes", "the bricks' file systems keep extended attributes");
-  findings.otherwise_good("heals", "nothing waits to be healed");
+  // What an offline brick has missed is listed only on the other bricks.
+  if (std::ranges::all_of(facts.bricks, &BrickFacts::is_up))
+    findings.otherwise_good("heals", "nothing waits to be healed");
 }
 
 }  // namespace ashlar::glusterd

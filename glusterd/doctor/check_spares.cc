@@ -10,9 +10,12 @@ namespace ashlar::glusterd {
 
 void check_spares(Services& services, Findings& findings) {
   const ClusterState state = services.cluster.state();
+  // The health report shows this advice on other nodes too.
+  const std::vector<std::string> names = services.pool.own_contact().hostnames;
   if (state.settings.of_node(state.node).is_in_maintenance)
     findings.warning("spares", "this node is in maintenance, so no spare replaces its bricks",
-                     "When the work is done, run 'gluster peer maintenance localhost off'");
+                     fmt::format("When the work is done, run 'gluster peer maintenance {} off'",
+                                 names.empty() ? "localhost" : names.front()));
   for (const auto& [name, record] : state.volumes) {
     const std::vector<Brick> spares = state.settings.spares_of(name);
     if (spares.empty() && spare_after(record.volume).count() > 0)

@@ -241,7 +241,7 @@ Json VolumeJudge::judge() {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json sets = Json::array();
   for (const std::span<const Brick> set : brick_sets(volume_))
-    sets.push_back(judge_set(set, sets.size() + 1));
+    sets.push_back(judge_set(set, sets.size()));
   if (is_started) judge_heals();
   Json task = judge_task();
   const Severity least = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;

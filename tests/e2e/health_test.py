@@ -61,6 +61,17 @@ def test_stopped_processes_and_the_findings_of_doctor_show(box):
     wait_for("its end", lambda: "others than root can read" not in problems(nodes[0]), poll_s=0.5)
 
 
+def test_the_advice_works_on_another_node(box):
+    first, second = make_pool(box, 2)
+    first.gluster("peer", "maintenance", second.address, "on")
+    wait_for("the warning", lambda: "in maintenance" in problems(first), poll_s=0.5)
+    (remedy,) = (one["remedy"] for one in health(first)[1]["problems"] if "in maintenance" in one["text"])
+    first.gluster(*remedy.split("'")[1].split()[1:])
+    wait_for("its end", lambda: "in maintenance" not in problems(first), poll_s=0.5)
+    refused = first.run(["setpriv", "--reuid=1000", first.product.program("gluster"), "health"], check=False)
+    assert refused.returncode == 3 and "run it as root" in refused.stderr, refused
+
+
 def test_watch_outlasts_glusterd(box):
     node = box.node()
     with node.start([node.product.program("gluster"), "health", "--watch", "--json"], stdout=subprocess.PIPE) as watch:
