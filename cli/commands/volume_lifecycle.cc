@@ -77,7 +77,12 @@ Output show_create(const Exchange& exchange) {
                         ": please start the volume to access data");
 }
 Output show_start(const Exchange& exchange) {
-  return show_lifecycle(exchange, "start", "volStart");
+  Output output = show_lifecycle(exchange, "start", "volStart");
+  if (exchange.failed() || !exchange.reply.data.contains("offline_bricks")) return output;
+  for (const nlohmann::json& brick : list(exchange.reply.data, "offline_bricks"))
+    output.err += fmt::format("Warning: brick {} is still offline; 'gluster health' shows why\n",
+                              as_text(brick));
+  return output;
 }
 Output show_stop(const Exchange& exchange) { return show_lifecycle(exchange, "stop", "volStop"); }
 Output show_delete(const Exchange& exchange) {

@@ -37,6 +37,15 @@ Outcome<Void> bring_up(Services& services, const Volume& volume, const StartVolu
   return started;
 }
 
+/// As in GlusterFS, `start force` succeeds although some bricks do not start. Suspends.
+std::vector<std::string> offline_bricks(Services& services, const Volume& volume) {
+  std::vector<std::string> names = parallel(volume.bricks, [&](const Brick& brick) {
+    return services.bricks.is_online(volume.name, brick) ? "" : brick_name(brick);
+  });
+  std::erase(names, "");
+  return names;
+}
+
 Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   StartVolume command;
   TRY(command.volume, fields.text("volname"));
@@ -54,7 +63,9 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   TRY_VOID(bring_up(services, volume, command));
   services.self_heal.start_now(volume.name);
   services.hooks.after("start", arguments);
-  return name_and_id(volume);
+  nlohmann::json reply = name_and_id(volume);
+  if (command.force) reply["offline_bricks"] = offline_bricks(services, volume);
+  return reply;
 }
 
 Outcome<nlohmann::json> stop(Services& services, const Fields& fields) {

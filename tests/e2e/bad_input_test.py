@@ -158,6 +158,16 @@ def test_a_missing_brick_directory_does_not_start(box):
     volume.start()
 
 
+def test_start_force_names_the_bricks_that_stay_offline(box):
+    volume = Volume.create(box.node(), bricks=2)
+    volume.kill_brick(index=0)
+    assert volume.node.gluster("volume", "start", volume.name, "force").stderr == ""
+    volume.kill_brick(index=1)
+    volume.bricks[1].rename(volume.bricks[1].with_name("hidden"))
+    warning = volume.node.gluster("volume", "start", volume.name, "force").stderr
+    assert warning == f"Warning: brick {volume.brick_name(1)} is still offline; 'gluster health' shows why\n"
+
+
 def run_daemon(node, *words):
     """Runs a daemon that must give up; returns (status, all it said and logged)."""
     log = node.sandbox.scratch / "daemon.log"
