@@ -65,7 +65,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     };
   };
 
-  IoThreads(Setup setup, Options options)
+  IoThreads(Setup setup, const Options& options)
       : EveryFopXlator<IoThreads>(std::move(setup)),
         options_(options),
         all_(options.thread_count),
