@@ -19,8 +19,8 @@ std::unexpected<Error> refuse(fmt::format_string<Args...> text, Args&&... args) 
 
 // The option's name in messages: as in GlusterFS, the xlator's option and not the volume's key.
 std::string_view message_name(const VolumeOption& option) {
-  if (option.xlators == "mgmt/glusterd") return option.key;
   std::string_view name = option.xlator_option;
+  if (option.xlators == "mgmt/glusterd" || name.starts_with("ashlar.")) return option.key;
   if (option.key == "diagnostics.brick-log-level") return "log-level";
   if (option.key == "diagnostics.client-log-level") return "log-level";
   return name;
