@@ -56,18 +56,21 @@ def test_a_thousand_limits_cost_little(box):
     node = box.node()
     chain = ["/".join("d" * level) for level in range(1, DEPTH + 1)]
     paths = chain + [str(number) for number in range(LIMITS - DEPTH)]
+    # Two equal volumes differ by a few percent, so there are two of each kind.
     sides = {}
-    for name in ("plain", "limited"):
+    for name in ("plain1", "limited1", "limited2", "plain2"):
         volume = Volume.create(node, name)
         mount = node.mount(node, name)
         for path in paths:
             (mount / path).mkdir()
         sides[name] = (mount / chain[-1], (volume.brick_pid(), mount.client_pid()))
-    set_limits(volume, paths)
+        if name.startswith("limited"):
+            set_limits(volume, paths)
     rounds = [measure(sides) for _ in range(ROUNDS)]
     for name in sides:
         brick, client = (statistics.median(one[name][index] for one in rounds) for index in (0, 1))
         print(f"{name}: brick {brick:.0f} us, client {client:.0f} us for each file")
-    ratio = statistics.median(sum(one["limited"]) / sum(one["plain"]) for one in rounds)
+    ratio = statistics.median(
+        sum(one["limited1"] + one["limited2"]) / sum(one["plain1"] + one["plain2"]) for one in rounds)
     print(f"quota costs {ratio - 1:.1%} more CPU time")
     assert ratio < 1.05, ratio
