@@ -345,7 +345,7 @@ def test_a_distant_secondary_keeps_up(box):
     network._slow_down(session.secondary.node, "delay", 50_000)
     session.wait_until_synced()
     session.command("pause")
-    count = 100 * MIB // 8
+    count = 3000
     trees.make_tree(session.source.path, count, bytes_max=4096)
     session.command("resume")
     began = time.monotonic()

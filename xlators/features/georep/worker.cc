@@ -107,6 +107,7 @@ class Worker final : public Xlator {
       TRY_VOID(check_lease());
       marks[round] = {reader.position(), reader.complete_until_s()};
       ++unsaved_rounds_;
+      const bool was_scanning = scan_progress_.has_value();
       const bool is_busy = backlog_->summary().failures < failures_max && read(reader, round);
       TRY(const bool has_worked, backlog_->work(progress_.unchanged_before_s));
       if (!scan_progress_) backlog_->clean_parking(round);
@@ -115,7 +116,7 @@ class Worker final : public Xlator {
       std::erase_if(marks, [&](const auto& mark) { return !open.contains(mark.first); });
       const Mark done = marks.empty() ? Mark{reader.position(), reader.complete_until_s()}
                                       : marks.begin()->second;
-      TRY_VOID(save(done, has_worked));
+      TRY_VOID(save(done, has_worked || was_scanning));
       unsaved_rounds_ = 0;
       if (!is_busy && !backlog_->has_new_items()) this_fiber::sleep_until(began + poll_interval);
     }
