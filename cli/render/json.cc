@@ -84,11 +84,14 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "activeSize",
     "arbiterCount",
     "arena",
+    "atRisk",
     "avail_space",
     "available",
     "avgLatency",
+    "bandwidth",
     "blockSize",
     "brickCount",
+    "bytes",
     "bytesPerSecond",
     "bytesRead",
     "bytesWrite",
@@ -98,6 +101,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "count",
     "currentOpen",
     "data",
+    "delayedPercent",
     "dir_count",
     "disperseCount",
     "distCount",
@@ -121,10 +125,12 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "hblkhd",
     "hblks",
     "hits",
+    "index",
     "inodeSize",
     "inodesFree",
     "inodesTotal",
     "intervalSeconds",
+    "iops",
     "keepcost",
     "lag_seconds",
     "lookups",
@@ -163,6 +169,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "runtime",
     "scan_percent",
     "scrubbedFiles",
+    "secondsLeft",
     "size",
     "sizeFree",
     "sizeTotal",
@@ -193,11 +200,12 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "usmblks",
     "volCount",
     "warnings",
+    "weight",
     "writes",
 });
 static_assert(std::ranges::is_sorted(numbers));
 
-constexpr std::string_view booleans[] = {"connected", "isArbiter", "maintenance"};
+constexpr std::string_view booleans[] = {"connected", "isArbiter", "isLowerBound", "maintenance"};
 // Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime",
                                                "maxOpenTime"};

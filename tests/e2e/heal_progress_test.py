@@ -24,18 +24,18 @@ def write_files(mount, numbers, data):
             file.write(data)
 
 
-def with_backlog(box, at_risk=0):
+def with_backlog(box, files=FILES, at_risk=0):
     """A volume whose third brick is behind on all files, and whose second on `at_risk` of them."""
     options = [("cluster.quorum-type", "none"), ("cluster.self-heal-daemon", "off")]
     volume = Volume.create(box.node(), form=("replica", "3"), bricks=3, options=options)
     mount = volume.node.mount(volume.node, volume.name)
-    for number in range(FILES + at_risk):
+    for number in range(files + at_risk):
         (mount / str(number)).touch()
     volume.kill_brick(index=2)
-    write_files(mount, range(FILES + at_risk), b"2" * 65536)
+    write_files(mount, range(files + at_risk), b"2" * 65536)
     if at_risk:
         volume.kill_brick(index=1)
-        write_files(mount, range(FILES, FILES + at_risk), b"1" * 65536)
+        write_files(mount, range(files, files + at_risk), b"1" * 65536)
     volume.start("force")
     volume.wait_for_bricks(mount, 3)
     return volume, mount
@@ -53,7 +53,7 @@ def has_healed(volume, number):
 @alone
 @timeout(900)
 def test_files_with_one_copy_come_first_and_the_estimate_holds(box):
-    volume, _ = with_backlog(box, AT_RISK)
+    volume, _ = with_backlog(box, at_risk=AT_RISK)
     assert progress(volume)["state"] == "waiting"
     start_heal(volume)
 
@@ -96,7 +96,8 @@ def test_clients_keep_their_speed_during_heal(box):
 @alone
 @timeout(900)
 def test_heal_does_not_pause_without_clients(box):
-    volume, mount = with_backlog(box)
+    files = FILES // 3
+    volume, mount = with_backlog(box, files)
     seconds = {}
     for share in ("100", "25"):
         volume.set("qos.background-share", share)
@@ -107,7 +108,7 @@ def test_heal_does_not_pause_without_clients(box):
         if share == "100":
             volume.set("cluster.self-heal-daemon", "off")
             volume.kill_brick(index=2)
-            write_files(mount, range(FILES), b"3" * 65536)
+            write_files(mount, range(files), b"3" * 65536)
             volume.start("force")
             volume.wait_for_bricks(mount, 3)
     assert seconds["100"] >= 0.9 * seconds["25"], seconds

@@ -35,7 +35,7 @@ def make(box, options=(), **layout):
 def read_rate(mount, uid, threads=1):
     """Reads per second of that user's own file."""
     result = mmap.mmap(-1, 8)
-    directory, end = os.open(mount, os.O_PATH), time.monotonic() + SECONDS
+    directory, end = os.open(mount.path, os.O_PATH), time.monotonic() + SECONDS
 
     def read(_):
         descriptor = os.open(str(uid), os.O_RDONLY | os.O_DIRECT, dir_fd=directory)
