@@ -111,7 +111,7 @@ void Replicate::child_changed(std::size_t child, bool is_up) {
 /// For choose-local. cost  1 round trip
 void Replicate::find_out_if_local(std::size_t child) {
   if (!options_.choose_local || group_.arbiters().contains(child)) return;
-  Call call{.pid = pids::self_heal};  // or the brick would count a daemon among its clients
+  Call call;
   if (is_on_this_host(group_, call, child)) group_.set_local(child);
 }
 
