@@ -81,11 +81,19 @@ def test_a_slow_fragment_does_not_delay_reads(box):
 
 @alone
 def test_a_healthy_volume_is_not_slower(box):
-    volume, descriptor = make(box, ("replica", "3"), 3)
-    medians = {"on": [], "off": []}
-    for value in ("on", "off") * 7:
-        volume.set("cluster.hedged-reads", value)
-        latencies(descriptor)
-        medians[value].append(statistics.median(latencies(descriptor)))
-    os.close(descriptor)
-    assert statistics.median(medians["on"]) < 1.03 * statistics.median(medians["off"]), medians
+    """Mounts of both kinds take short turns, because the speed of a machine changes within a second."""
+    volume, first = make(box, ("replica", "3"), 3)
+    os.close(first)
+    descriptors = {"on": [], "off": []}
+    for value in ("on", "off", "off", "on") * 2:
+        options = f"attribute-timeout=600,xlator-option=*replicate*.ashlar.hedged-reads={value}"
+        mount = volume.node.mount(volume.node, volume.name, options)
+        descriptors[value].append(os.open(mount / "f", os.O_RDONLY | os.O_DIRECT))
+    ratios = []
+    for _ in range(READS // 10):
+        for on, off in zip(descriptors["on"], descriptors["off"]):
+            ratios.append(statistics.median(latencies(on, 30)) / statistics.median(latencies(off, 30)))
+    for descriptor in descriptors["on"] + descriptors["off"]:
+        os.close(descriptor)
+    print(f"hedging makes a read {statistics.median(ratios) - 1:.1%} slower")
+    assert statistics.median(ratios) < 1.03
