@@ -349,6 +349,8 @@ def test_a_distant_secondary_keeps_up(box):
     trees.make_tree(session.source.path, count, bytes_max=4096)
     session.command("resume")
     began = time.monotonic()
+    wait_for("the first connection", lambda: session.status()["status"] != "Initializing...")
+    assert session.status()["status"] == "Active"
     session.wait_until_synced()
     rate = count / (time.monotonic() - began)
     time.sleep(3)

@@ -68,7 +68,11 @@ class Worker final : public Xlator {
     });
     return Void{};
   }
-  void notify(Xlator&, const Event&) override {}
+  void notify(Xlator& from, const Event& event) override {
+    if (&from == children().back() &&
+        (std::holds_alternative<ChildUp>(event) || std::holds_alternative<ChildDown>(event)))
+      is_first_connection_pending_ = false;
+  }
 
   using Xlator::fop;
   Result<Ipc::Reply> fop(Call&, Ipc& op) override {
@@ -93,8 +97,9 @@ class Worker final : public Xlator {
   /// Returns only with an error. The next session begins at the stored position. Suspends.
   Result<Void> run_session() {
     const Nanos lease_wait = lane().now() + lease_time;
-    while (!check_lease() && lane().now() < lease_wait)
+    while ((!check_lease() || is_first_connection_pending_) && lane().now() < lease_wait)
       if (this_fiber::sleep_for(poll_interval / 10) == Wake::canceled) break;
+    is_first_connection_pending_ = false;
     TRY_VOID(check_lease());
     TRY_VOID(primary_.find(Gfid::root()));
     TRY_VOID(begin());
@@ -254,6 +259,8 @@ class Worker final : public Xlator {
   Progress progress_;
   std::optional<double> scan_progress_;
   std::string fault_;
+  bool is_first_connection_pending_ =
+      true;                           ///< That takes seconds on a long link, and is no fault.
   std::uint64_t unsaved_rounds_ = 0;  ///< Rounds that began since the last one that was saved.
   Nanos lease_end_{}, next_idle_save_{};
 };
