@@ -58,9 +58,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, publ
     const Nanos start = call.client ? lane().now() : Nanos{0};
     Result<typename F::Reply> reply = profile_fop(call, op);
     if (!call.client) return reply;
-    // Every process, a daemon too, asks for virtual xattrs of the root when it connects.
-    if constexpr (AnyOf<F, Getxattr>)
-      if (op.loc.gfid().is_root()) return reply;
+    if constexpr (AnyOf<F, Lookup, Read, Write>) meter_.recognize(call);
     std::size_t bytes = 0;
     if constexpr (AnyOf<F, Read>) bytes = reply ? reply->data.size() : 0;
     if constexpr (AnyOf<F, Write>) bytes = reply ? reply->written : 0;

@@ -37,14 +37,14 @@ std::string client_process_name(std::string_view id) {
 
 }  // namespace
 
-TrafficMeter::Process& TrafficMeter::process_of(Client& client) {
+void TrafficMeter::recognize(const Call& call) {
+  Client& client = *call.client;
+  if (call.is_internal() || client.slots().get<ProcessSlot>(slot_) != nullptr) return;
   std::shared_ptr<Process>& process = client.slots().get_or_make<ProcessSlot>(slot_).process;
-  if (process != nullptr) return *process;
   std::erase_if(processes_, [](const auto& entry) { return entry.second.expired(); });
   std::weak_ptr<Process>& known = processes_[client_process_name(client.uid())];
   process = known.expired() ? std::make_shared<Process>() : known.lock();
   known = process;
-  return *process;
 }
 
 void TrafficMeter::count(const Call& call, RequestKind kind, std::size_t bytes, Nanos start,
@@ -57,8 +57,10 @@ void TrafficMeter::count(const Call& call, RequestKind kind, std::size_t bytes, 
   ++counts.count;
   counts.total_ns += took_ns;
   counts.bytes += bytes;
-  if (call.is_internal()) return;  // heal and rebalance load the brick, but are no clients
-  Process& process = process_of(*call.client);
+  // Heal and rebalance load the brick, but are no clients.
+  const ProcessSlot* sender = call.client->slots().get<ProcessSlot>(slot_);
+  if (sender == nullptr || call.is_internal()) return;
+  Process& process = *sender->process;
   if (end - process.last_request > client_idle_time) process.counts = {};
   process.last_request = end;
   ++process.counts.requests;

@@ -27,7 +27,11 @@ class TrafficMeter {
   /// `slot` is the translator's index in the slots of a Client.
   explicit TrafficMeter(std::size_t slot) : slot_(slot) {}
 
-  /// `call` must have a client. cost  a few increments; an allocation for a client's first request
+  /// Call this for a lookup, read or write. From then on, the sender counts as a client unless the
+  /// call is internal. Other requests do not show that, because every connection makes some for
+  /// itself. cost  an allocation for a client's first request
+  void recognize(const Call& call);
+  /// `call` must have a client. cost  a few increments
   void count(const Call& call, RequestKind kind, std::size_t bytes, Nanos start, Nanos end);
   /// Ignores errors that are ordinary answers, such as ENOENT.
   void count_error(Errno code);
@@ -42,7 +46,6 @@ class TrafficMeter {
   struct ProcessSlot final : Slot {
     std::shared_ptr<Process> process;
   };
-  Process& process_of(Client& client);
 
   const std::size_t slot_;
   Traffic totals_;
