@@ -39,8 +39,8 @@ struct MountOptions {
   /// Replaces the pid in every call; negative for an internal client.
   std::optional<std::int32_t> client_pid;
   std::int64_t gid_timeout_s = 300;  ///< How long groups of a process are remembered.
-  std::uint32_t background_qlen = 64;
-  std::uint32_t congestion_threshold = 48;
+  std::uint32_t background_qlen = 256;
+  std::uint32_t congestion_threshold = 192;
   std::uint32_t max_read_bytes = 1 << 20;
   std::uint32_t attr_times_granularity_ns = 1;
   std::size_t lru_limit = 65536;  ///< Inodes that the kernel may keep unused; 0: no limit.
