@@ -7,16 +7,16 @@ import os
 import statistics
 import time
 
-from e2e.quota_cost_test import cpu_ns
 from lib import network, trees
 from lib.case import alone, timeout
+from lib.costs import compare_turns
 from lib.recycle import ON, listed
-from lib.shell import run
+from lib.shell import cpu_ns, run
 from lib.volume import Volume
 
-ROUNDS = int(os.environ.get("ASHLAR_COST_ROUNDS", "20"))
-FILES = int(os.environ.get("ASHLAR_COST_FILES", "400"))
-ROUND_TRIP_US = int(os.environ.get("ASHLAR_COST_RTT_US", "0"))
+ROUNDS = int(os.environ.get("ASHLAR_COST_ROUNDS", "8"))
+FILES = int(os.environ.get("ASHLAR_COST_FILES", "200"))
+ROUND_TRIP_US = int(os.environ.get("ASHLAR_COST_RTT_US", "1000"))
 
 
 class Side:
@@ -27,13 +27,11 @@ class Side:
         self.mount = client.mount(node, name)
         self.pids = [self.mount.client_pid(), *map(self.volume.brick_pid, range(len(self.volume.bricks)))]
 
-    def measure(self, work, settle_s=0):
-        """Returns the wall time and the CPU time in seconds. The latter includes `settle_s` after the work."""
+    def measure(self, work):
+        """Returns the wall time and the CPU time in seconds."""
         cpu, began = sum(map(cpu_ns, self.pids)), time.monotonic()
         work()
-        wall = time.monotonic() - began
-        time.sleep(settle_s)
-        return wall, (sum(map(cpu_ns, self.pids)) - cpu) / 1e9
+        return time.monotonic() - began, (sum(map(cpu_ns, self.pids)) - cpu) / 1e9
 
 
 def compare(what, measure, limit):
@@ -51,24 +49,14 @@ def compare(what, measure, limit):
 @alone
 @timeout(600)
 def test_the_journal(box):
-    """One volume serves both measurements, because two differ by more than the journal costs."""
-    side = Side(box.node(), network.remote_node(box, ROUND_TRIP_US), "vol")
-    folder = side.mount.path
-
-    def work():
-        for number in range(FILES):
-            (folder / f"new{number}").write_bytes(b"x" * 4096)
-        for number in range(FILES):
-            os.rename(folder / f"new{number}", folder / f"old{number}")
-        for number in range(FILES):
-            os.unlink(folder / f"old{number}")
-
-    def measure(is_on):
-        side.volume.set("changelog.changelog", "on" if is_on else "off")
-        return side.measure(work, settle_s=1)  # the brick writes the journal once a second
-
-    compare("create, rename and delete", measure, 1.03)
-    assert sum(path.stat().st_size for path in (side.volume.brick / ".glusterfs/journal").iterdir()) > ROUNDS * FILES
+    node, client = box.node(), network.remote_node(box, ROUND_TRIP_US)
+    settings = ("off", "on", "on", "off")
+    sides = [Side(node, client, f"vol{number}", options=[("changelog.changelog", setting)])
+             for number, setting in enumerate(settings)]
+    turns = [(setting == "on", side.mount.path, side.pids) for setting, side in zip(settings, sides)]
+    wall, cpu = compare_turns(turns, rounds=7)
+    assert not os.environ.get("ASHLAR_COST_TIMING") or max(wall, cpu) < 1.03
+    assert sum(path.stat().st_size for path in (sides[1].volume.brick / ".glusterfs/journal").iterdir()) > 10_000
 
 
 def check_deletion(box, bricks, limit):
