@@ -3,6 +3,7 @@
 import json
 import mmap
 import os
+import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -83,13 +84,18 @@ def test_rules_are_set_replaced_and_removed(box):
 @alone
 def test_a_limit_holds_on_the_host_of_the_brick_and_spares_other_users(box):
     volume, mount = make(box)
-    before = read_rate(mount, 1001)
     qos(volume, "set", "uid", "1000", "iops", "500")
     wait_for("the rule", lambda: rules(volume, "status"))
-    with ThreadPoolExecutor(2) as pool:
-        limited, other = pool.submit(read_rate, mount, 1000, 100), pool.submit(read_rate, mount, 1001)
-        status = rules(volume, "status")[0]
-    assert 450 <= limited.result() <= 550 and other.result() >= 0.8 * before, (limited.result(), other.result())
+    shares = []
+    for _ in range(3):
+        undisturbed = read_rate(mount, 1001)
+        with ThreadPoolExecutor(2) as pool:
+            limited, other = pool.submit(read_rate, mount, 1000, 100), pool.submit(read_rate, mount, 1001)
+            status = rules(volume, "status")[0]
+        assert 450 <= limited.result() <= 550, limited.result()
+        shares.append(other.result() / undisturbed)
+    print("the other user keeps", *(f"{share:.0%}" for share in shares))
+    assert statistics.median(shares) >= 0.8
     assert status["delayedPercent"] > 50, status
     assert sum(metrics(volume.node)["ashlar_qos_delayed_total"].values()) > 0
 
