@@ -129,7 +129,9 @@ class SmallFiles:
     def run(self, contender, options, wanted):
         files = options.sizes.small_1 if self.threads == 1 else options.sizes.small_8
         for row, phase, is_cold, is_needed in self.steps:
-            if row not in wanted and not is_needed:
+            # A warm row needs the cold one before it.
+            warms_up = is_cold and any(other in wanted for other, same, *_ in self.steps if same == phase)
+            if row not in wanted and not is_needed and not warms_up:
                 continue
             if is_cold:
                 contender.remount()
