@@ -1,15 +1,19 @@
-"""The speed that block checksums leave to direct random writes, which pay the most for them."""
+"""The speed that block checksums and network checksums leave."""
 
 import json
+import os
 import random
 import statistics
 
+from lib import network
 from lib.bitrot import enable
 from lib.case import alone, timeout
+from lib.costs import compare_turns
 from lib.disks import DiskVolume
 from lib.shell import cpu_ns, run
 
 FILE_MIB, WRITES, ROUNDS = 64, 1024, 21
+STREAM_MIB, BLOCK = 16, random.randbytes(1 << 20)
 
 
 def measure(sides, depth):
@@ -49,3 +53,43 @@ def test_direct_random_writes_keep_most_of_their_speed(box):
         sides[name] = (path, volume.brick_pid())
     ratios = [measure(sides, depth) for depth in (1, 16)]
     assert min(ratios) >= 0.9, ratios
+
+
+def stream(folder):
+    """Overwrites a file and reads it back, past the client's caches."""
+    descriptor = os.open(folder / "stream", os.O_RDWR | os.O_CREAT)
+    for number in range(STREAM_MIB):
+        os.pwrite(descriptor, BLOCK, number << 20)
+    os.fsync(descriptor)
+    os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+    assert all(os.pread(descriptor, 1 << 20, number << 20) == BLOCK for number in range(STREAM_MIB))
+    os.close(descriptor)
+
+
+def wall_time_ratios(box, switch):
+    """For small files and for streams. `switch` turns the feature of a new volume on or off."""
+    node, client = box.node(), network.remote_node(box, 1000)
+    sides = []
+    for number, is_on in enumerate((False, True, True, False)):
+        volume = DiskVolume.on_disks(node, "single", name=f"vol{number}")
+        switch(volume, is_on)
+        mount = client.mount(node, volume.name)
+        stream(mount.path)
+        sides.append((is_on, mount.path, (volume.brick_pid(), mount.client_pid())))
+    return compare_turns(sides, rounds=5, turns=4)[0], compare_turns(sides, stream, rounds=9, turns=4)[0]
+
+
+@alone
+@timeout(300)
+def test_block_checksums_leave_most_of_the_speed(box):
+    small, streams = wall_time_ratios(box, lambda volume, is_on: is_on and enable(volume))
+    assert 1 / small >= 0.9 and 1 / streams >= 0.85
+
+
+@alone
+@timeout(300)
+def test_network_checksums_cost_little(box):
+    small, streams = wall_time_ratios(
+        box, lambda volume, is_on: volume.set("network.checksums", "on" if is_on else "off"))
+    # The simulated link has no bandwidth limit, so a stream pays all the CPU time of the checksums.
+    assert small <= 1.05 and streams <= 1.15

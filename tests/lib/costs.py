@@ -1,4 +1,4 @@
-"""Compares the cost of small-file work on volumes with and without a feature."""
+"""Compares the cost of some work on volumes with and without a feature."""
 
 import os
 import statistics
@@ -6,7 +6,7 @@ import time
 
 from lib.shell import cpu_ns
 
-FILES, TURNS = 20, 15
+FILES = 20
 
 
 def create_rename_and_delete(folder):
@@ -18,13 +18,13 @@ def create_rename_and_delete(folder):
         os.unlink(folder / f"old{number}")
 
 
-def _turn(folder, pids):
+def _turn(work, folder, pids):
     cpu, began = sum(map(cpu_ns, pids)), time.monotonic_ns()
-    create_rename_and_delete(folder)
+    work(folder)
     return time.monotonic_ns() - began, sum(map(cpu_ns, pids)) - cpu
 
 
-def compare_turns(sides, rounds=15):
+def compare_turns(sides, work=create_rename_and_delete, rounds=15, turns=15):
     """Returns the median ratios of the wall time and of the CPU time, and prints them.
 
     `sides` lists (whether the feature is on, folder, pids). Two equal volumes differ by a few percent, so there should
@@ -33,10 +33,10 @@ def compare_turns(sides, rounds=15):
     """
     ratios = []
     for _ in range(rounds):
-        turns = {False: [], True: []}
-        for is_on, folder, pids in sides * TURNS:
-            turns[is_on].append(_turn(folder, pids))
-        ratios.append([sum(on) / sum(off) for on, off in zip(zip(*turns[True]), zip(*turns[False]))])
+        times = {False: [], True: []}
+        for is_on, folder, pids in sides * turns:
+            times[is_on].append(_turn(work, folder, pids))
+        ratios.append([sum(on) / sum(off) for on, off in zip(zip(*times[True]), zip(*times[False]))])
     wall, cpu = map(statistics.median, zip(*ratios))
-    print(f"the feature adds {wall - 1:.1%} to the wall time and {cpu - 1:.1%} to the CPU time")
+    print(f"{work.__name__}: the feature adds {wall - 1:.1%} to the wall time and {cpu - 1:.1%} to the CPU time")
     return wall, cpu
