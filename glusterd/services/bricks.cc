@@ -81,10 +81,11 @@ Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>
 }
 
 Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool force) {
-  BrickProcess& process = process_of(volume, brick);
   held_.erase({volume.name, brick_name(brick)});
   failed_.erase({volume.name, brick_name(brick)});
+  // At the end of the restore, follow() starts the brick only if it has no process yet.
   TRY_VOID(check_is_restored(volume, brick));
+  BrickProcess& process = process_of(volume, brick);
   if (process.adopt()) return Void{};
   if (gate_ && !gate_(volume)) {
     held_.insert({volume.name, brick_name(brick)});
