@@ -113,6 +113,13 @@ bool is_process_alive(pid_t pid) {
   return state != 'Z' && state != 'X';
 }
 
+bool is_process_exiting(pid_t pid) {
+  if (is_process_alive(pid)) return false;
+  const Result<std::vector<std::string>> threads =
+      list_directory(fmt::format("/proc/{}/task", pid));
+  return threads && threads->size() > 1;
+}
+
 std::vector<std::string> process_arguments(pid_t pid) {
   std::vector<std::string> words;
   const Result<std::string> text = read_file(fmt::format("/proc/{}/cmdline", pid));

@@ -23,6 +23,10 @@ std::optional<pid_t> read_pid_file(const std::string& path);
 /// Whether the process exists and is no zombie. Blocks briefly.
 bool is_process_alive(pid_t pid);
 
+/// Whether the process has ended except for a thread that is still in a system call, such as a
+/// sync. It keeps its files and their locks until then. Blocks briefly.
+bool is_process_exiting(pid_t pid);
+
 /// The process's command line; empty if the process is gone. Blocks briefly.
 std::vector<std::string> process_arguments(pid_t pid);
 

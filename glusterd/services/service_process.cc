@@ -21,6 +21,7 @@ constexpr Nanos start_wait = seconds(60);  // a brick may first have to repair i
 constexpr Nanos connect_wait = seconds(5);
 constexpr Nanos terminate_wait = seconds(2);
 constexpr Nanos end_wait = seconds(5);
+constexpr Nanos exit_wait = seconds(15);
 constexpr Nanos end_poll = milliseconds(10);
 
 // FNV-1a. The socket name only has to be short and stable across restarts.
@@ -74,6 +75,12 @@ bool ServiceProcess::adopt() {
 }
 
 Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
+  // A predecessor that was killed may still hold the lock of the pid file.
+  const std::optional<pid_t> previous = offload([&] { return read_pid_file(service_.pid_file); });
+  const Nanos deadline = lane_.now() + exit_wait;
+  while (previous && lane_.now() < deadline &&
+         offload_brief([&] { return is_process_exiting(*previous); }))
+    if (this_fiber::sleep_for(end_poll) == Wake::canceled) return fail(Errno::canceled, "glusterd");
   std::vector<std::string> words = command;
   if (log_sink::uses_local_time()) words.emplace_back("--localtime-logging");
   TRY(const int status, offload([&]() -> Result<int> {

@@ -4,11 +4,14 @@ import errno
 import os
 import shutil
 import signal
+import threading
+from pathlib import Path
 
 from lib.case import expect_errno, only_ashlar, quick
+from lib.disks import DiskVolume
 from lib.gfapi_client import GfapiClient
 from lib.mount import Mount
-from lib.shell import is_alive, wait_for
+from lib.shell import is_alive, run, wait_for
 from lib.snapshots import take
 from lib.volume import Volume
 
@@ -205,6 +208,28 @@ def test_shutdown_stops_the_daemons_of_optional_features(box):
     node.kill_glusterd(signal.SIGTERM)
     assert stop_bricks(node).returncode == 0
     assert node.pids("glusterfs") + node.pids("glusterfsd") == []
+
+
+def test_a_brick_starts_after_its_predecessor_was_killed_in_a_system_call(box):
+    node = box.node()
+    only_ashlar(node, "does not wait")
+    volume = DiskVolume.on_disks(node, "single")
+    mount, disk, pid = node.mount(node, volume.name), volume.disks[0].path, volume.brick_pid()
+    (mount / "file").write_bytes(b"x")
+
+    def states():
+        return [stat.read_text().rpartition(")")[2].split()[0] for stat in Path(f"/proc/{pid}/task").glob("*/stat")]
+
+    run(["fsfreeze", "--freeze", disk])
+    thaw = threading.Timer(2, run, [["fsfreeze", "--unfreeze", disk]])
+    try:
+        node.gluster("health", check=False)  # its probe of the disk blocks a thread other than the first
+        assert "D" in states()
+        volume.kill_brick()
+    finally:
+        thaw.start()
+    volume.start("force")
+    thaw.join()
 
 
 def test_shutdown_kills_a_brick_that_does_not_stop(box):
