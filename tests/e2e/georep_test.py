@@ -93,7 +93,7 @@ def test_the_commands_of_a_session(box):
 
 def state_of(node):
     """The `key: value` lines of get-state."""
-    lines = node.file(node.gluster("get-state").stdout.split()[-1]).read_text().splitlines()
+    lines = node.file(node.gluster("get-state", "odir", "/run").stdout.split()[-1]).read_text().splitlines()
     return dict(line.split(": ", 1) for line in lines if ": " in line)
 
 

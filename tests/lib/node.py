@@ -1,5 +1,6 @@
 """A node: one machine's worth of private state (mounts, address, host name) inside a sandbox."""
 
+import glob
 import os
 import signal
 import subprocess
@@ -106,7 +107,8 @@ class Node:
         """Kills the management daemon and waits until it is gone; bricks go on."""
         pid = self.glusterd_pid()
         os.kill(pid, signum)
-        wait_for("glusterd's end", lambda: not is_alive(pid))
+        # Its pid file stays locked until its last thread has left the kernel.
+        wait_for("glusterd's end", lambda: not is_alive(pid) and len(glob.glob(f"/proc/{pid}/task/*")) <= 1)
 
     def gluster(self, *words, check=True, stdin="", timeout_s=130, options=("--mode=script",)):
         """Runs the operator's command; returns the CompletedProcess."""
