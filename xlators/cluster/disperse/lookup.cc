@@ -272,6 +272,7 @@ Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
   if (!group_.is_enough(group_.up())) return raise(Errno::notconn);
   if (op.loc.is_named() && op.loc.parent && is_private(*op.loc.parent, op.loc.name))
     return raise(Errno::noent);
+  if (cluster::is_hidden_by_gfid(group_, call, op.loc)) return raise(Errno::noent);
   if (is_known_absent(call, op)) return raise(Errno::noent);
   if (may_use_subset(call, op))
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);

@@ -74,8 +74,8 @@ std::size_t prefer_linkto(const Answers<Lookup>& answers, ChildSet having, std::
 }  // namespace
 
 bool Replicate::is_hidden(const Inode& parent, std::string_view entry, const Call& call) const {
-  if (!parent.is_root() || call.pid == pids::gsyncd) return false;
-  if (entry == landfill) return true;
+  if (!parent.is_root()) return false;
+  if (entry == landfill) return call.pid != pids::gsyncd;
   const bool is_healer = call.pid == pids::self_heal || call.pid == pids::heal_info;
   if (!is_healer) return entry.starts_with(anonymous_prefix);
   return !group_.options().volume_id.empty() &&
@@ -83,7 +83,8 @@ bool Replicate::is_hidden(const Inode& parent, std::string_view entry, const Cal
 }
 
 bool Replicate::is_hidden(const Loc& loc, const Call& call) const {
-  return loc.is_named() && loc.parent && is_hidden(*loc.parent, loc.name, call);
+  return cluster::is_hidden_by_gfid(group_, call, loc) ||
+         (loc.is_named() && loc.parent && is_hidden(*loc.parent, loc.name, call));
 }
 
 /// The lookup that is sent to the children.

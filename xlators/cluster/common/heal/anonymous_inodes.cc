@@ -19,6 +19,11 @@ std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group) {
   return gfid;
 }
 
+bool is_hidden_by_gfid(const ChildGroup& group, const Call& call, const Loc& loc) {
+  if (call.pid == pids::self_heal || call.pid == pids::heal_info) return false;
+  return (loc.is_named() ? loc.pargfid() : loc.gfid()) == anonymous_directory_gfid(group);
+}
+
 Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
   const auto found =
       group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().root(), name())});

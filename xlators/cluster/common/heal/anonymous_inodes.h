@@ -10,6 +10,9 @@ namespace ashlar::cluster {
 /// The gfid of the hidden directory, which differs from the group's anonymous_id() in one bit.
 /// Empty if that is not a UUID.
 std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group);
+/// Whether `loc` is that directory, by gfid, or a name in it. Lookups must not reveal these to
+/// distribute, which would take such a name for the directory's real one and move all copies there.
+bool is_hidden_by_gfid(const ChildGroup& group, const Call& call, const Loc& loc);
 
 /// A hidden directory on each brick, in which heal keeps objects that lost their name there. Most
 /// of them were only renamed while the brick was down, and soon get their new name. If heal removed
