@@ -46,7 +46,7 @@ def assert_tree(what, expected, folder):
 @timeout(SECONDS * 3 + 600)
 def test_volume_snapshots_and_secondary_equal_the_model(box):
     primary = {"form": ("replica", "3"), "bricks": BRICKS, "options": OPTIONS}
-    session = Session.between_new_sites(box, primary, {"form": ("disperse", "3"), "bricks": 3})
+    session = Session.between_new_sites(box, primary, {"form": ("disperse", "3"), "bricks": 3, "options": recycle.ON})
     volume, node = session.primary, session.primary.node
     node.gluster("volume", "bitrot", volume.name, "enable")
     quota(volume, "enable")
