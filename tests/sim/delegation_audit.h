@@ -8,6 +8,7 @@
 
 #include "core/xlator.h"
 #include "protocol/delegation.h"
+#include "protocol/listing_keys.h"
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {
@@ -94,9 +95,11 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
     if constexpr (LocFop<F>) access.objects.push_back(op.loc.pargfid());
     if constexpr (AnyOf<F, Rename, Link>) access.objects.push_back(op.to.pargfid());
     if (!is_exempt) ledger->passed(call, access);
+    const bool lists_gfids =
+        std::same_as<F, Readdirp> || op.xdata.contains(listing_keys::gfids_only);
     Result<typename F::Reply> reply = next(call, op);
-    if constexpr (std::same_as<F, Readdirp>)
-      if (reply && call.id == 0 && !op.fd->is_anonymous())
+    if constexpr (AnyOf<F, Readdir, Readdirp>)
+      if (reply && lists_gfids && call.id == 0 && !op.fd->is_anonymous())
         ledger->listed(op.fd->gfid(), op.offset == 0, reply->entries);
     return reply;
   }
