@@ -278,6 +278,8 @@ void Worker::look() {
   const bool is_dispersed = shape.redundancy > 0;
   const bool may_miscount = is_dispersed && shape.has_links;
   const bool may_have_old_name = !is_dispersed && shape.replica > 1 && !cluster_.is_calm;
+  // A deletion that failed for lack of bricks can leave the file a second name in the recycle bin.
+  const bool may_be_in_bin = is_dispersed && shape.has_bin;
   const auto fits = [&](const State& state) {
     const Object* object = state.find(path);
     if (!object || state.names.at(path) != stat.gfid || object->is_dir != stat.is_dir() ||
@@ -286,7 +288,7 @@ void Worker::look() {
     return object->is_dir || object->is_link ||
            ((stat.size == object->blocks * block_bytes() || may_see_discarded_data()) &&
             (may_miscount || stat.nlink == state.links(stat.gfid) ||
-             (may_have_old_name && stat.nlink == state.links(stat.gfid) + 1)));
+             ((may_have_old_name || may_be_in_bin) && stat.nlink == state.links(stat.gfid) + 1)));
   };
   domain_->seen(fits, fmt::format("{} sees {} {} mode {:o} size {} links {}", user_, path,
                                   stat.gfid.text().substr(0, 8), stat.mode, stat.size, stat.nlink));
