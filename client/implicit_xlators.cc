@@ -24,6 +24,12 @@ std::string implicit_name(const GraphSpec& spec, const XlatorSpec& anchor, std::
   return name;
 }
 
+/// Clients, the server's auth options and --xlator-option all know an exported translator by name.
+bool is_exported(const GraphSpec& spec, const XlatorSpec& one) {
+  const XlatorSpec* server = find_type(spec, "protocol/server");
+  return server != nullptr && std::ranges::count(server->children, one.name) > 0;
+}
+
 /// Quota is configured through the two translators with which GlusterFS implements it.
 std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const GraphSpec& spec,
                                             const Arguments&) {
@@ -125,6 +131,7 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
   for (const ImplicitXlator& rule : rules) {
     const XlatorSpec* found = find_type(spec, rule.anchor_type);
     if (!found || find_type(spec, rule.type)) continue;
+    if (rule.place == ImplicitXlator::Place::above && is_exported(spec, *found)) continue;
     std::optional<OptionMap> options = rule.options(*found, spec, arguments);
     if (!options) continue;
     XlatorSpec added{.name = implicit_name(spec, *found, rule.type),

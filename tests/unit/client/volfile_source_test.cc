@@ -354,17 +354,28 @@ TEST(ImplicitXlators, StandNextToTheirAnchorIfTheGraphNeedsThem) {
     return std::optional<OptionMap>();
   };
   const ImplicitXlator rules[] = {{"x/low", above, "storage/posix", always},
-                                  {"x/high", below, "protocol/server", always},
-                                  {"x/low", above, "protocol/server", always},
+                                  {"x/high", below, "features/locks", always},
+                                  {"x/low", above, "features/locks", always},
                                   {"x/unwanted", above, "storage/posix", never},
                                   {"x/unanchored", above, "cluster/distribute", always}};
   GraphSpec spec = {{"v-posix", "storage/posix", {}, {}},
-                    {"v-server", "protocol/server", {}, {"v-posix"}}};
+                    {"v-locks", "features/locks", {}, {"v-posix"}}};
   add_implicit_xlators(spec, Arguments{}, rules);
   EXPECT_EQ(spec, (GraphSpec{{"v-posix", "storage/posix", {}, {}},
                              {"v-low", "x/low", {{"key", "value"}}, {"v-posix"}},
                              {"v-high", "x/high", {{"key", "value"}}, {"v-low"}},
-                             {"v-server", "protocol/server", {}, {"v-high"}}}));
+                             {"v-locks", "features/locks", {}, {"v-high"}}}));
+}
+
+TEST(ImplicitXlators, DoNotReplaceTheTranslatorThatAServerExports) {
+  for (const char* type : {"features/index", "performance/write-behind"}) {
+    GraphSpec spec = {{"disk", "storage/posix", {}, {}},
+                      {"locks", "features/locks", {}, {"disk"}},
+                      {"brick", type, {}, {"locks"}},
+                      {"server", "protocol/server", {}, {"brick"}}};
+    add_implicit_xlators(spec, Arguments{});
+    EXPECT_EQ(spec.back().children, std::vector<std::string>{"brick"}) << type;
+  }
 }
 
 TEST(GraphSpecOf, NamesTheFileAndLineOfAMistake) {
