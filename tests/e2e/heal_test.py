@@ -6,7 +6,7 @@ import time
 from xml.etree import ElementTree
 
 from lib import copies
-from lib.case import quick, timeout
+from lib.case import only_ashlar, quick, timeout
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -134,6 +134,31 @@ def test_split_brains_are_ended_by_the_operator(box):
     ):
         expect(volume, (by, *words), code, f"{text}\nVolume heal failed.\n")
     assert heal(volume, "info", by).stdout.count("in split-brain: 0") == 2
+
+
+def heals_when_switched_on(box, form, option):
+    volume = Volume.create(box.node(), form=form, bricks=3, options=[(option, "off")])
+    only_ashlar(volume, "may wait for its next periodic sweep")
+    mount = volume.node.mount(volume.node, volume.name, MOUNT_OPTIONS)
+    volume.kill_brick(index=1)
+    (mount / "f").write_text("text")
+    mount.unmount()
+    volume.start("force")
+    time.sleep(12)  # the daemon also sweeps 10 s after its start, and when the brick connects
+    assert not (volume.bricks[1] / "f").exists()
+    volume.set(option, "on")
+    wait_for("a clean index", lambda: heal(volume, "info").stdout.count("entries: 0") == 3)
+    assert (volume.bricks[1] / "f").exists()
+
+
+@timeout(120)
+def test_replicas_heal_when_the_daemon_is_switched_on(box):
+    heals_when_switched_on(box, ("replica", "3"), "cluster.self-heal-daemon")
+
+
+@timeout(120)
+def test_fragments_heal_when_the_daemon_is_switched_on(box):
+    heals_when_switched_on(box, ("disperse", "3", "redundancy", "1"), "cluster.disperse-self-heal-daemon")
 
 
 def test_the_favorite_copy_wins_by_policy(box):

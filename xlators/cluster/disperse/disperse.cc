@@ -45,8 +45,10 @@ void Disperse::fini() {
 
 Result<Void> Disperse::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
+  const HealWork::Policy before = healer_.heal_policy();
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
+  daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
   return Void{};
 }

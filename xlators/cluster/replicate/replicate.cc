@@ -71,8 +71,10 @@ void Replicate::fini() {
 Result<Void> Replicate::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
   TRY_VOID(refuse_unbuilt(name(), fresh));
+  const HealWork::Policy before = healer_.heal_policy();
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
+  daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
   return Void{};
 }

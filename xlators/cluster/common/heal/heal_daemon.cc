@@ -33,6 +33,11 @@ void HealDaemon::wake() {
   woken_.notify_all();
 }
 
+void HealDaemon::follow_policy(const HealWork::Policy& before) {
+  const HealWork::Policy now = work_.heal_policy();
+  if (now.is_enabled && (!before.is_enabled || now.timeout_s != before.timeout_s)) wake();
+}
+
 void HealDaemon::wake_fully() {
   ++full_wakes_;
   woken_.notify_all();

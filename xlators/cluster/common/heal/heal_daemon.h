@@ -88,6 +88,8 @@ class HealDaemon {
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
+  /// Starts an index sweep if the daemon has been switched on or has another interval than `before`.
+  void follow_policy(const HealWork::Policy& before);
   /// Starts a full crawl.
   void wake_fully();
   /// Heals the objects in the child's index, once. Returns the number of objects healed. Suspends.
