@@ -81,18 +81,32 @@ Json node_health(const ClusterState& state, const std::vector<PoolMember>& membe
           {"free_bytes", free_bytes}};
 }
 
+/// For a node that knows no leader. `peer recover` is no remedy while most nodes are running.
+Problem quorum_problem(const std::vector<PoolMember>& members) {
+  const auto answered = std::ranges::count_if(
+      members, [](const PoolMember& member) { return member.report.has_value(); });
+  if (2 * answered > std::ssize(members))
+    return {.severity = Severity::critical,
+            .topic = "quorum",
+            .text = "this node knows no leader of the pool, so it cannot change the configuration",
+            .remedy =
+                "An election takes a few seconds. If this lasts longer, run 'gluster doctor' "
+                "and read glusterd.log on each node"};
+  return {
+      .severity = Severity::critical,
+      .topic = "quorum",
+      .text = "this node reaches no majority of the pool, so it cannot change the configuration",
+      .remedy =
+          "Run 'gluster health' on another node, and bring the nodes back. If they are "
+          "lost for good, see 'gluster peer recover'"};
+}
+
 }  // namespace
 
 Json pool_report(const ClusterState& state, const std::vector<PoolMember>& members,
                  bool has_majority) {
   std::vector<Problem> problems;
-  if (!has_majority)
-    problems.push_back(
-        {.severity = Severity::critical,
-         .topic = "quorum",
-         .text = "this node reaches no majority of the pool, so it cannot change the configuration",
-         .remedy = "Run 'gluster health' on another node, and bring the nodes back. If they are "
-                   "lost for good, see 'gluster peer recover'"});
+  if (!has_majority) problems.push_back(quorum_problem(members));
   Json nodes = Json::array(), volumes = Json::array(), listed = Json::array();
   std::uint64_t size_bytes = 0, free_bytes = 0;
   for (const PoolMember& member : members) {

@@ -134,6 +134,7 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
         return [brick["state"] for brick in health(nodes[0])[1]["volumes"][0]["sets"][0]["bricks"]]
 
     wait_for("three bricks", lambda: states() == ["online"] * 3, poll_s=0.5)
+    wait_for("the election", lambda: health(nodes[0])[1]["has_majority"], poll_s=0.5)
     assert "it runs an older release" in nodes[0].gluster("health").stdout
     Volume(nodes[1], volume.name, volume.bricks[1]).kill_brick()
     wait_for("the dead brick", lambda: states() == ["online", "offline", "online"], poll_s=0.5)

@@ -93,6 +93,17 @@ TEST(PoolReport, BlamesALostNodeAndNotItsBricks) {
   EXPECT_EQ(pool.report(false)["verdict"], "critical");
 }
 
+TEST(PoolReport, AdvisesRecoveryOnlyIfMostNodesDoNotAnswer) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  const auto advises_recovery = [&] {
+    return pool.report(false)["problems"].dump().contains("peer recover");
+  };
+  pool.members[2].report = fail(Errno::notconn);
+  EXPECT_FALSE(advises_recovery());
+  pool.members[1].report = fail(Errno::notconn);
+  EXPECT_TRUE(advises_recovery());
+}
+
 TEST(PoolReport, TrustsAnInspectionMoreThanTheIndex) {
   ReportedPool pool(VolumeType::replicate, 3);
   pool.brick_on(0).heal_pending = pool.brick_on(1).heal_pending = 7;
