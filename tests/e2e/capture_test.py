@@ -105,6 +105,11 @@ def test_a_snapshot_on_xfs_shares_the_data(box):
 
 
 @timeout(600)
+def test_a_snapshot_on_btrfs_shares_the_data(box):
+    assert attributes_and_holes_survive(box, "btrfs") < 20
+
+
+@timeout(600)
 def test_a_snapshot_on_ext4_keeps_holes(box):
     assert attributes_and_holes_survive(box, "ext4") < IMAGE_MIB + 20
 
@@ -143,6 +148,11 @@ def writers_go_on(box, file_system):
 @timeout(1800)
 def test_writers_go_on_during_a_snapshot_on_xfs(box):
     writers_go_on(box, "xfs")
+
+
+@timeout(1800)
+def test_writers_go_on_during_a_snapshot_on_btrfs(box):
+    writers_go_on(box, "btrfs")
 
 
 @timeout(1800)
