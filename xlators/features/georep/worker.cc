@@ -259,8 +259,8 @@ class Worker final : public Xlator {
   Progress progress_;
   std::optional<double> scan_progress_;
   std::string fault_;
-  bool is_first_connection_pending_ =
-      true;                           ///< That takes seconds on a long link, and is no fault.
+  /// The first connection takes seconds on a long link, which is not a fault.
+  bool is_first_connection_pending_ = true;
   std::uint64_t unsaved_rounds_ = 0;  ///< Rounds that began since the last one that was saved.
   Nanos lease_end_{}, next_idle_save_{};
 };
