@@ -21,7 +21,7 @@ def _rebalance_under(box, server, client):
     (mounts[1] / "many").mkdir()
     make_tree(mounts[1] / "many", 600)
     expected = manifest(mounts[1] / "many")
-    worker = Worker(mounts[0] / "work", 1, only_writes=True)
+    worker = Worker(mounts[0] / "work", 1, only_writes=True, chmods=client is box.ours)
     add_brick(volume)
     volume.node.gluster("volume", "rebalance", volume.name, "start", "force")
     done = wait_until_theirs_is_done(volume, "rebalance", volume.name)
@@ -46,8 +46,8 @@ def test_their_appends_come_once_while_files_move_again_and_again(box):
     volume = Volume.create(box.node(box.ours), bricks=2)
     volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
     mount = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name)
-    worker = Worker(mount / "work", 1, only_writes=True)
-    worker.changes = [worker.overwrite, worker.append]  # its chmod can revive a source (docs/internals/migration.md)
+    # Its chmod can revive a source (docs/reference/limits.md).
+    worker = Worker(mount / "work", 1, only_writes=True, chmods=False)
     for _ in range(8):
         add_brick(volume)
         volume.node.gluster("volume", "rebalance", volume.name, "start", "force")

@@ -3,6 +3,7 @@
 import multiprocessing
 import os
 import random
+import time
 import traceback
 
 from lib import trees
@@ -49,12 +50,15 @@ class Worker(Client):
     """Changes files of its own in a new folder. Names of one file share their content.
 
     only_writes  it neither renames, links, removes nor shortens files
+    chmods       it changes their modes
     """
 
-    def __init__(self, folder, seed, only_writes=False):
+    def __init__(self, folder, seed, only_writes=False, chmods=True):
         folder.mkdir()
         self.folder, self.rng, self.known = folder, random.Random(seed), {}
-        self.changes = [self.overwrite, self.overwrite, self.append, self.set_mode]
+        self.changes = [self.overwrite, self.overwrite, self.append]
+        if chmods:
+            self.changes.append(self.set_mode)
         if not only_writes:
             self.changes += [self.rename, self.link, self.remove, self.cut]
         super().__init__()
@@ -65,7 +69,16 @@ class Worker(Client):
         change(name)
         for touched in {name, self.other} & self.known.keys():
             found = (self.folder / touched).read_bytes()
-            assert found == self.known[touched], f"{touched} after {change.__name__} of {name}, {self.other}"
+            assert found == self.known[touched], (
+                f"{touched} after {change.__name__} of {name}, {self.other}: {self._difference(touched, found)}")
+
+    def _difference(self, name, found):
+        """Tells a stale read from lost or repeated data."""
+        wanted = self.known[name]
+        same = len(os.path.commonprefix([found, bytes(wanted)]))
+        time.sleep(2)  # for the client's caches to expire
+        later = "right" if (self.folder / name).read_bytes() == wanted else "still wrong"
+        return f"{len(found)} bytes instead of {len(wanted)}, equal up to {same}; {later} two seconds later"
 
     def _any_name(self):
         self.other = None
