@@ -4,7 +4,7 @@ import os
 import time
 
 from lib.browser import Browser
-from lib.case import timeout
+from lib.case import alone, timeout
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import SHOW_WITHIN_S, FaultyPool, health, open_monitoring_port
 from lib.shell import wait_for
@@ -45,6 +45,7 @@ def test_each_fault_shows_on_the_page_and_clears(box):
         wait_for("the notice", lambda: page.count("#failure:not([hidden])") == 1)
 
 
+@alone
 @timeout(600)
 def test_a_large_pool_loads_quickly_and_names_stay_text(box):
     nodes = make_pool(box, 3)

@@ -107,7 +107,7 @@ def test_connections_that_said_something_once_are_bounded(box):
         grown = resident_mib(node.glusterd_pid()) - before
         assert node.gluster("volume", "list").returncode == 0
     print(f"{count} connections, {grown:.0f} MiB more")
-    assert grown < 60
+    assert grown * 1024 / count < 64, "KiB for each connection; 20 to 35 are usual"
 
 
 @timeout(200)

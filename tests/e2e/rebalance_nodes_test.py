@@ -30,6 +30,7 @@ class Grown:
         make_tree(self.mount / "tree", files, bytes_max=2000)
         self.expected = manifest(self.mount / "tree")
         self.volume.set("cluster.rebal-throttle", "lazy")
+        self.volume.set("qos.background-share", "100")  # yielding to the worker would take four times as long
         self.added = []
         for node in self.nodes if form else self.nodes[2:]:
             self.volume.bricks.append(box.new_store(kind="dir") / "brick")

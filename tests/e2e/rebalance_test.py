@@ -200,6 +200,7 @@ def test_clients_notice_nothing_of_movers_that_die(box):
     """The volume grows by a brick and gives up its oldest one, until the process was killed often enough."""
     volume = Volume.create(box.node(), bricks=2)
     only_ashlar(volume, "loses track of files that move while they are used")
+    volume.set("qos.background-share", "100")  # yielding to the clients would take four times as long
     mounts = [volume.node.mount(volume.node, volume.name, "acl") for _ in range(2)]
     tree = mounts[0] / "tree"
     tree.mkdir()

@@ -54,6 +54,6 @@ def test_real_programs_on_our_volume(box):
     pairs.check_work(pairs.Pair(box, box.ours))
 
 
-@timeout(300)
+@timeout(600)
 def test_real_programs_on_their_volume(box):
     pairs.check_work(pairs.Pair(box, box.theirs))

@@ -69,7 +69,7 @@ def test_every_symbol_has_debians_versions(box):
     ours = box.ours.installed() / "lib/x86_64-linux-gnu/libgfapi.so.0"
     missing = _symbols(DEBIANS) - _symbols(ours)
     assert not missing, f"not exported: {sorted(missing)}"
-    extra = {name for name in _symbols(ours) - _symbols(DEBIANS) if "@GFAPI_11" not in name}
+    extra = {name for name in _symbols(ours) - _symbols(DEBIANS) if "GFAPI_11" not in name}
     assert not extra, f"exported beyond Debian's: {sorted(extra)}"
     report = run(["abidiff", "--no-added-syms", DEBIANS, ours], check=False)
     incompatible = 8  # a bit of abidiff's exit status

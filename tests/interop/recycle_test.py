@@ -23,8 +23,8 @@ def test_what_samba_deletes_is_kept(box):
 
 def test_their_client_mounts_and_cannot_add_to_the_bin(box):
     volume, ours = box.mounted_volume("acl", ON)
+    ours.path.chmod(0o777)  # before their client can cache the old mode
     theirs = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name, MOUNT_OPTIONS)
-    ours.path.chmod(0o777)
     with User(1000).acting():
         for mount, name in ((ours, "kept"), (theirs, "lost")):
             (mount / name).write_text(name)
