@@ -361,12 +361,15 @@ def test_a_distant_secondary_keeps_up(box):
 
 
 def test_the_recycle_bin_survives_a_fail_over(box):
-    session = Session.between_new_sites(box, {"options": ON}, {"options": ON}, start=False)
+    session = Session.between_new_sites(box, {"options": ON}, {}, start=False)
     (session.source / "file").write_text("data")
     (session.source / "file").unlink()
     session.set_up()
     session.wait_until_synced()
     session.command("stop")
+    refused = gluster(session.secondary, "promote", check=False)
+    assert refused.returncode != 0 and "features.recycle-days" in refused.stderr, refused
+    session.secondary.set("features.recycle-days", "7")
     gluster(session.secondary, "promote")
     session.unmount()
     target = session.target
