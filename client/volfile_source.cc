@@ -164,6 +164,9 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
     is_refused_ = !has_text_;
     const char* remedy = reply.op_errno == EACCES
                              ? "it contains credentials, which only root on that server gets"
+                         : arguments_.volfile_id.contains("snaps/")
+                             ? "check the name with \"gluster snapshot list\" there, and run "
+                               "\"gluster snapshot activate\" if it is not active"
                              : "\"gluster volume list\" there shows its volumes";
     return fail(static_cast<Errno>(reply.op_errno), "glusterd",
                 fmt::format("failed to get the 'volume file' of \"{}\" from server; {}",

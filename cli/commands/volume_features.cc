@@ -102,7 +102,8 @@ Parsed parse_geo_replication(Session& session, Args args) {
     url.remove_prefix(url.find('@') + 1);  // the user has no meaning without ssh
     const std::size_t separator = url.rfind("::");
     if (separator == std::string_view::npos || separator == 0 || separator + 2 == url.size())
-      return std::unexpected(Refusal::failure("Invalid secondary url: " + args[at - 1]));
+      return std::unexpected(Refusal::failure("Invalid secondary url: " + args[at - 1] +
+                                              "\nWrite it as HOST::VOLUME"));
     fields["host"] = url.substr(0, separator);
     fields["secondary"] = url.substr(separator + 2);
   }

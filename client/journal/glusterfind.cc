@@ -246,10 +246,13 @@ Result<Void> run_find(const FindArguments& arguments) {
   if (command == "create") return run_create(arguments, session);
   if (!session.exists())
     return refusal(
-        fmt::format("Session {} not created with volume {}", arguments.session, arguments.volume));
+        fmt::format("Session {} not created with volume {}. A session exists only on the node "
+                    "that created it; see 'glusterfind list'",
+                    arguments.session, arguments.volume));
   TRY_VOID(session.lock());
   if (command == "pre") return run_pre(arguments, session);
-  if (command == "post" && !session.has_next()) return refusal("Pre script is not run");
+  if (command == "post" && !session.has_next())
+    return refusal("Pre script is not run. Run 'glusterfind pre' before each 'post'");
   TRY_VOID(command == "post" ? session.advance() : session.remove());
   fmt::print("Session {} with volume {} {}\n", arguments.session, arguments.volume,
              command == "post" ? "updated" : "deleted");

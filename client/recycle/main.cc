@@ -276,7 +276,10 @@ Result<int> run(const Request& request) {
   TRY(const Place place, locate(request.path));
   const auto nothing = [&]() -> Result<int> {
     if (request.command == "list") return 0;
-    return fail(Errno::noent, {}, "the recycle bin has nothing from there");
+    return fail(Errno::noent, {},
+                fmt::format("the recycle bin of user {} has nothing from there; each user has a "
+                            "bin, and root selects one with --user",
+                            request.uid));
   };
   const Result<Contents> contents = Contents::read(place.mount, request.uid);
   if (!contents && contents.error() == Errno::noent) return nothing();

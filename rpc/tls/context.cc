@@ -207,7 +207,7 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
         Errno::acces, "tls",
         loaded.error().detail +
             "; TLS is on (client.ssl, server.ssl) and needs a certificate of this host, its "
-            "key and the authorities, as docs/guide/tls.md says");
+            "key and the authorities, as docs/guide/tls.md says. Geo-replication always uses TLS");
   }
   TRY_VOID(context_->check_time());
   return context_;

@@ -11,7 +11,8 @@ namespace ashlar::tls {
 namespace {
 
 constexpr const char* same_setting =
-    "client.ssl and server.ssl of the volume must both be on, or both off";
+    "client.ssl and server.ssl of the volume must both be on, or both off, and the other host "
+    "needs its certificate";
 
 /// The range of OpenSSL's reason codes that stand for an alert from the peer.
 constexpr int alert_first = SSL_AD_REASON_OFFSET, alert_last = SSL_AD_REASON_OFFSET + 255;
