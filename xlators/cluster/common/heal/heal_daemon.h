@@ -88,7 +88,7 @@ class HealDaemon {
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
-  /// Starts an index sweep if the daemon has been switched on or has another interval than `before`.
+  /// Starts an index sweep if the daemon has been switched on or its interval has changed.
   void follow_policy(const HealWork::Policy& before);
   /// Starts a full crawl.
   void wake_fully();
