@@ -71,8 +71,12 @@ class GeorepHistory {
     restart_worker();
     Nursery glusterd, faults;
     glusterd.spawn([this] {
-      do status();
-      while (this_fiber::sleep_for(1s) != Wake::canceled);
+      do {
+        status();
+        if (lane_.now() - last_change_ < 10min) continue;
+        fmt::print(stderr, "{}", primary_->dump_bricks());
+        check(false, "the history goes on; the primary's locks are listed above");
+      } while (this_fiber::sleep_for(1s) != Wake::canceled);
     });
     for (int fault = 0; fault < 8; ++fault) {
       faults.spawn([this] { strike(streams_.faults); });
@@ -91,6 +95,7 @@ class GeorepHistory {
   void work(int changes) {
     for (int i = 0; i < changes; ++i) {
       change_tree(primary_->client(), streams_.workload);
+      last_change_ = lane_.now();
       if (streams_.workload.one_in(6)) pause(streams_.workload);
     }
   }
@@ -233,6 +238,7 @@ class GeorepHistory {
   std::unique_ptr<Graph> worker_, receiver_;
   std::string worker_name_, receiver_name_;
   std::size_t processes_ = 0;
+  Nanos last_change_{};
 };
 
 }  // namespace

@@ -77,6 +77,15 @@ GraphSpec SimulatedSite::cluster_spec(const std::string& process, Volume::User u
   return spec;
 }
 
+std::string SimulatedSite::dump_bricks() const {
+  StateDump dump;
+  for (std::size_t brick = 0; brick < bricks_.size(); ++brick) {
+    dump.section(host(brick));
+    if (bricks_[brick]->graph) bricks_[brick]->graph->dump(dump);
+  }
+  return dump.text();
+}
+
 void SimulatedSite::start_brick(std::size_t brick) {
   Brick& one = *bricks_[brick];
   if (one.graph) return;

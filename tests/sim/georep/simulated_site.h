@@ -33,6 +33,9 @@ class SimulatedSite {
   /// Replaces the client with one that has nothing cached.
   void renew_client();
 
+  /// The statedumps of the running bricks, which list their locks.
+  std::string dump_bricks() const;
+
   void start_brick(std::size_t brick);
   void kill_brick(std::size_t brick);
   /// Call it a while before cut_power().
