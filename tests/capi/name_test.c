@@ -126,9 +126,27 @@ static void listings_are_complete(void **state) {
   assert_ok(glfs_closedir(fd));
 }
 
+/* The kernel rejects these renames before they reach a mount. */
+static void renames_along_one_path_fail(void **state) {
+  glfs_t *fs = *state;
+  assert_ok(glfs_mkdir(fs, "top", 0755));
+  assert_ok(glfs_mkdir(fs, "top/middle", 0755));
+  assert_ok(glfs_mkdir(fs, "top/middle/low", 0755));
+  make_file(fs, "top/file", "1");
+  assert_errno(ENOTEMPTY, glfs_rename(fs, "top/middle", "top"));
+  assert_errno(ENOTEMPTY, glfs_rename(fs, "top/middle/low", "top"));
+  assert_errno(EINVAL, glfs_rename(fs, "top", "top/new"));
+  assert_errno(EINVAL, glfs_rename(fs, "top/middle", "top/middle/low"));
+  assert_int_equal(glfs_rename(fs, "top/file", "top"), -1);
+  assert_true(errno == ENOTEMPTY || errno == EISDIR);
+  assert_string_equal(text_of(fs, "top/file"), "1");
+  assert_ok(glfs_rmdir(fs, "top/middle/low"));
+}
+
 int name_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(names_come_and_go),
+      cmocka_unit_test(renames_along_one_path_fail),
       cmocka_unit_test(links_are_followed),
       cmocka_unit_test(the_working_directory_is_the_instances),
       cmocka_unit_test(listings_are_complete),

@@ -40,6 +40,12 @@ def test_distributed(box):
     _run(box, bricks=3)
 
 
+@timeout(300)
+def test_names_on_other_types(box):
+    for form, bricks in ((("disperse", "3", "redundancy", "1"), 3), (("replica", "3"), 6), (("stripe", "2"), 2)):
+        _run(box, groups=["name"], form=form, bricks=bricks)
+
+
 def test_changes_of_the_volume(box):
     """Another graph, and a management daemon that goes and comes: who uses the volume does not notice."""
     node = box.node()

@@ -33,7 +33,9 @@ std::vector<LockedDirectory> directories_of(const F& op) {
       directories.front().names.push_back(op.to.name);
     else
       directories.push_back({op.to.parent, {op.to.name}});
-    if (op.to.inode && op.to.inode->is_dir()) directories.push_back({op.to.inode, {}, false});
+    // The source's own directory is locked already. It is not empty, so the bricks refuse.
+    if (op.to.inode && op.to.inode->is_dir() && op.to.inode != op.from.parent)
+      directories.push_back({op.to.inode, {}, false});
   } else if constexpr (std::same_as<F, Link>) {
     directories.push_back({op.to.parent, {op.to.name}});
   } else {

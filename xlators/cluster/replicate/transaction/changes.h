@@ -97,7 +97,8 @@ std::vector<Lockee> lockees_of(const F& op) {
       lockees.push_back(detail::of_name(op.from));
       lockees.push_back(detail::of_name(op.to));
     }
-    if (op.to.inode && op.to.inode->is_dir())
+    // The source's own directory is locked already. It is not empty, so the bricks refuse.
+    if (op.to.inode && op.to.inode->is_dir() && op.to.inode != op.from.parent)
       lockees.push_back(detail::of_removed_directory(op.to.inode));
   } else if constexpr (std::same_as<F, Link>) {
     lockees.push_back(detail::of_name(op.to));

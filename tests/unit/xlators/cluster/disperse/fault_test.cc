@@ -283,6 +283,23 @@ TEST_F(FaultTest, ADirectoryThatHealMadeOnMostBricksKeepsItsAttributes) {
     }));
 }
 
+TEST_F(FaultTest, ARenameOntoTheSourcesOwnDirectoryIsRefused) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const auto made = client.mkdir(client.root(), "top");
+    ASSERT_TRUE(made);
+    const InodePtr top = client.inode(made->stat);
+    ASSERT_TRUE(client.mkdir(top, "low"));
+    const auto renamed =
+        client.send(Rename{.from = Loc::of(top, "low"), .to = Loc::of(client.root(), "top", top)});
+    ASSERT_FALSE(renamed);
+    EXPECT_EQ(renamed.error().code, Errno::notempty);
+    graph->stop();
+  }));
+}
+
 /// One of the two bricks that have the replaced file has lost it, and the third never had it.
 TEST_F(FaultTest, ARenameThatOneOfTwoBricksHasDoneLosesNoFile) {
   for (std::size_t away = 0; away < 3; ++away)

@@ -137,6 +137,23 @@ TEST_F(FaultTest, NoBrickIsBlamedThatTheArbiterDoesNotBlame) {
   }));
 }
 
+TEST_F(FaultTest, ARenameOntoTheSourcesOwnDirectoryIsRefused) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const auto made = client.mkdir(client.root(), "top");
+    ASSERT_TRUE(made);
+    const InodePtr top = client.inode(made->stat);
+    ASSERT_TRUE(client.mkdir(top, "low"));
+    const auto renamed =
+        client.send(Rename{.from = Loc::of(top, "low"), .to = Loc::of(client.root(), "top", top)});
+    ASSERT_FALSE(renamed);
+    EXPECT_EQ(renamed.error().code, Errno::notempty);
+    graph->stop();
+  }));
+}
+
 /// One brick, being behind, takes a directory for empty that the others know is not.
 TEST_F(FaultTest, WhatMostBricksRefuseIsRefused) {
   REQUIRE_BRICKS(simulate(23, {}, [](SimGroup& group) {
