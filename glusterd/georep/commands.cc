@@ -12,7 +12,6 @@
 #include "glusterd/georep/config.h"
 #include "glusterd/georep/receiver_calls.h"
 #include "glusterd/georep/status.h"
-#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -56,12 +55,6 @@ Outcome<std::string> accept_georep(Services& services, const Fields& fields, Cha
 Outcome<std::string> promote_georep(Services& services, const VolumeRecord& record,
                                     const ChangeGeorep& command) {
   TRY_VOID(services.cluster.preview(command));
-  if (!command.force && !record.volume.options.contains("features.recycle-days") &&
-      std::ranges::any_of(services.bricks.local_bricks(record.volume), has_recycle_bin))
-    return refuse(fmt::format(
-        "volume {0} has the recycle bin of its primary, which promote would empty. To keep it, run "
-        "'gluster volume set {0} features.recycle-days DAYS' first; otherwise use 'promote force'",
-        command.volume));
   const Outcome<std::int64_t> before = record.volume.status == VolumeStatus::started
                                            ? close_secondary(services.settings, record)
                                            : refuse("it is not started");

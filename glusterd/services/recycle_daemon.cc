@@ -19,8 +19,7 @@ bool keeps_deletions(const Volume& volume) {
   return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
 }
 
-}  // namespace
-
+/// Whether this local brick has a recycle bin. Suspends.
 bool has_recycle_bin(const Brick& brick) {
   const std::string path = fmt::format("{}/{}", brick.path, recycle::root_name);
   return offload([&] {
@@ -29,6 +28,8 @@ bool has_recycle_bin(const Brick& brick) {
            recycle::is_bin(gfid);
   });
 }
+
+}  // namespace
 
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
   const auto names = [&settings](const std::string& volume) -> ServiceNames {

@@ -10,7 +10,4 @@ namespace ashlar::glusterd {
 /// arguments must outlive the result.
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks);
 
-/// Whether this local brick has a recycle bin. Suspends.
-bool has_recycle_bin(const Brick& brick);
-
 }  // namespace ashlar::glusterd

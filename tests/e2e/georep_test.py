@@ -12,6 +12,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from e2e.doctor_test import texts
 from e2e.monitoring_test import metrics
 from lib import network, rebalance, trees
 from lib.case import expect_errno, timeout
@@ -367,10 +368,11 @@ def test_the_recycle_bin_survives_a_fail_over(box):
     session.set_up()
     session.wait_until_synced()
     session.command("stop")
-    refused = gluster(session.secondary, "promote", check=False)
-    assert refused.returncode != 0 and "features.recycle-days" in refused.stderr, refused
+    gluster(session.secondary, "promote", "force")
+    node = session.secondary.node
+    wait_for("the doctor's advice", lambda: "features.recycle-days is not set" in texts(node, "recycle"))
     session.secondary.set("features.recycle-days", "7")
-    gluster(session.secondary, "promote")
+    wait_for("the end of the problem", lambda: not texts(node, "recycle"))
     session.unmount()
     target = session.target
     assert sorted(os.listdir(target.path)) == [".georep"]

@@ -266,6 +266,18 @@ def test_old_entries_make_room_and_the_daemon_empties_the_bin(box):
     assert not (volume.brick / BIN).exists()
 
 
+def test_a_reset_of_the_option_keeps_the_bin(box):
+    volume, mount = with_bin(box)
+    (mount / "home/file").write_text("data")
+    (mount / "home/file").unlink()
+    volume.node.gluster("volume", "reset", volume.name, "features.recycle-days", "force")
+    wait_for("the doctor's advice", lambda: "to 0 to empty" in texts(volume.node, "recycle"))
+    volume.set("features.recycle-days", "7")
+    again = other_mount(volume)
+    recycle(again, "restore", again / "home/file")
+    assert (again / "home/file").read_text() == "data"
+
+
 def test_a_restore_leaves_no_records_behind(box):
     _, mount = with_bin(box)
     top = mount / "home" / "top"

@@ -27,7 +27,7 @@ std::uint64_t removal_order(const std::string& name) {
 
 }  // namespace
 
-void Expiry::configure(std::uint32_t days, double min_free_percent) {
+void Expiry::configure(std::optional<std::uint32_t> days, double min_free_percent) {
   days_ = days;
   min_free_percent_ = min_free_percent;
   next_by_age_ = Nanos(0);
@@ -55,25 +55,32 @@ void Expiry::run() {
 }
 
 Result<Void> Expiry::pass() {
-  if (days_ == 0) return remove_bin();
+  // Nobody has asked to empty the bin of a promoted secondary, which may lack the option.
+  if (!days_) {
+    TRY_VOID(make_room());
+    return fail(Errno::nodata, "",
+                "features.recycle-days is not set. Set it to keep the bin, or to 0 to empty it");
+  }
+  if (*days_ == 0) return remove_bin();
   Result<Void> by_age;
   if (const Nanos now = owner_.lane().now(); now >= next_by_age_) {
     next_by_age_ = now + age_interval;
-    by_age = expire_by_age();
+    by_age = expire_by_age(*days_);
     if (!by_age) next_by_age_ = now;
   }
   TRY_VOID(make_room());
   return by_age;
 }
 
-Result<Void> Expiry::expire_by_age() {
+Result<Void> Expiry::expire_by_age(std::uint32_t days) {
   // With root-squash, a client would create these directories for the anonymous user.
   TRY_VOID(bin_.user_directory(0, 0));
   TRY(const std::vector<Hour> all, hours());
   Result<Void> outcome;
   for (const Hour& hour : all) {
     const std::int64_t now = owner_.lane().wall_time().sec / seconds_per_hour;
-    if (days_ != 0 && hour.number >= now - 24 * std::int64_t{days_}) break;
+    if (days_ != days) break;  // the option has changed meanwhile
+    if (days != 0 && hour.number >= now - 24 * std::int64_t{days}) break;
     Result<Void> removed = remove_entries({&hour, 1}, nullptr);
     if (removed) removed = remove_directory(hour.directory);
     if (!removed) outcome = std::move(removed);
@@ -86,7 +93,7 @@ Result<Void> Expiry::remove_bin() {
   Lookup look{.loc = Loc::of(owner_.inodes().root(), root_name)};
   const Result<Lookup::Reply> root = owner_.next(call, look);
   if (root ? !is_bin(root->stat.gfid) : root.error() == Errno::noent) return Void{};
-  TRY_VOID(expire_by_age());
+  TRY_VOID(expire_by_age(0));
   TRY(const std::vector<Loc> directories, users());
   for (const Loc& directory : directories) TRY_VOID(remove_directory(directory));
   return remove_directory(Loc::of(owner_.inodes().root(), root_name));

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -18,8 +19,8 @@ class Expiry {
  public:
   Expiry(Xlator& owner, const Log& log) : owner_(owner), log_(log) {}
 
-  /// days  0 removes the whole bin
-  void configure(std::uint32_t days, double min_free_percent);
+  /// days  0 removes the whole bin. Without a value, entries expire only for lack of space.
+  void configure(std::optional<std::uint32_t> days, double min_free_percent);
   /// Works until the fiber is canceled.
   void run();
   /// The counters, and the error of the last pass if there was one.
@@ -42,7 +43,7 @@ class Expiry {
   };
 
   Result<Void> pass();
-  Result<Void> expire_by_age();
+  Result<Void> expire_by_age(std::uint32_t days);
   Result<Void> make_room();
   Result<Void> remove_bin();
   Shortage measure();
@@ -59,7 +60,7 @@ class Expiry {
   Xlator& owner_;
   const Log& log_;
   Bin bin_{owner_, pids::no_root_squash};
-  std::uint32_t days_ = 0;
+  std::optional<std::uint32_t> days_;
   double min_free_percent_ = 0;
   Nanos next_by_age_{0};
   std::uint64_t removed_by_age_ = 0, removed_for_space_ = 0;

@@ -48,12 +48,13 @@ class Recycle final : public Xlator {
     std::uint32_t days = 0;
     std::string exclude;
     Percent min_free{.value = 15};
-    bool expires = false;
+    bool expires = false, ignores_age = false;
     static constexpr auto keys = std::tuple{
         key("days", &Options::days, "How long entries stay; 0 keeps nothing"),
         key("exclude", &Options::exclude, "Patterns of file names that are not kept"),
         key("min-free", &Options::min_free, "Entries expire early if a brick has less room"),
         key("expires", &Options::expires, "This process removes expired entries"),
+        key("ignores-age", &Options::ignores_age, "Entries expire only for lack of space"),
     };
   };
   Recycle(Setup setup, Options options) : Xlator(std::move(setup)) { apply(std::move(options)); }
@@ -123,7 +124,8 @@ void Recycle::apply(Options options) {
   patterns_.clear();
   for (const auto pattern : std::views::split(options_.exclude, ','))
     patterns_.emplace_back(pattern.begin(), pattern.end());
-  expiry_.configure(options_.days, options_.min_free.value);
+  expiry_.configure(options_.ignores_age ? std::nullopt : std::optional(options_.days),
+                    options_.min_free.value);
 }
 
 /// Ordinary applications have a negative pid on a mount with the option no-root-squash.
