@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/delegation_options.h"
+#include "core/log.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {
@@ -65,7 +66,7 @@ std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const
   return OptionMap{};
 }
 
-/// A subdirectory mount cannot reach the bin. With the bin off, the daemon empties it.
+/// A subdirectory mount cannot reach the bin. The daemon empties it only if the days are 0.
 std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spec,
                                          const Arguments& arguments) {
   // Geo-replication copies the bin like any other directory, so it must not be hidden.
@@ -78,6 +79,7 @@ std::optional<OptionMap> recycle_options(const XlatorSpec&, const GraphSpec& spe
       if (one.options.contains(key)) options[own_key] = one.options.at(key);
   if (arguments.process_name == recycle::daemon_name) {
     options["expires"] = "on";
+    if (!options.contains("days")) options["ignores-age"] = "on";
     return options;
   }
   if (!options.contains("days") || option_text::parse_int(options["days"]).value_or(0) == 0 ||
@@ -131,9 +133,16 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
   for (const ImplicitXlator& rule : rules) {
     const XlatorSpec* found = find_type(spec, rule.anchor_type);
     if (!found || find_type(spec, rule.type)) continue;
-    if (rule.place == ImplicitXlator::Place::above && is_exported(spec, *found)) continue;
     std::optional<OptionMap> options = rule.options(*found, spec, arguments);
     if (!options) continue;
+    if (rule.place == ImplicitXlator::Place::above && is_exported(spec, *found)) {
+      Log(found->name)
+          .warning(
+              "{} is not loaded, because the server exports this translator. To load it, export a "
+              "debug/io-stats above this translator instead",
+              rule.type);
+      continue;
+    }
     XlatorSpec added{.name = implicit_name(spec, *found, rule.type),
                      .type = std::string(rule.type),
                      .options = std::move(*options)};

@@ -35,7 +35,7 @@ std::span<const ImplicitXlator> implicit_xlators();
 
 /// Applies each rule whose anchor is in the graph and whose type is not. The new translator is
 /// named like its anchor: "v-posix" gives "v-quota" for the type "features/quota". Nothing is added
-/// above an anchor that protocol/server exports, as it may in a hand-written volfile.
+/// above an anchor that protocol/server exports, as in some hand-written volfiles; that is logged.
 void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
                           std::span<const ImplicitXlator> rules = implicit_xlators());
 
