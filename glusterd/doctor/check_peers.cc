@@ -52,7 +52,8 @@ void check_connections(Services& services, Findings& findings) {
     findings.problem(
         "peers",
         "no majority of the voting nodes is reachable, so the configuration cannot be changed",
-        "Bring them up; if they are gone for good, see 'gluster peer recover'");
+        "If most nodes are connected, an election is in progress; try again in a few seconds. "
+        "Otherwise bring them up; if they are gone for good, see 'gluster peer recover'");
   const std::vector<int> reinstalled = parallel(
       others, [&](const Pool::Node& node) { return services.pool.is_reinstalled(node) ? 1 : 0; });
   for (std::size_t i = 0; i < others.size(); ++i) {
