@@ -57,6 +57,12 @@ Result<Gfid> heal_gfid(const NamedLookup& lookup, int dirfd, const Node& node, c
   if (set != Errno::ok) return fail(set);
   lookup.log.info("assigned gfid {} to {}, which had none", wanted->text(),
                   describe(lookup.op.loc));
+  if (lookup.settings.options.gfid2path && !S_ISDIR(found.st.st_mode)) {
+    const Errno recorded = add_gfid2path(lookup.brick, node, lookup.parent(), lookup.name());
+    if (recorded != Errno::ok)
+      lookup.log.warning("cannot record the name of <gfid:{}> in trusted.gfid2path: {}",
+                         wanted->text(), describe(recorded));
+  }
   return *wanted;
 }
 
