@@ -94,6 +94,14 @@ class Healer final : public HealWork {
     ReplicaStates seen;
     Witnesses witnesses;
     bool is_complete() const { return answered(seen) == present; }
+    /// The children whose object has a gfid. An interrupted creation leaves an object without one,
+    /// which has no other name and cannot be looked up on other children.
+    ChildSet with_gfid() const {
+      ChildSet children;
+      for (const std::size_t child : answered(seen))
+        if (!seen[child]->stat.gfid.is_null()) children.add(child);
+      return children;
+    }
   };
   /// The source and the sinks of a heal.
   struct Plan {

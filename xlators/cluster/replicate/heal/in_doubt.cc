@@ -46,7 +46,7 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
   if (!group_.quorum().may_heal(most))
     most = doubting.empty() ? ChildSet() : decisive(found, directory);
   if (most.empty() || found.seen[most.front()]) return most;
-  const ChildSet having = sources & succeeded(found.answers);
+  const ChildSet having = sources & found.with_gfid();
   if (having.empty()) return {};
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
   for (const std::size_t child : most)
@@ -81,7 +81,7 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
 /// cost  0, or 1 round trip. Suspends.
 ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
                                           const Inspection& directory, ChildSet sources) {
-  const ChildSet having = succeeded(found.answers);
+  const ChildSet having = found.with_gfid();
   if (directory.present != group_.all() || having.empty()) return {};
   const ChildSet keepers =
       most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });

@@ -85,12 +85,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     return having.empty() ? Healed::clean : Healed::healed;
   }
   // The remains of an interrupted creation are removed if another brick has a complete object.
-  ChildSet made;
-  for (const std::size_t child : authorities& having)
-    if (!found.seen[child]->stat.gfid.is_null()) made.add(child);
+  const ChildSet made = authorities & found.with_gfid();
   if (made.empty()) {
-    // A child that is down may know its gfid.
-    if (present != group_.all()) return Healed::incomplete;
     TRY_VOID(give_gfid(call, place, found, request));
     return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
   }
@@ -235,6 +231,7 @@ Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc&
 /// all. A file loses its name only if it can stay as an anonymous inode, because its replica here
 /// may be the only record of which child lacks data.
 bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
+  if (!found.with_gfid().contains(right)) return false;  // a child that is down may know the gfid
   for (const std::size_t child : succeeded(found.answers)) {
     const bool stays =
         !right.empty() && found.seen[child]->stat.gfid == found.seen[right.front()]->stat.gfid;
@@ -274,7 +271,7 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
 /// cost  0, or 6 round trips for each file that loses its name. Suspends.
 bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet authorities,
                                ChildSet right) {
-  for (const std::size_t child : succeeded(found.answers) - authorities) {
+  for (const std::size_t child : found.with_gfid() - authorities) {
     const Iatt& stat = found.seen[child]->stat;
     if (!right.empty() && found.seen[right.front()]->stat.gfid == stat.gfid) continue;
     const InodePtr object = group_.inodes().intern(stat);

@@ -44,12 +44,16 @@ class Dispute {
   /// Word 0 is for data, word 2 for names.
   void blame(std::size_t accuser, std::size_t accused, const InodePtr& inode,
              std::size_t word = 2) {
+    raise_counter(accuser, SimGroup::child(accused), inode, word);
+  }
+  void raise_counter(std::size_t brick, const std::string& name, const InodePtr& inode,
+                     std::size_t word = 2) {
     std::string counter(12, '\0');
     counter[word * 4 + 3] = 1;
     Call call;
     Xattrop op{.loc = Loc::of(inode)};
-    op.dict.set_bytes(DictKey("trusted.afr." + SimGroup::child(accused)), counter);
-    Xlator& child = SimGroup::gate(*graph, accuser);
+    op.dict.set_bytes(DictKey("trusted.afr." + name), counter);
+    Xlator& child = SimGroup::gate(*graph, brick);
     ASSERT_TRUE(child.fop(call, op));
   }
   InodePtr old() { return client.inode(client.lookup(directory, "old")->stat); }
@@ -141,6 +145,47 @@ TEST_F(DisputeTest, AFilledDirectoryWithoutGfidStaysBesideAFileOfItsName) {
     d.expect_clean();
     EXPECT_EQ(d.on_brick(1, "x"), "file");
   });
+}
+
+/// Creates an empty file for each combination of three bricks' states. The name has a letter for
+/// each brick: "n" for nothing, "f" for a complete file, and "u" for a file without a gfid.
+void plant_unfinished_files(Dispute& d) {
+  for (std::size_t combination = 0; combination < 27; ++combination) {
+    const std::string name{"nfu"[combination % 3], "nfu"[combination / 3 % 3],
+                           "nfu"[combination / 9]};
+    if (!name.contains('u')) continue;
+    const Gfid gfid = d.graph->lane().new_gfid();
+    for (std::size_t brick = 0; brick < name.size(); ++brick) {
+      if (name[brick] == 'n') continue;
+      const std::string path = d.group.path(brick) + "/d/" + name;
+      if (name[brick] == 'u') {
+        ASSERT_EQ(::mknod(path.c_str(), S_IFREG | 0644, 0), 0);
+        continue;
+      }
+      Call call;
+      Mknod make{.loc = Loc::of(d.directory, name), .mode = S_IFREG | 0644};
+      make.xdata.set_gfid(keys::gfid_req, gfid);
+      ASSERT_TRUE(SimGroup::gate(*d.graph, brick).fop(call, make));
+    }
+  }
+}
+
+// A power loss can leave a new file without its gfid.
+TEST_F(DisputeTest, FilesWithoutGfidAreHealedInEveryStateOfTheirDirectory) {
+  constexpr std::size_t nobody = 3;
+  for (const std::size_t blamed : {std::size_t{0}, std::size_t{2}, nobody})
+    for (const std::string_view up : {"012", "01", "12"})
+      with({.options = {{"quorum-type", "auto"}, {"granular-entry-heal", "off"}}}, [&](Dispute& d) {
+        SCOPED_TRACE(fmt::format("brick {} is blamed, heal begins on {}", blamed, up));
+        plant_unfinished_files(d);
+        for (std::size_t brick = 0; brick < d.group.size(); ++brick) {
+          d.raise_counter(brick, "dirty", d.directory);
+          if (blamed != nobody && brick != blamed) d.blame(brick, blamed, d.directory);
+        }
+        d.only_on(up, [&] { heal_all(d.group); });
+        d.expect_clean();
+        for (const char* name : {"ffu", "fuf", "uff"}) EXPECT_EQ(d.content(name), "") << name;
+      });
 }
 
 TEST_F(DisputeTest, BricksThatBlameEachOtherAreMerged) {
