@@ -1,3 +1,6 @@
+# Sanitizers slow a simulation down several times, so the long ones run fewer seeds.
+is_sanitized = get_option('b_sanitize') != 'none'
+
 subdir('lib')
 subdir('unit')
 subdir('sim')

@@ -10,7 +10,6 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
   cpp_args: get_option('optimization') == '3' ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
   dependencies: [rpc_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep, allocator_dep])
-is_sanitized = get_option('b_sanitize') != 'none'
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
   last = is_sanitized ? 10 : seeds

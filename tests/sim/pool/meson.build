@@ -2,4 +2,5 @@
 pool_sim = executable('pool_sim', 'disk.cc', 'history.cc', 'hosts.cc', 'ledger.cc', 'main.cc',
   cpp_args: pic_args, override_options: jumbo, dependencies: [glusterd_daemon_dep])
 test('pool-sim', pool_sim, args: ['--seeds', '1-6', '--commands', '300'], timeout: 300)
-test('pool-sim-long', pool_sim, args: ['--seeds', '7-26', '--commands', '10000'], suite: 'long', timeout: 3600)
+test('pool-sim-long', pool_sim, args: ['--seeds', is_sanitized ? '7-7' : '7-26', '--commands', '10000'],
+  suite: 'long', timeout: 3600)

@@ -18,5 +18,5 @@ raft_test = executable('raft_test', 'raft_pool.cc', 'raft_sim_test.cc', 'raft_te
   cpp_args: '-Wframe-larger-than=65536',
   override_options: jumbo, dependencies: [glusterd_dep, places_dep, gtest_main_dep])
 test('raft', raft_test, timeout: 120)
-test('raft-long', raft_test, args: ['--gtest_filter=RaftSimulation.*'], env: {'ASHLAR_SEEDS': '61-6000'},
-  suite: 'long', timeout: 1800)
+test('raft-long', raft_test, args: ['--gtest_filter=RaftSimulation.*'],
+  env: {'ASHLAR_SEEDS': is_sanitized ? '61-200' : '61-6000'}, suite: 'long', timeout: 1800)
