@@ -133,6 +133,9 @@ def simulation(build, mutant, volume):
         return [mutant or build / POOL_SIM, "--commands", "300"]
     if volume == "capture":
         return [build / "tests/sim/capture/capture_sim", "--gtest_fail_fast"]
+    if volume == "write-delegation-tests":  # for a fault that random histories do not show
+        return [build / "tests/unit/xlators/performance/delegations/delegations_test",
+                "--gtest_filter=WriteDelegationTest.*"]
     return [build / CLUSTER_SIM, "--volume", volume, "--until-failure"]
 
 
