@@ -1,5 +1,6 @@
 """Reads while one brick is slow, and the cost of hedged reads on a healthy volume."""
 
+import collections
 import contextlib
 import mmap
 import os
@@ -8,21 +9,23 @@ import statistics
 import threading
 import time
 
-from lib.case import alone
+from lib.case import alone, timeout
+from lib.shell import wait_for
 from lib.volume import Volume
 
 READS = int(os.environ.get("ASHLAR_HEDGED_READS", "2000"))
 BLOCK, BLOCKS = 4096, 1024
 UNCACHED = [("performance.read-ahead-size", "0"), ("performance.delegations", "off"), ("client.near-reads", "off")]
+Reader = collections.namedtuple("Reader", "volume mount descriptor")
 
 
-def make(box, form, bricks, has_checksums=False):
-    volume = Volume.create(box.node(), form=form, bricks=bricks, options=UNCACHED)
+def make(node, form, bricks, has_checksums=False, name="vol"):
+    volume = Volume.create(node, name, form=form, bricks=bricks, options=UNCACHED)
     if has_checksums:
         volume.node.gluster("volume", "bitrot", volume.name, "enable")
     mount = volume.node.mount(volume.node, volume.name, "attribute-timeout=600")
     (mount / "f").write_bytes(b"".join(bytes([number % 256]) * BLOCK for number in range(BLOCKS)))
-    return volume, os.open(mount / "f", os.O_RDONLY | os.O_DIRECT)
+    return Reader(volume, mount, os.open(mount / "f", os.O_RDONLY | os.O_DIRECT))
 
 
 def latencies(descriptor, count=READS):
@@ -59,7 +62,7 @@ def delayed(pid):
 
 
 def check_each_brick(box, form, bricks):
-    volume, descriptor = make(box, form, bricks, has_checksums=True)
+    volume, _, descriptor = make(box.node(), form, bricks, has_checksums=True)
     for index in range(bricks):
         latencies(descriptor, 10)
         with delayed(volume.brick_pid(index)):
@@ -79,21 +82,28 @@ def test_a_slow_fragment_does_not_delay_reads(box):
     check_each_brick(box, ("disperse", "6", "redundancy", "2"), 6)
 
 
+def set_hedging(volume, mount, value):
+    volume.set("cluster.hedged-reads", value)
+    option = mount / f".meta/graphs/active/{volume.name}-replicate-0/options/ashlar.hedged-reads"
+    wait_for("the client to apply the option", lambda: option.exists() and option.read_text().strip() == value)
+
+
 @alone
+@timeout(180)
 def test_a_healthy_volume_is_not_slower(box):
-    """Mounts of both kinds take short turns, because the speed of a machine changes within a second."""
-    volume, first = make(box, ("replica", "3"), 3)
-    os.close(first)
-    descriptors = {"on": [], "off": []}
-    for value in ("on", "off", "off", "on") * 2:
-        options = f"attribute-timeout=600,xlator-option=*replicate*.ashlar.hedged-reads={value}"
-        mount = volume.node.mount(volume.node, volume.name, options)
-        descriptors[value].append(os.open(mount / "f", os.O_RDONLY | os.O_DIRECT))
-    ratios = []
-    for _ in range(READS // 10):
-        for on, off in zip(descriptors["on"], descriptors["off"]):
-            ratios.append(statistics.median(latencies(on, 30)) / statistics.median(latencies(off, 30)))
-    for descriptor in descriptors["on"] + descriptors["off"]:
-        os.close(descriptor)
-    print(f"hedging makes a read {statistics.median(ratios) - 1:.1%} slower")
-    assert statistics.median(ratios) < 1.03
+    """Two volumes take short turns, because the speed of a machine changes within a second. They swap the option,
+    because equal volumes differ by a few percent."""
+    node = box.node()
+    sides = [make(node, ("replica", "3"), 3, name=name) for name in ("first", "second")]
+    medians = []
+    for on, off in (sides, sides[::-1]) * 30:
+        set_hedging(on.volume, on.mount, "on")
+        set_hedging(off.volume, off.mount, "off")
+        medians.append(statistics.median(
+            statistics.median(latencies(on.descriptor, 30)) / statistics.median(latencies(off.descriptor, 30))
+            for _ in range(READS // 40)))
+    for side in sides:
+        os.close(side.descriptor)
+    ratio = statistics.geometric_mean(medians)
+    print(f"hedging makes a read {ratio - 1:.1%} slower")
+    assert ratio < 1.03
