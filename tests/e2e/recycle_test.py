@@ -278,6 +278,21 @@ def test_a_reset_of_the_option_keeps_the_bin(box):
     assert (again / "home/file").read_text() == "data"
 
 
+def test_a_bin_without_the_option_still_makes_room(box):
+    volume, mount = with_bin(box)
+    (mount / "home/file").write_text("data")
+    (mount / "home/file").unlink()
+    volume.node.gluster("volume", "reset", volume.name, "features.recycle-days", "force")
+    wait_for("the doctor's advice", lambda: "to 0 to empty" in texts(volume.node, "recycle"))
+
+    def kept():
+        return [name for _, _, names in os.walk(volume.brick / BIN) for name in names]
+
+    assert kept()
+    volume.set("features.recycle-min-free", "100")
+    wait_for("the entry to expire", lambda: not kept())
+
+
 def test_a_restore_leaves_no_records_behind(box):
     _, mount = with_bin(box)
     top = mount / "home" / "top"
