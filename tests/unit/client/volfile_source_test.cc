@@ -369,13 +369,24 @@ TEST(ImplicitXlators, StandNextToTheirAnchorIfTheGraphNeedsThem) {
 
 TEST(ImplicitXlators, DoNotReplaceTheTranslatorThatAServerExports) {
   for (const char* type : {"features/index", "performance/write-behind"}) {
-    GraphSpec spec = {{"disk", "storage/posix", {}, {}},
+    GraphSpec spec = {{"disk", "storage/posix", {{"directory", "/brick"}}, {}},
                       {"locks", "features/locks", {}, {"disk"}},
                       {"brick", type, {}, {"locks"}},
                       {"server", "protocol/server", {}, {"brick"}}};
     add_implicit_xlators(spec, Arguments{});
     EXPECT_EQ(spec.back().children, std::vector<std::string>{"brick"}) << type;
   }
+}
+
+TEST(ImplicitXlators, AreLoadedBelowAnExportedIoStats) {
+  GraphSpec spec = {{"disk", "storage/posix", {{"directory", "/brick"}}, {}},
+                    {"locks", "features/locks", {}, {"disk"}},
+                    {"index", "features/index", {}, {"locks"}},
+                    {"brick", "debug/io-stats", {}, {"index"}},
+                    {"server", "protocol/server", {}, {"brick"}}};
+  add_implicit_xlators(spec, Arguments{});
+  EXPECT_NE(find_type(spec, "features/delegations"), nullptr);
+  EXPECT_EQ(spec.back().children, std::vector<std::string>{"brick"});
 }
 
 TEST(GraphSpecOf, NamesTheFileAndLineOfAMistake) {
