@@ -10,8 +10,10 @@ using namespace ashlar;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static SimLane lane(1);
-  static const glusterd::HttpServer server(lane, [](std::string_view path) {
-    return glusterd::HttpReply{.status = path == "/metrics" ? 200 : 404, .body = "x\n"};
+  static const glusterd::HttpServer server(lane, [](const glusterd::HttpRequest& request) {
+    for (const std::string_view field : {request.path, request.host, request.authorization})
+      if (field.contains("\r\n")) std::abort();
+    return glusterd::HttpReply{.status = request.path == "/metrics" ? 200 : 404, .body = "x\n"};
   });
   const std::string reply = server.reply_to({reinterpret_cast<const char*>(data), size});
   const std::size_t head = reply.find("\r\n\r\n");

@@ -16,5 +16,10 @@ fuzz_targets = {
   'volfile_id_fuzz': [volfiles_dep],
 }
 foreach name, deps : fuzz_targets
-  executable(name, name + '.cc', dependencies: deps, link_args: '-fsanitize=fuzzer')
+  if get_option('fuzz')
+    executable(name, name + '.cc', dependencies: deps, link_args: '-fsanitize=fuzzer')
+  elif not is_sanitized
+    # Only compiled, so that the quick suite fails if a change of an interface breaks a target.
+    static_library(name, name + '.cc', dependencies: [deps, declare_dependency(compile_args: test_args)])
+  endif
 endforeach
