@@ -66,7 +66,9 @@ namespace pids {
 inline constexpr std::int32_t gsyncd = -1, rebalance = -3, no_root_squash = -4, quota_mount = -5,
                               self_heal = -6, heal_info = -7, bitd = -8, scrub = -9, trash = -11,
                               add_replica_mount = -12, set_utime = -13;
-}
+/// A request that a translator or a daemon makes for its own purposes. GlusterFS has no such pid.
+inline constexpr std::int32_t translator = -32;
+}  // namespace pids
 
 /// Which times a call wants set to its time stamp.
 namespace time_flags {
@@ -92,7 +94,9 @@ struct Call {
   /// connection, so on a newer connection the request is not sent and fails with notconn.
   Nanos locks_since = never;
 
-  bool is_internal() const { return pid < 0; }
+  /// Whether the request comes from the filesystem itself. Applications on a mount with the option
+  /// no-root-squash also have a negative pid, but they are subject to every check.
+  bool is_internal() const { return pid < 0 && pid != pids::no_root_squash; }
 };
 
 }  // namespace ashlar

@@ -43,7 +43,7 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
             .identity = {{"--volfile-id", volume}, {"--process-name", name}}};
   };
   const auto arguments = [](const Volume&) {
-    return std::vector{fmt::format("--client-pid={}", pids::no_root_squash)};
+    return std::vector{fmt::format("--client-pid={}", pids::translator)};
   };
   const auto is_wanted = [&bricks](const Volume& volume) {
     // The bin of a geo-replication secondary follows that of its primary.

@@ -20,8 +20,6 @@ struct Peer final : Slot {
 };
 
 /// Whether the call comes from heal, rebalance or another part of the system.
-inline bool is_background(const Call& call) {
-  return call.is_internal() && call.pid != pids::no_root_squash;
-}
+inline bool is_background(const Call& call) { return call.is_internal(); }
 
 }  // namespace ashlar::qos

@@ -11,7 +11,7 @@ namespace ashlar::cluster {
 inline Call as_owner(Call call, const Iatt& stat) {
   call.uid = stat.uid;
   call.gid = stat.gid;
-  if (!call.is_internal()) call.pid = pids::no_root_squash;  // even where the owner may not write
+  if (!call.is_internal()) call.pid = pids::translator;  // even where the owner may not write
   return call;
 }
 

@@ -226,7 +226,7 @@ PermissionsPtr AccessControl::known(Inode& inode) const {
 
 Result<PermissionsPtr> AccessControl::permissions(Inode& inode) {
   if (PermissionsPtr found = known(inode)) return found;
-  Call call{.pid = pids::no_root_squash};
+  Call call{.pid = pids::translator};
   Lookup ask{.loc = Loc::of(InodePtr(&inode))};
   ask.xdata.set_int(keys::acl_access, 0);
   ask.xdata.set_int(keys::acl_default, 0);

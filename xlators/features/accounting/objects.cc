@@ -96,8 +96,7 @@ std::optional<Charge> charge_after(const F& op, const typename F::Reply& reply, 
 
 Result<Void> Accounting::check(const Call& call, const Dict& xdata, const Charge& before,
                                const Charge& after) {
-  // Ordinary applications have this pid on a mount with the option no-root-squash.
-  if (call.is_internal() && call.pid != pids::no_root_squash) return Void{};
+  if (call.is_internal()) return Void{};
   return quota_->enforcer().check(before, after, xdata.contains(quota_keys::accepted));
 }
 

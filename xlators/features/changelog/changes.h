@@ -112,8 +112,7 @@ NameChange name_change(const Call& call, const F& op, const Result<typename F::R
   }
   // The steps of a user's rename can have the mark of an internal fop.
   const bool is_rename = change.fop == Fop::rename || change.fop == Fop::rename_link;
-  change.is_internal = (call.is_internal() && call.pid != pids::no_root_squash) ||
-                       caller_flags::has(call, caller_flags::housekeeping) ||
+  change.is_internal = call.is_internal() || caller_flags::has(call, caller_flags::housekeeping) ||
                        (!is_rename && op.xdata.contains(keys::internal_fop));
   return change;
 }

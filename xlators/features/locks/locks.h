@@ -108,7 +108,7 @@ class Locks final : public EveryFopXlator<Locks> {
   void list(InodeLocks& locks);
   std::vector<InodePtr> locked_inodes() const { return {locked_.begin(), locked_.end()}; }
   /// Returns the identity for the brick's own requests, which must succeed for any caller.
-  static Call own_call() { return {.pid = pids::no_root_squash}; }
+  static Call own_call() { return {.pid = pids::translator}; }
 
   // Locks in domains, domain_fops.cc
 

@@ -59,7 +59,7 @@ class Expiry {
 
   Xlator& owner_;
   const Log& log_;
-  Bin bin_{owner_, pids::no_root_squash};
+  Bin bin_{owner_, pids::translator};
   std::optional<std::uint32_t> days_;
   double min_free_percent_ = 0;
   Nanos next_by_age_{0};

@@ -128,11 +128,9 @@ void Recycle::apply(Options options) {
                     options_.min_free.value);
 }
 
-/// Ordinary applications have a negative pid on a mount with the option no-root-squash.
 bool Recycle::keeps(const Call& call, const Loc& loc) const {
-  return options_.days != 0 && (!call.is_internal() || call.pid == pids::no_root_squash) &&
-         loc.parent && loc.is_named() && !is_bin(loc.pargfid()) &&
-         !(loc.parent->is_root() && loc.name == root_name);
+  return options_.days != 0 && !call.is_internal() && loc.parent && loc.is_named() &&
+         !is_bin(loc.pargfid()) && !(loc.parent->is_root() && loc.name == root_name);
 }
 
 bool Recycle::is_excluded(const std::string& name) const {

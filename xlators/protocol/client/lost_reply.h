@@ -49,7 +49,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     if constexpr (std::same_as<F, Create>) {
       Open open{.loc = Loc::of(inodes().intern(seen->stat)), .flags = op.flags};
       Call maker = call;  // the creator may open the file regardless of its mode
-      if (!call.is_internal() && call.uid != 0) maker.pid = pids::no_root_squash;
+      if (!call.is_internal() && call.uid != 0) maker.pid = pids::translator;
       auto opened = exchange(connection, maker, open);
       if (!opened) return std::unexpected(opened.error());
       reply.fd = opened->fd;

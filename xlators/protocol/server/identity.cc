@@ -11,8 +11,8 @@ namespace ashlar::server {
 namespace {
 
 constexpr std::int32_t pid_nfs = 1;
-constexpr std::int32_t exempt_pids[] = {pids::no_root_squash, pids::gsyncd, pids::rebalance,
-                                        pids::self_heal, pids::quota_mount};
+constexpr std::int32_t exempt_pids[] = {pids::no_root_squash, pids::gsyncd,      pids::rebalance,
+                                        pids::self_heal,      pids::quota_mount, pids::translator};
 
 std::vector<std::uint32_t> look_up(std::uint32_t uid, std::uint32_t gid) {
   return offload([&] {
