@@ -22,6 +22,8 @@ project_args = [
 if cpp.get_id() == 'gcc'
   # GCC's defaults from -O2 on. Without them, GCC 14 rejects the precompiled header for code at -O1.
   project_args += cpp.get_supported_arguments('-munroll-only-small-loops', '-mvzeroupper')
+  # The compiler collects its garbage less often. This saves time, and does not change the object files.
+  project_args += '--param=ggc-min-heapsize=2097152'
 endif
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
@@ -59,7 +61,9 @@ boost_context_dep = dependency('boost', modules: ['context'])
 jumbo = get_option('jumbo') ? ['unity=on', 'unity_size=24'] : []
 # For code that is not on the data path: -O1 compiles in two thirds of the time. Do not use it for code that is linked into
 # the glusterfs program or libgfapi, because the linker could choose its copies of inline functions for the data path too.
-off_data_path = jumbo + (get_option('optimization') == '3' ? ['optimization=1'] : [])
+# The quick build of the demo and the tests (tools/build --quick) has -O1 on the data path, and -Og here.
+is_optimized = get_option('optimization') in ['1', '3']
+off_data_path = jumbo + {'3': ['optimization=1'], '1': ['optimization=g']}.get(get_option('optimization'), [])
 
 subdir('core')
 subdir('volfiles')
@@ -75,7 +79,7 @@ if get_option('tests')
   # What is tested is optimised. The tests themselves compile faster with little of it.
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.
   test_args = pic_args + ['-Wno-shadow', '-fmacro-prefix-map=' + meson.project_source_root() + '/=']
-  test_args += get_option('optimization') == '3' ? ['-Og', '-Wno-frame-larger-than'] : []
+  test_args += is_optimized ? ['-Og', '-Wno-frame-larger-than'] : []
   gtest_dep = declare_dependency(dependencies: dependency('gtest'), compile_args: test_args)
   gmock_dep = dependency('gmock')
   gtest_main_dep = declare_dependency(dependencies: dependency('gtest_main'), compile_args: test_args)

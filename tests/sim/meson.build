@@ -7,7 +7,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
   'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_delegations.cc', 'worker_files.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
-  cpp_args: get_option('optimization') == '3' ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
+  cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
   dependencies: [rpc_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep, allocator_dep])
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,

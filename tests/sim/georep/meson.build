@@ -1,6 +1,6 @@
 # Two volumes and a geo-replication session between them.
 georep_sim = executable('georep_sim', 'main.cc', 'simulated_site.cc', 'tree.cc',
   '../file_system.cc', '../tree_image.cc', '../volume.cc',
-  cpp_args: get_option('optimization') == '3' ? ['-O1'] : [], override_options: jumbo, link_whole: system_calls,
+  cpp_args: is_optimized ? ['-O1'] : [], override_options: jumbo, link_whole: system_calls,
   dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])
 test('georep-sim-long', georep_sim, args: ['1', is_sanitized ? '3' : '100'], suite: 'long', timeout: 1800)

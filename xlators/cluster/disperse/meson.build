@@ -6,7 +6,8 @@ if host_machine.cpu_family() == 'x86_64'
 endif
 foreach width, flags : disperse_kernel_flags
   disperse_kernels += static_library('disperse_kernel_' + width, 'coding/kernel.cc', include_directories: root_inc,
-    cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width])
+    cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width],
+    override_options: ['optimization=3'])
 endforeach
 disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', link_with: disperse_kernels,
   dependencies: core_dep, cpp_args: xlator_cpp_args)
