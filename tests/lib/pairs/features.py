@@ -1,0 +1,136 @@
+"""The features of the table. A new feature gets a class here, and a name in FEATURES."""
+
+import os
+
+from lib import bitrot, georep, quota, recycle, snapshots, trees
+from lib.pairs import workload
+from lib.pairs.site import TREE
+from lib.shell import wait_for
+from lib.volume import Volume
+
+
+class Feature:
+    """`options` are set before the volume starts. The test calls the methods in their order here."""
+
+    options = ()
+
+    def switch_on(self, site):
+        """The volume has started, and is not mounted yet."""
+
+    def use(self, site):
+        """The tree is built, and the event has not begun."""
+
+    def check(self, site):
+        """The tree has been changed and read, and a brick that is down is still down."""
+
+
+class Quota(Feature):
+    def switch_on(self, site):
+        quota.quota(site.volume, "enable")
+
+    def use(self, site):
+        (site.writer / "limited").mkdir()
+        quota.quota(site.volume, "limit-usage", "/limited", "1MB")
+        quota.quota(site.volume, "limit-usage", f"/{TREE}", "1GB")
+        quota.quota(site.volume, "limit-objects", f"/{TREE}", "1000")
+
+    def check(self, site):
+        files = [path.lstat() for path in site.model.rglob("*") if path.is_symlink() or not path.is_dir()]
+        files = {status.st_ino: status for status in files}.values()
+        directories = sum(1 for _ in os.walk(site.model))
+        allocated = sum(status.st_blocks * 512 for status in files)
+        seen = []
+
+        def is_counted():
+            seen[:] = quota.listed(site.volume, f"/{TREE}")
+            # File systems, stripes and fragments round the allocated space differently.
+            return seen[1:] == [len(files), directories] and 0.9 * allocated <= seen[0] <= 1.25 * allocated
+
+        try:
+            wait_for("the right usage", is_counted, timeout_s=60, poll_s=0.5)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {seen} instead of {[allocated, len(files), directories]}") from None
+        quota.fill(site.writer / "limited/file", 64 * workload.MIB)
+
+
+class Bitrot(Feature):
+    def switch_on(self, site):
+        bitrot.enable(site.volume)
+
+    def check(self, site):
+        bitrot.bitrot(site.volume, "scrub", "ondemand")
+
+        def is_clean():
+            nodes = bitrot.scrub_status(site.volume)
+            activities = {brick["activity"] for node in nodes for brick in node["brick"]}
+            return activities <= {"idle", "offline"} and not any(node["errorCount"] for node in nodes)
+
+        wait_for("a scrub without errors", is_clean, timeout_s=90, poll_s=0.5)
+
+
+class RecycleBin(Feature):
+    options = recycle.ON
+
+    def check(self, site):
+        target = site.writer / "restored"
+        target.mkdir()
+        os.chown(target, workload.ANNA, workload.ANNA)
+        deleted = site.writer / TREE / workload.DELETED
+        recycle.recycle(site.writer, "restore", "--to", target, deleted, uid=workload.ANNA)
+        assert [path.read_bytes() for path in target.iterdir()] == [workload.DELETED_DATA]
+
+
+class Trash(Feature):
+    options = (("features.trash", "on"),)
+
+    def check(self, site):
+        # The trash holds a brick's part of a file, and a file that the recycle bin keeps does not reach it.
+        if site.volume.get("features.recycle-days") == "0":
+            kept = list((site.writer / ".trashcan" / TREE).glob(workload.DELETED + "*"))
+            assert kept and {path.read_bytes() for path in kept} == {workload.DELETED_DATA}, kept
+
+
+class Snapshots(Feature):
+    options = (("features.uss", "on"),)
+
+    def use(self, site):
+        snapshots.take(site.volume, "built", activate=True)
+        self.then = trees.manifest(site.model)
+
+    def check(self, site):
+        mount = snapshots.mount_snapshot(site.volume, "built", site.client, "acl")
+        site.assert_equals_model("the snapshot from before the event", mount / TREE, self.then)
+
+
+class GeoReplication(Feature):
+    def switch_on(self, site):
+        node = site.box.node()
+        site.authority.equip(node)
+        options = site.sharding + (recycle.ON if site.volume.get("features.recycle-days") != "0" else ())
+        secondary = Volume.create(node, "copy", form=("replica", "3"), bricks=3, options=options)
+        site.session = georep.Session(site.volume, secondary)
+        site.session.set_up()
+
+    def use(self, site):
+        site.session.wait_until_synced()
+
+    def check(self, site):
+        site.session.wait_until_synced()
+        site.assert_equals_model("the secondary", site.session.target / TREE)
+
+
+class WriteDelegations(Feature):
+    options = (("performance.delegations", "write"),)
+
+
+FEATURES = {
+    "defaults": (),
+    "quota": (Quota,),
+    "bitrot": (Bitrot,),
+    "bin": (RecycleBin,),
+    "trash": (Trash,),
+    "snapshots": (Snapshots,),
+    "georep": (GeoReplication,),
+    "write-delegations": (WriteDelegations,),
+}
+FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)
