@@ -75,8 +75,10 @@ class RecycleBin(Feature):
         target = site.writer / "restored"
         target.mkdir()
         os.chown(target, workload.ANNA, workload.ANNA)
-        deleted = site.writer / TREE / workload.DELETED
-        recycle.recycle(site.writer, "restore", "--to", target, deleted, uid=workload.ANNA)
+        # The file is listed below a gfid if another user has removed its directory.
+        listed = recycle.listed(site.writer, "--all", uid=workload.ANNA)
+        (path,) = (path for path in listed if path.endswith("/deleted"))
+        recycle.recycle(site.writer, "restore", "--to", target, f"{site.writer.path}{path}", uid=workload.ANNA)
         assert [path.read_bytes() for path in target.iterdir()] == [workload.DELETED_DATA]
 
 
