@@ -132,11 +132,13 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
       set_replicate_options(volume, block, groups[i],
                             has_thin_arbiters ? &volume.thin_arbiters[i] : nullptr);
       in_group(block);
+      if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
     } else {
       names.push_back(volume.subvolume_prefix() + "-disperse-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/disperse", members[i]);
       block.set("redundancy", std::to_string(volume.redundancy));
       in_group(block);
+      if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
     }
   }
   return names;

@@ -38,7 +38,6 @@ void set_self_heal_options(const GraphBuilder& graph, VolumeBlock& block) {
     graph.copy_if_set(block, "cluster.self-heal-daemon", "self-heal-daemon");
   }
   graph.copy_if_set(block, "cluster.heal-timeout", "heal-timeout");
-  if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
 }
 
 enum class BitrotRole { signer, scrubber };
