@@ -155,6 +155,13 @@ class AccessControl final : public Xlator {
     return Void{};
   }
 
+  /// storage/posix reports a new owner of the root.
+  void notify(Xlator& from, const Event& event) override {
+    if (const auto* changed = std::get_if<CacheInvalidation>(&event))
+      if (const InodePtr inode = inodes().find(changed->gfid)) forget(*inode);
+    Xlator::notify(from, event);
+  }
+
  private:
   struct Known final : Slot {
     PermissionsPtr permissions;
