@@ -31,6 +31,14 @@ bool is_exported(const GraphSpec& spec, const XlatorSpec& one) {
   return server != nullptr && std::ranges::count(server->children, one.name) > 0;
 }
 
+void log_missing_anchor(const GraphSpec& spec, const ImplicitXlator& rule) {
+  const XlatorSpec* server = find_type(spec, "protocol/server");
+  if (rule.lost_without_anchor.empty() || !server || !find_type(spec, "storage/posix")) return;
+  Log(server->name)
+      .warning("{}, because its volfile has no {}. To load {}, add that translator",
+               rule.lost_without_anchor, rule.anchor_type, rule.type);
+}
+
 /// Quota is configured through the two translators with which GlusterFS implements it.
 std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const GraphSpec& spec,
                                             const Arguments&) {
@@ -99,7 +107,8 @@ std::span<const ImplicitXlator> implicit_xlators() {
        .options = &accounting_options},
       {.type = "features/delegations",
        .anchor_type = "features/index",
-       .options = &brick_delegation_options},
+       .options = &brick_delegation_options,
+       .lost_without_anchor = "the brick gives no delegations"},
 
       // Clients.
       {.type = "performance/delegations",
@@ -132,7 +141,11 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
                           std::span<const ImplicitXlator> rules) {
   for (const ImplicitXlator& rule : rules) {
     const XlatorSpec* found = find_type(spec, rule.anchor_type);
-    if (!found || find_type(spec, rule.type)) continue;
+    if (find_type(spec, rule.type)) continue;
+    if (!found) {
+      log_missing_anchor(spec, rule);
+      continue;
+    }
     std::optional<OptionMap> options = rule.options(*found, spec, arguments);
     if (!options) continue;
     if (rule.place == ImplicitXlator::Place::above && is_exported(spec, *found)) {

@@ -28,6 +28,8 @@ struct ImplicitXlator {
                                       const Arguments& arguments) = nullptr;
   /// A translator below its anchor also gets every protocol/client as a further child.
   bool talks_to_bricks = false;
+  /// If set, it is logged when a brick's graph lacks the anchor.
+  std::string_view lost_without_anchor;
 };
 
 /// The rules of this build, in the order in which they apply.

@@ -378,6 +378,17 @@ TEST(ImplicitXlators, DoNotReplaceTheTranslatorThatAServerExports) {
   }
 }
 
+TEST(ImplicitXlators, ABrickWithoutAnIndexLogsThatItGivesNoDelegations) {
+  static std::string logged;
+  log_sink::set_observer([](LogLevel, std::string_view line) { logged += line; });
+  GraphSpec spec = {{"disk", "storage/posix", {{"directory", "/brick"}}, {}},
+                    {"server", "protocol/server", {}, {"disk"}}};
+  add_implicit_xlators(spec, Arguments{});
+  log_sink::set_observer(nullptr);
+  EXPECT_TRUE(logged.contains("no delegations, because its volfile has no features/index"))
+      << logged;
+}
+
 TEST(ImplicitXlators, AreLoadedBelowAnExportedIoStats) {
   GraphSpec spec = {{"disk", "storage/posix", {{"directory", "/brick"}}, {}},
                     {"locks", "features/locks", {}, {"disk"}},
