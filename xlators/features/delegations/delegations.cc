@@ -4,6 +4,8 @@
 // Place     brick graph, above features/index; one child.
 // Promise   while a client has a delegation and a lease, no other client's change of anything that
 //           it covers reaches the child. Under a write delegation, no other client's fop does.
+//           A translator below that changes an object on its own reports it with a
+//           CacheInvalidation without a client, and the fop's reply waits for that recall.
 //           Unlocks never wait, and the other clients need to know nothing of delegations.
 // Cost      an ACQUIRE lists the directory; other fops cost a few hash lookups.
 // source    docs/internals/delegations.md
@@ -69,7 +71,10 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     const bool is_heal = call.pid == pids::self_heal && !AnyOf<F, Xattrop, Fxattrop>;
     if (changes && (call.time_flags & tracked_flag) == 0 && (ChangesNames<F> || is_heal))
       recall_from_sender(sender, touched);
-    return pass(call, op, sender);
+    const std::uint64_t own_changes = own_changes_;
+    Result<typename F::Reply> reply = pass(call, op, sender);
+    if (own_changes != own_changes_) wait_for_outdated(sender);
+    return reply;
   }
 
   Result<Void> init() override {
@@ -82,6 +87,12 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     TRY(options_, load_options<Options>(map, name()));
     if (options_.grant != "write") table_.recall_all(options_.grant == "read");
     return Void{};
+  }
+  void notify(Xlator& from, const Event& event) override {
+    const auto* changed = std::get_if<CacheInvalidation>(&event);
+    if (!changed || changed->client) return Xlator::notify(from, event);
+    ++own_changes_;
+    table_.recall_outdated(object_key(changed->gfid));
   }
   void client_gone(Client& client) override;
   void dump(StateDump& out) const override {
@@ -99,6 +110,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
 
   HolderId identify(const Call& call);
   Result<Void> admit(HolderId sender, const Touched& touched, bool changes);
+  void wait_for_outdated(HolderId sender);
   void recall_from_sender(HolderId sender, const Touched& touched);
   void recall_by_name(HolderId sender, const Loc& name);
   Result<Void> check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender);
@@ -121,6 +133,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   Inspector inspector_{*this};
   Nanos next_space_check_{0};
   bool has_logged_lease_error_ = false;
+  std::uint64_t own_changes_ = 0;  ///< Counts the changes that translators below have reported.
   std::uint64_t refusals_ = 0;
   std::string last_refusal_;
 };
@@ -148,6 +161,12 @@ Result<Void> BrickDelegations::admit(HolderId sender, const Touched& touched, bo
     if (deadline <= lane().now() || sender == 0) return Void{};
     if (table_.wait_for_others(deadline) == Wake::canceled) return raise(Errno::canceled);
   }
+}
+
+/// Waits until no other client's cache hides a change that the brick has made itself. Suspends.
+void BrickDelegations::wait_for_outdated(HolderId sender) {
+  for (Nanos until; (until = table_.outdated_until(sender)) > lane().now();)
+    if (table_.wait_for_others(until) == Wake::canceled) return;
 }
 
 /// The sender's cache knows nothing of this change. The change need not wait: the callback precedes

@@ -123,6 +123,7 @@ void Table::erase(Delegation& delegation) {
         std::find_if(first, end, [&](const auto& one) { return one.second == &delegation; }));
   }
   if (delegation.is_write) --write_count_;
+  std::erase(outdated_, &delegation);
   const Id id = delegation.id;
   delegation.holder->delegations.erase(id);
   ended_.notify_all();
@@ -155,6 +156,25 @@ void Table::recall_all(bool only_write) {
   for (auto& [holder_id, holder] : holders_)
     for (auto& [id, delegation] : holder.delegations)
       if (delegation.is_write || !only_write) recall(delegation);
+}
+
+void Table::recall_outdated(Key key) {
+  for (Delegation* delegation : covering(key)) {
+    recall(*delegation);
+    if (std::ranges::find(outdated_, delegation) == outdated_.end())
+      outdated_.push_back(delegation);
+  }
+}
+
+Nanos Table::outdated_until(HolderId sender) {
+  const auto end_of = [](const Delegation* one) {
+    return std::min(one->revoke_at, one->holder->lease_end);
+  };
+  std::erase_if(outdated_, [&](const Delegation* one) { return end_of(one) <= lane_.now(); });
+  Nanos until = Nanos::min();
+  for (const Delegation* one : outdated_)
+    if (one->holder->id != sender && !one->is_write) until = std::max(until, end_of(one));
+  return until;
 }
 
 bool Table::holds_for_writing(HolderId holder, Key key) const {

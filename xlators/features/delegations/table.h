@@ -85,6 +85,11 @@ class Table {
   /// Recalls the holder's delegations that cover the key and that `wanted` accepts.
   void recall_own(HolderId holder, Key key, const std::function<bool(const Delegation&)>& wanted);
   void recall_all(bool only_write);
+  /// Recalls all delegations that cover an object which the brick itself has changed.
+  void recall_outdated(Key key);
+  /// The time until which another client may still use such a read delegation. Write delegations
+  /// do not count: two holders could wait for each other's logs.
+  Nanos outdated_until(HolderId sender);
   bool holds_for_writing(HolderId holder, Key key) const;
   /// Recalls the delegations of other clients that conflict with a fop, and returns the time until
   /// which it may have to wait for them. A time in the past means that the fop can proceed.
@@ -107,6 +112,7 @@ class Table {
   const std::function<void(const ClientPtr&)> ask_to_renew_;
   std::map<HolderId, Holder> holders_;
   std::unordered_multimap<Key, Delegation*> covered_;
+  std::vector<Delegation*> outdated_;
   Request* requests_ = nullptr;
   std::size_t write_count_ = 0;
   std::uint64_t recall_count_ = 0, timeout_count_ = 0;

@@ -54,12 +54,15 @@ Result<Void> Trash::prepare() {
                 .to = wanted};
     move.to.inode = {};
     TRY_VOID(next(own, move));
+    report_change(Gfid::root());
+    report_change(trash::folder_gfid);
     return Void{};
   }
   Mkdir make{.loc = wanted, .mode = 0755};
   make.loc.inode = {};
   make.xdata.set_gfid(keys::gfid_req, trash::folder_gfid);
   TRY_VOID(next(own, make));
+  report_change(Gfid::root());
   return Void{};
 }
 
@@ -109,7 +112,10 @@ Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_vie
   maker.gid = original.gid;
   Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path));
-  if (const auto made = next(maker, make)) return inodes().intern(made->stat);
+  if (const auto made = next(maker, make)) {
+    report_change(parent->gfid());
+    return inodes().intern(made->stat);
+  }
   TRY(const Lookup::Reply found, next(own, look));  // a concurrent request may have created it
   return inodes().intern(found.stat);
 }
@@ -141,6 +147,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
               .to = std::move(target)};
   TRY(Rename::Reply moved, next(own, move));
+  report_change(place->gfid());
   return Unlink::Reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
 }
 
@@ -182,6 +189,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
     Unlink half{.loc = target};
     static_cast<void>(next(own, half));  // the error of the copy is reported
   }
+  report_change(place->gfid());
   return copied;
 }
 

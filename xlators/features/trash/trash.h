@@ -68,6 +68,11 @@ class Trash final : public Xlator {
  private:
   /// Creates the trash directory, or renames it to the configured name. Suspends.
   Result<Void> prepare();
+  /// No request names the directories of the trash, so features/delegations must be told of their
+  /// changes.
+  void report_change(const Gfid& directory) {
+    notify_parents(CacheInvalidation{.gfid = directory});
+  }
   bool concerns(const Call& call) const {
     // An arbiter does not know the size of a file. Heal gives it the names that the other bricks
     // keep.

@@ -94,7 +94,9 @@ Result<Void> Retention::commit(const Call& call, File& file) {
       .auto_commit_s = policy_.auto_commit_s,
       .end_s = now + std::min(policy_.period_s, left)};
   TRY_VOID(store(file));
-  return set_time(file.stat, setattr_valid::atime, file.commit->end_s);
+  TRY_VOID(set_time(file.stat, setattr_valid::atime, file.commit->end_s));
+  committed_(file.stat.gfid);
+  return Void{};
 }
 
 Result<Void> Retention::store(const File& file) {

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/xlator.h"
 
@@ -24,7 +26,9 @@ struct RetentionPolicy {
 class Retention {
  public:
   /// `self` sends the requests to its child.
-  Retention(Xlator& self, RetentionPolicy policy) : self_(self), policy_(policy) {}
+  /// `committed` is called for each file that is committed, which changes its times.
+  Retention(Xlator& self, RetentionPolicy policy, std::function<void(const Gfid&)> committed)
+      : self_(self), policy_(policy), committed_(std::move(committed)) {}
 
   /// Whether the xattr holds the state, which only internal callers may change.
   static bool is_own_xattr(std::string_view name);
@@ -67,6 +71,7 @@ class Retention {
 
   Xlator& self_;
   const RetentionPolicy policy_;
+  const std::function<void(const Gfid&)> committed_;
 };
 
 }  // namespace ashlar::worm

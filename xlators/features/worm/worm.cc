@@ -87,10 +87,13 @@ class Worm final : public EveryFopXlator<Worm> {
  private:
   template <class F>
   Result<typename F::Reply> under_retention(Call& call, F& op) {
-    worm::Retention retention(*this, {.auto_commit_s = options_.auto_commit.count,
-                                      .period_s = options_.retention.count,
-                                      .is_enterprise = options_.mode == "enterprise",
-                                      .allows_removal = options_.files_deletable});
+    worm::Retention retention(
+        *this,
+        {.auto_commit_s = options_.auto_commit.count,
+         .period_s = options_.retention.count,
+         .is_enterprise = options_.mode == "enterprise",
+         .allows_removal = options_.files_deletable},
+        [this](const Gfid& gfid) { notify_parents(CacheInvalidation{.gfid = gfid}); });
     const Loc target = Loc::of(InodePtr(target_inode(op)));
     if (!target.inode) return next(call, op);  // malformed; the brick rejects it
     if constexpr (AnyOf<F, Create>) {

@@ -111,6 +111,7 @@ Result<Void> Posix::reconfigure(const OptionMap& map) {
     if (owned != Errno::ok)
       return raise(owned,
                    "cannot change the owner of " + brick_->path() + " to brick-uid and brick-gid");
+    notify_parents(CacheInvalidation{.gfid = Gfid::root()});
   }
   settings_changed_.notify_all();
   return Void{};
