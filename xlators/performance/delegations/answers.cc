@@ -236,10 +236,11 @@ Answers::Answer<Readdirp> Answers::answer(const Call&, const Readdirp& op) {
   Readdirp::Reply reply;
   for (std::size_t used = 0; at < entries.size(); ++at) {
     const Listing::Entry& entry = entries[at];
+    if (open->listing->removed.contains(entry.name)) continue;
     DirEntry shown{
         .d_ino = entry.d_ino, .d_off = entry.d_off, .d_type = entry.d_type, .name = entry.name};
     if (directory && !entry.gfid.is_null()) {
-      // This client may have removed or replaced the entry since the listing.
+      // The entry may be gone or replaced, if the directory has a newer listing.
       const auto name = directory->names.find(entry.name);
       if (name == directory->names.end()) continue;
       shown.d_ino = name->second.ino();

@@ -105,6 +105,7 @@ Object& Cache::add_name(Directory& directory, const std::string& name, const Iat
 
 void Cache::remove_name(Directory& directory, const std::string& name) {
   if (directory.changed_names) directory.changed_names->insert(name);
+  if (directory.listing && directory.names.contains(name)) directory.listing->removed.insert(name);
   erase_name(directory, name);
 }
 

@@ -64,6 +64,8 @@ struct Listing {
     std::uint32_t d_type = 0;
   };
   std::vector<Entry> entries;
+  /// The entries that this client has removed since. They stay in `entries` for their offsets.
+  std::set<std::string, std::less<>> removed;
 };
 
 struct Directory {
@@ -83,8 +85,8 @@ struct Directory {
   Tick granted_at = 0;
   Nanos expires = never;
   std::map<std::string, Gfid, std::less<>> names;
-  /// Null after this client has added a name, whose offset it does not know. Removed names stay.
-  std::shared_ptr<const Listing> listing;
+  /// Null after this client has added a name, whose offset it does not know.
+  std::shared_ptr<Listing> listing;
   /// During a listing: the names that this client has changed since it began.
   std::optional<std::set<std::string, std::less<>>> changed_names;
   std::list<Directory*>::iterator place;

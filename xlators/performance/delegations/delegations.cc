@@ -150,6 +150,9 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
 /// Passes the fop on with the child's fds, after the logged changes that concern it.
 template <class F>
 Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
+  // After a rewind, the fd must not return to the cached listing with which it began.
+  if constexpr (AnyOf<F, Readdir, Readdirp>)
+    if (DeferredFd* open = opens_.find(op.fd); open && op.offset == 0) open->listing.reset();
   TRY_VOID(FollowsWholeLog<F> ? changes_.drain(changes_.end()) : changes_.wait_for(touched_by(op)));
   if constexpr (AnyOf<F, Fsync, Fsyncdir>)
     if (op.fd) TRY_VOID(changes_.take_error(*op.fd->inode()));
