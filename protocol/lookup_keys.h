@@ -1,4 +1,4 @@
-// Keys of a LOOKUP that the translators of one client exchange. See
+// Keys of a LOOKUP that Ashlar's translators exchange. See
 // docs/internals/protocol-extensions.md.
 #pragma once
 
@@ -18,6 +18,10 @@ inline constexpr KeyName for_certain{"ashlar.for-certain"};
 /// Asks for the lowest link count of a file on any replica. If the replicas differ, an unlink may
 /// remove the last link sooner than the usual count suggests.
 inline constexpr KeyName fewest_links{"ashlar.fewest-links"};
+
+/// In a brick's reply: the object has more xattrs than the brick can list, so the reply has only
+/// those that the request has named.
+inline constexpr KeyName xattrs_incomplete{"ashlar.xattrs-incomplete"};
 
 /// A file has one xattr with this prefix for each of its links. The pattern requests all of them.
 inline constexpr std::string_view gfid2path_prefix = "trusted.gfid2path.";

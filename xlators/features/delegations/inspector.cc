@@ -7,6 +7,7 @@
 
 #include "protocol/disperse_keys.h"
 #include "protocol/listing_keys.h"
+#include "protocol/lookup_keys.h"
 #include "protocol/recovery_keys.h"
 
 namespace ashlar::delegation {
@@ -99,6 +100,8 @@ void Inspector::forget_earlier_lockers(const InodePtr& inode, HolderId sender) {
 /// The sender's own change in progress is no obstacle, although it has made the object dirty.
 Result<Void> Inspector::check_object(Call& call, HolderId sender, const Findings& findings,
                                      const Gfid& gfid, const Dict& xdata) {
+  if (xdata.contains(lookup_keys::xattrs_incomplete))
+    return refusal("an object has too many xattrs to find its heal counters");
   bool is_dirty = false;
   for (const auto& [key, value] : xdata) {
     const bool is_dirty_key = key == keys::afr_dirty || key == disperse_keys::dirty;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/delegation.h"
+#include "protocol/lookup_keys.h"
 
 namespace ashlar::delegation {
 
@@ -21,7 +22,8 @@ void finish_xattr_reply(Dict& reply, std::size_t& room) {
   std::size_t bytes = 0;
   for (const auto& [key, value] : reply)
     if (is_cached_xattr(key.text())) bytes += key.text().size() + on_disk(value).size();
-  if (bytes <= std::min(room, bytes_per_object)) {
+  const bool is_complete = !reply.erase(lookup_keys::xattrs_incomplete);
+  if (is_complete && bytes <= std::min(room, bytes_per_object)) {
     room -= bytes;
     return reply.set_int(xattrs_key, 1);
   }

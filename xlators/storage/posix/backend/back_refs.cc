@@ -81,6 +81,7 @@ Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference) {
     for (int i = 0; i < 4; ++i) count = count << 8 | bytes[i];
   } else if (got == -ENODATA) {
     if (difference < 0) return Errno::nodata;
+    if (const Errno room = check_xattr_name_room(node, key); room != Errno::ok) return room;
   } else {
     return got < 0 ? static_cast<Errno>(-got) : Errno::io;
   }

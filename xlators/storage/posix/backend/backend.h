@@ -112,7 +112,10 @@ class Node {
   Errno set_xattr(const char* name, std::string_view value, int flags) const;
   Errno remove_xattr(const char* name) const;
   /// The names of all xattrs. cost  1 syscall in the common case
+  /// errors  toobig: they exceed 64 KiB, and the file system is not XFS
   Result<std::vector<std::string>> list_xattrs() const;
+  /// As list_xattrs, but fails beyond 64 KiB on XFS too, so that its cost is bounded.
+  Result<std::vector<std::string>> list_xattrs_within_limit() const;
 
   Errno chown(std::uint32_t uid, std::uint32_t gid) const;
   /// Symbolic links have no mode of their own: opnotsupp.

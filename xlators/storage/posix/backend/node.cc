@@ -9,6 +9,7 @@
 #include <atomic>
 
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/backend/xfs_xattr_names.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 
 namespace ashlar::posix {
@@ -158,6 +159,12 @@ ssize_t Node::list_into(char* list, std::size_t size) const {
 }
 
 Result<std::vector<std::string>> Node::list_xattrs() const {
+  Result<std::vector<std::string>> all = list_xattrs_within_limit();
+  if (!all && all.error() == Errno::toobig) return xfs_xattr_names(*this);
+  return all;
+}
+
+Result<std::vector<std::string>> Node::list_xattrs_within_limit() const {
   std::string list(1024, '\0');
   ssize_t got = list_into(list.data(), list.size());
   if (got == -ERANGE) {

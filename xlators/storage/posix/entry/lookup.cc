@@ -2,7 +2,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "protocol/lookup_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -152,7 +154,8 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
       const std::string key = pgfid_key(lookup.parent());
       TRY(const bool has_count, node.has_xattr(key.c_str()));
       // If this fails, the next lookup tries again.
-      if (!has_count) node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
+      if (!has_count && check_xattr_name_room(node, key) == Errno::ok)
+        node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
     }
   }
   if (lookup.op.xdata.contains("glusterfs.clean.writexattr")) {
@@ -171,7 +174,13 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
 /// cost  a missing name: 2 syscalls, 3 for distribute; a known object: 2, or with request keys 5
 ///       and 1 for each answer; an unknown object: 8 and 1 for each answer
 Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
-  return op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+  Result<Lookup::Reply> reply =
+      op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+  // Heal and rebalance, also those of GlusterFS, would make a copy without the other xattrs.
+  if (reply && call.is_internal() && op.xdata.contains(keys::list_xattr) &&
+      reply->xdata.contains(lookup_keys::xattrs_incomplete))
+    return raise(Errno::toobig, "the object has more xattrs than can be listed; remove some");
+  return reply;
 }
 
 Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {

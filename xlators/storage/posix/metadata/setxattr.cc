@@ -43,8 +43,7 @@ struct XattrChange {
 Errno set_stored(const XattrChange& change, const std::string& name, std::string_view value,
                  int flags) {
   const Node& node = change.target.node();
-  if (change.is_internal || change.brick.xattr_limit() == 0)
-    return node.set_xattr(name.c_str(), value, flags);
+  if (change.is_internal) return node.set_xattr(name.c_str(), value, flags);
   std::lock_guard lock(change.target.object().update);
   const Errno room = check_xattr_room(change.brick, node, name, value.size());
   return room == Errno::ok ? node.set_xattr(name.c_str(), value, flags) : room;
@@ -156,7 +155,7 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
   return offload_brief(set);
 }
 
-/// cost  2 syscalls and 1 for each xattr
+/// cost  2 syscalls and 1 for each xattr; see also check_xattr_room
 Result<Setxattr::Reply> Posix::serve(Call& call, Setxattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
   Target target(*this, std::move(inode));

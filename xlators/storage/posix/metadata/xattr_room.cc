@@ -1,4 +1,4 @@
-// Accounts for the space that an object's xattrs take on ext4.
+// Accounts for the space that an object's xattrs take in a list of names, and on ext4.
 #include "xlators/storage/posix/metadata/xattr_room.h"
 
 #include <linux/magic.h>
@@ -11,6 +11,11 @@ namespace {
 
 /// Enough for the required xattrs of a sharded, migrating file that blames several replicas.
 constexpr std::size_t xattr_reserve_bytes = 1024;
+
+/// Of the 64 KiB that listxattr(2) returns. Each name counts with its terminating NUL. The optional
+/// xattrs can always use their minimum, so that a file keeps a path when it is renamed.
+constexpr std::size_t user_name_bytes_max = 60 << 10, optional_name_bytes_min = 1 << 10,
+                      unreserved_name_bytes = 62 << 10;
 
 enum class XattrClass : std::uint8_t { required, user, optional };
 
@@ -41,11 +46,37 @@ std::size_t xattr_limit_of(int fd) {
   return static_cast<std::size_t>(st.f_bsize);
 }
 
+Errno check_xattr_name_room(const Node& node, std::string_view name) {
+  const XattrClass wanted = class_of(name);
+  if (wanted == XattrClass::required) return Errno::ok;
+  const Result<std::vector<std::string>> present = node.list_xattrs_within_limit();
+  if (!present && present.error() != Errno::toobig) return present.error().code;
+  if (!present) {
+    if (wanted == XattrClass::optional) return Errno::ok;
+    const Result<bool> exists = node.has_xattr(std::string(name).c_str());
+    return !exists ? exists.error().code : *exists ? Errno::ok : Errno::nospc;
+  }
+  if (std::ranges::find(*present, name) != present->end()) return Errno::ok;
+  const auto bytes_of = [&](XattrClass counted) {
+    std::size_t bytes = counted == wanted ? name.size() + 1 : 0;
+    for (const std::string& other : *present)
+      if (class_of(other) == counted) bytes += other.size() + 1;
+    return bytes;
+  };
+  const std::size_t user = bytes_of(XattrClass::user), optional = bytes_of(XattrClass::optional);
+  const bool fits =
+      wanted == XattrClass::user
+          ? user <= user_name_bytes_max && user + optional <= unreserved_name_bytes
+          : optional <= optional_name_bytes_min || user + optional <= unreserved_name_bytes;
+  return fits ? Errno::ok : Errno::nospc;
+}
+
 Errno check_xattr_room(const Brick& brick, const Node& node, std::string_view name,
                        std::size_t value_bytes) {
   const std::size_t limit = brick.xattr_limit();
   const XattrClass wanted = class_of(name);
-  if (limit == 0 || wanted == XattrClass::required) return Errno::ok;
+  // The names in one block of ext4 can always be listed.
+  if (limit == 0 || wanted == XattrClass::required) return check_xattr_name_room(node, name);
   const Result<std::vector<std::string>> present = node.list_xattrs();
   if (!present) return present.error().code;
   const std::size_t needed = room_taken(name, value_bytes, limit);

@@ -6,6 +6,7 @@
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -51,6 +52,8 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   const ssize_t got = node.get_xattr(name.c_str(), current.data(), bytes);
   if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
   if (got >= 0 && bytes == 0) return fail(Errno::inval);
+  if (got < 0 && (type == XattropFlags::get_and_set || !is_zero(operand)))
+    if (const Errno room = check_xattr_name_room(node, name); room != Errno::ok) return fail(room);
   if (type == XattropFlags::get_and_set) {
     const Errno set = node.set_xattr(name.c_str(), operand, 0);
     if (set != Errno::ok) return fail(set);

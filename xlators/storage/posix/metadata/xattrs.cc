@@ -8,6 +8,7 @@
 #include <array>
 
 #include "protocol/disperse_keys.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/acl_text.h"
@@ -119,20 +120,27 @@ Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, 
   return Void{};
 }
 
-/// The names to look for. If the object has more than the kernel can list, these are the names
-/// that the request spells out, so that a user's xattrs cannot make the object unreachable.
-Result<std::vector<std::string>> candidate_names(const Dict& wanted, const Node& node) {
-  Result<std::vector<std::string>> names = node.list_xattrs();
+/// The names to look for. If the object has more than can be listed, these are the names that the
+/// request spells out, so that a user's xattrs cannot make the object unreachable. `reply` then
+/// says so, unless the request needs no others.
+Result<std::vector<std::string>> candidate_names(const Dict& wanted, const Node& node,
+                                                 Dict& reply) {
+  const bool needs_all = std::ranges::any_of(wanted, [](const Dict::Entry& entry) {
+    return entry.first == keys::list_xattr || is_pattern(entry.first.text());
+  });
+  Result<std::vector<std::string>> names =
+      needs_all ? node.list_xattrs() : node.list_xattrs_within_limit();
   if (names || (names.error() != Errno::toobig && names.error() != Errno::opnotsupp)) return names;
   std::vector<std::string> spelled_out;
   if (names.error() == Errno::opnotsupp) return spelled_out;
+  if (needs_all) reply.set_int(lookup_keys::xattrs_incomplete, 1);
   for (const auto& [key, value] : wanted)
     if (!is_pattern(key.text())) spelled_out.emplace_back(key.text());
   return spelled_out;
 }
 
 Result<Void> add_listed(const Dict& wanted, const Node& node, Dict& reply) {
-  TRY(const std::vector<std::string> candidates, candidate_names(wanted, node));
+  TRY(const std::vector<std::string> candidates, candidate_names(wanted, node, reply));
   for (const std::string& name : candidates) {
     if (!has_namespace(name) || is_identity(name) || name == names::mdata) continue;
     const bool is_wanted = std::ranges::any_of(wanted, [&](const Dict::Entry& entry) {

@@ -217,6 +217,22 @@ TEST_F(PosixXattrTest, XattropAnswersQuestions) {
   });
 }
 
+TEST_F(PosixXattrTest, NeitherACreateNorAnXattropExceedsTheLimitOfNames) {
+  serve([&] {
+    Dict many;
+    for (int i = 0; i < 300; ++i)
+      many.set_bytes(DictKey("user." + std::to_string(i) + std::string(240, 'x')), "1234");
+    Create op{.loc = Loc::of(root(), "f"), .mode = 0644, .xdata = with_gfid(fresh())};
+    op.xdata.merge(many);
+    EXPECT_EQ(error_of(op), Errno::nospc);
+    EXPECT_FALSE(exists(path("f")));
+    const FdPtr fd = create(root(), "f");
+    EXPECT_EQ(error_of(Fxattrop{.fd = fd, .flags = XattropFlags::add32, .dict = many}),
+              Errno::nospc);
+    EXPECT_EQ(error_of(Fgetxattr{.fd = fd}), Errno::ok);
+  });
+}
+
 TEST_F(PosixXattrTest, XattrsOfLinksAreTheLinksOwn) {
   serve([&] {
     create(root(), "target");
