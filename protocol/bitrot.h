@@ -30,6 +30,9 @@ struct Blocks {
   bool overlaps(Blocks other) const { return first < other.end && other.first < end; }
 };
 
+/// Listed as bad if the file has lost its name on the brick. No file has data in this block.
+inline constexpr Blocks name_block{Blocks::infinity - 1, Blocks::infinity};
+
 /// The bad blocks of a brick, in ascending order for each file.
 using Damage = std::map<Gfid, std::vector<Blocks>>;
 
@@ -55,8 +58,8 @@ inline Damage decode_damage(std::string_view text) {
   return damage;
 }
 
-/// The operation numbers of IPC. A brick serves `list_damage` also to the self-heal daemon, and the
-/// others only within its own process.
+/// The operation numbers of IPC. A brick serves `list_damage`, `last_scrub` and `name_restored`
+/// also to the self-heal daemon, and the others only within its own process.
 enum class Request : std::uint32_t {  // NOLINT(performance-enum-size): the type of Ipc::op
   list_damage = 0x41534801,           ///< The reply has `damage_key`.
   status,                             ///< The reply has the numbers of docs/internals/checksums.md.
@@ -64,7 +67,11 @@ enum class Request : std::uint32_t {  // NOLINT(performance-enum-size): the type
   accept,             ///< Takes the file `gfid_key` as it is. errors  nodata: it is not damaged
   checkpoint,         ///< The file system was synced, beginning after the previous such request.
   failed_checkpoint,  ///< That sync has failed.
+  last_scrub,         ///< The reply has `scrub_key`.
+  name_restored,      ///< Heal has restored a name of `gfid_key` that the brick had lost.
 };
+/// Identifies the latest scrub that has begun or continued since the brick started; 0 if none has.
+inline constexpr KeyName scrub_key{"ashlar.scrub"};
 inline constexpr KeyName damage_key{"ashlar.damage"}, gfid_key{"ashlar.damaged-gfid"};
 
 inline Ipc request(Request what) { return {.op = static_cast<std::uint32_t>(what)}; }

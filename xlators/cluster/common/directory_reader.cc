@@ -2,7 +2,11 @@
 #include "xlators/cluster/common/directory_reader.h"
 
 #include <algorithm>
+#include <span>
 #include <unordered_set>
+
+#include "protocol/caller_flags.h"
+#include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
 
@@ -13,7 +17,8 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   // A listing through an anonymous fd must stay on its child too.
   if (op.fd->is_anonymous()) op.fd->slots().template get_or_make<OpenFd>(group_.index());
   OpenFd* open = group_.open_fd(*op.fd);
-  if (op.offset == 0 || !open || open->listed.empty()) return restart_listing(call, op, {});
+  if (op.offset == 0) return begin_listing(call, op);
+  if (!open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);
   // Translators above drop entries, and the kernel drops those that do not fit. The reader may
   // therefore continue from an entry before the last one.
@@ -30,6 +35,60 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   if (!is_child_failure(reply.error().code) || !can_resume) return reply;
   invalidate_listings(*op.fd->inode());
   return restart_listing(call, op, ChildSet::of(child));
+}
+
+/// cost  as restart_listing; if the digests differ, also as resolve_differences. Suspends.
+/// errors  again: the request has listing_keys::must_agree, and the children differ
+template <class F>
+Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
+  const bool must_agree = op.xdata.contains(listing_keys::must_agree);
+  const std::optional<listing_keys::Digest> digest = digest_for(must_agree);
+  if (!digest) return restart_listing(call, op, {});
+  const InodePtr directory = op.fd->inode();
+  TRY(ChildSet good, good_listings(call, directory));
+  Call own = caller_flags::for_housekeeping({.pid = call.pid, .priority = call.priority});
+  bool are_alike = true;
+  Nursery beside;
+  beside.spawn([&] { are_alike = have_same_digest(group_, own, directory, good, *digest); });
+  Result<Readdir::Reply> reply = restart_listing(call, op, {});
+  beside.join();
+  if (!reply || are_alike) return reply;
+  TRY(const Disagreement found, resolve_differences(own, directory, good, *digest));
+  if (must_agree && found.is_confirmed)
+    return group_.raise(Errno::again, "the directory differs between the bricks");
+  // Heal may have failed, so a child that lacked no name is preferred.
+  TRY(good, good_listings(call, directory));
+  OpenFd* open = group_.open_fd(*op.fd);
+  if (open) open->listed.clear();
+  const bool has_choice = open && !(good - found.incomplete).empty();
+  return restart_listing(call, op, has_choice ? found.incomplete : ChildSet());
+}
+
+/// Looks up the entries that differ on all children. That heals a missing name, and keeps a shorter
+/// replica from being read.
+/// cost  as differing_entries, and a lookup with a name heal for each. Suspends.
+Result<DirectoryReader::Disagreement> DirectoryReader::resolve_differences(
+    Call& call, const InodePtr& directory, ChildSet good, listing_keys::Digest digest) {
+  constexpr std::size_t lookups_max = 16;
+  TRY(const std::vector<DifferingEntry> entries,
+      differing_entries(group_, call, directory, good, digest));
+  Disagreement found;
+  const auto resolve = [&](const DifferingEntry& entry) {
+    Call own = call;
+    Lookup look{.loc = Loc::of(directory, entry.name)};
+    if (!entry.lacking.empty()) heal_listed_name(own, look.loc);
+    const Result<Lookup::Reply> reply = group_.xlator().fop(own, look);
+    if (!reply && reply.error() == Errno::noent) return Void{};
+    found.is_confirmed = true;
+    found.incomplete |= entry.lacking;
+    return Void{};
+  };
+  for (std::span rest(entries); !rest.empty();) {
+    const std::span batch = rest.first(std::min(rest.size(), lookups_max));
+    rest = rest.subspan(batch.size());
+    parallel(batch, resolve);
+  }
+  return found;
 }
 
 /// Starts a listing on a child that is not in `tried`. When it resumes an interrupted listing, it

@@ -1,6 +1,9 @@
 // The readdir implementation of translators whose children all have the same names.
 #pragma once
 
+#include <optional>
+
+#include "protocol/listing_keys.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {
@@ -8,6 +11,9 @@ namespace ashlar::cluster {
 /// Lists open directories. Each listing stays on one child, because offsets differ between
 /// children. If that child fails, another child continues and the entries already returned are
 /// skipped.
+///
+/// No heal counter shows a name that another program has removed from a brick. Where that matters,
+/// a listing begins with a comparison of the children's digests, in the same round trip.
 class DirectoryReader {
  public:
   explicit DirectoryReader(ChildGroup& group) : group_(group) {}
@@ -27,6 +33,11 @@ class DirectoryReader {
   virtual Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) = 0;
   /// Chooses one of the `good` children.
   virtual std::size_t choose_listing(ChildSet good, const Inode& directory) const = 0;
+  /// What a listing compares when it begins, if anything. See listing_keys::must_agree.
+  virtual std::optional<listing_keys::Digest> digest_for(bool must_agree) const = 0;
+  /// Precedes the lookup of a name that some children lack, if a lookup does not heal it at once.
+  /// May suspend.
+  virtual void heal_listed_name(const Call&, const Loc&) {}
   /// Called when a child fails: the cached result of good_listings() may be out of date.
   virtual void invalidate_listings(Inode& directory) = 0;
   /// Removes hidden entries, and attributes that may be stale on this child.
@@ -34,6 +45,16 @@ class DirectoryReader {
                              std::vector<DirEntry>& entries) = 0;
 
  private:
+  /// What a comparison of the listings has found, before the names were healed.
+  struct Disagreement {
+    bool is_confirmed = false;
+    ChildSet incomplete;  ///< The children that lacked an existing name.
+  };
+
+  template <class F>
+  Result<Readdir::Reply> begin_listing(Call& call, const F& op);
+  Result<Disagreement> resolve_differences(Call& call, const InodePtr& directory, ChildSet good,
+                                           listing_keys::Digest digest);
   template <class F>
   Result<Readdir::Reply> restart_listing(Call& call, const F& op, ChildSet tried);
   void drop_listed(Fd& fd, std::vector<DirEntry>& entries) const;

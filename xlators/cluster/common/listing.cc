@@ -1,14 +1,19 @@
-// Reads a complete directory, or a directory's location, from one child.
+// Reads a complete directory, or a directory's location, from one child, and compares directories.
 #include "xlators/cluster/common/listing.h"
 
 #include <fcntl.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 namespace ashlar::cluster {
+namespace {
 
-Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
-                                         std::size_t child, const Dict& xdata) {
+template <class F>
+Result<std::vector<DirEntry>> read_all_entries(ChildGroup& group, Call& call,
+                                               const InodePtr& directory, std::size_t child,
+                                               const Dict& xdata) {
   constexpr std::uint32_t bytes = 131072;
   std::vector<DirEntry> entries;
   Xlator& xlator = *group[child].xlator;
@@ -16,7 +21,7 @@ Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const In
   TRY(const Opendir::Reply opened, xlator.fop(call, open));
   std::uint64_t offset = 0;
   for (bool at_end = false; !at_end;) {
-    Readdir op{.fd = opened.fd, .offset = offset, .size = bytes, .xdata = xdata};
+    F op{.fd = opened.fd, .offset = offset, .size = bytes, .xdata = xdata};
     TRY(Readdir::Reply reply, xlator.fop(call, op));
     at_end = reply.at_end || reply.entries.empty();
     for (DirEntry& entry : reply.entries) {
@@ -25,6 +30,13 @@ Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const In
     }
   }
   return entries;
+}
+
+}  // namespace
+
+Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
+                                         std::size_t child, const Dict& xdata) {
+  return read_all_entries<Readdir>(group, call, directory, child, xdata);
 }
 
 Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const InodePtr& directory,
@@ -36,6 +48,56 @@ Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const I
   // Each file system has its own order, and heal must not depend on it.
   std::ranges::sort(names);
   return names;
+}
+
+bool have_same_digest(ChildGroup& group, Call& call, const InodePtr& directory, ChildSet children,
+                      listing_keys::Digest digest) {
+  if (children.size() < 2) return true;
+  // A brick that does not know the key returns the entries that fit, so the size is small.
+  Readdir ask{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY), .size = 256};
+  ask.xdata.set_int(listing_keys::digest, static_cast<std::int64_t>(digest));
+  const Answers<Readdir> answers = group.wind_all(children, call, ask);
+  std::set<std::int64_t> digests;
+  for (const std::size_t child : succeeded(answers))
+    if (const auto one = (*answers[child])->xdata.get_int(listing_keys::digest))
+      digests.insert(*one);
+  return digests.size() < 2;
+}
+
+Result<std::vector<DifferingEntry>> differing_entries(ChildGroup& group, Call& call,
+                                                      const InodePtr& directory, ChildSet children,
+                                                      listing_keys::Digest digest) {
+  struct Seen {
+    ChildSet having;
+    std::uint64_t size = 0;
+    bool differs_in_size = false;
+  };
+  std::map<std::string, Seen> seen;
+  ChildSet listed;
+  const auto list = [&](std::size_t child) -> Result<Void> {
+    TRY(std::vector<DirEntry> entries,
+        digest == listing_keys::Digest::names
+            ? read_all_entries<Readdir>(group, call, directory, child, {})
+            : read_all_entries<Readdirp>(group, call, directory, child, {}));
+    listed.add(child);
+    for (DirEntry& entry : entries) {
+      if (is_private(*directory, entry.name)) continue;
+      const std::uint64_t size = entry.stat.is_regular() ? entry.stat.size : 0;
+      Seen& one = seen[std::move(entry.name)];
+      one.differs_in_size |= !one.having.empty() && one.size != size;
+      one.size = size;
+      one.having.add(child);
+    }
+    return Void{};
+  };
+  for (const Result<Void>& outcome : parallel(children, list))
+    if (!outcome && !is_child_failure(outcome.error().code))
+      return std::unexpected(outcome.error());
+  std::vector<DifferingEntry> differing;
+  for (const auto& [name, one] : seen)
+    if (one.having != listed || one.differs_in_size)
+      differing.push_back({.name = name, .lacking = listed - one.having});
+  return differing;
 }
 
 Result<Loc> location_of_directory(ChildGroup& group, Call& call, std::size_t child,

@@ -1,6 +1,7 @@
-// The directory listings of a single child that heal works with.
+// The directory listings of single children that heal works with, and their comparison.
 #pragma once
 
+#include "protocol/listing_keys.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {
@@ -16,6 +17,22 @@ Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const In
 /// As entries_on(), but returns only the names, sorted.
 Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                           std::size_t child);
+/// False if two of the children report different digests of the directory. A child that fails, or
+/// whose release has no digests, does not count.
+/// cost  1 round trip. Suspends.
+bool have_same_digest(ChildGroup& group, Call& call, const InodePtr& directory, ChildSet children,
+                      listing_keys::Digest digest);
+struct DifferingEntry {
+  std::string name;
+  ChildSet lacking;  ///< Empty if only the sizes differ.
+};
+/// The entries in which the children differ, as far as `digest` covers them. A child that fails
+/// does not count.
+/// cost  as entries_on(). Suspends.
+/// errors  those of a child for which is_child_failure() does not hold
+Result<std::vector<DifferingEntry>> differing_entries(ChildGroup& group, Call& call,
+                                                      const InodePtr& directory, ChildSet children,
+                                                      listing_keys::Digest digest);
 /// The parent and name of the directory on one child.
 /// cost  1 round trip. Suspends.
 /// errors  the child's

@@ -170,6 +170,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   bool may_list() const override { return group_.is_enough(group_.up()); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
+  std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
+  void heal_listed_name(const Call& call, const Loc& place) override;
   void invalidate_listings(Inode& directory) override { good_bricks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;

@@ -211,6 +211,18 @@ std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory
              : up_to_date.front();
 }
 
+/// The size of a file does not depend on the length of a fragment.
+std::optional<listing_keys::Digest> Disperse::digest_for(bool must_agree) const {
+  if (!must_agree && !group_.options().has_checksums) return std::nullopt;
+  return listing_keys::Digest::names;
+}
+
+/// A lookup would heal the name only in the background.
+void Disperse::heal_listed_name(const Call& call, const Loc& place) {
+  if (const auto healed = healer_.heal_name(call, place.parent, place.name); !healed)
+    log_.info("{} is not healed: {}", describe(place), describe(healed.error()));
+}
+
 /// Drops attributes that may be wrong on this brick, so that the caller looks them up.
 void Disperse::check_listing(const Inode& directory, const Call&, std::size_t child,
                              std::vector<DirEntry>& entries) {

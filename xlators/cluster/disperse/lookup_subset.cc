@@ -14,6 +14,7 @@ namespace ashlar::disperse {
 /// name.
 HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   if (!loc.is_named()) return {};
+  if (group_.options().has_checksums) return {};  // one brick may have lost the name
   HeldLockPtr held = locks_.present(*loc.parent);
   if (!held || !held->is_complete() || held->has_doubt()) return {};
   const LocalOrder& names = good_bricks_.state(*loc.parent).names;
@@ -89,6 +90,7 @@ std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
     const Lookup::Reply& other = **answers[child];
     const auto counts = [&](KeyName key) { return other.xdata.get_int(key).value_or(0) != 0; };
     if (other.stat.gfid != reply.stat.gfid || !EcXattrs::read(other.xdata).fits(xattrs)) return {};
+    if (other.stat.nlink == 0) return {};
     if (other.stat.is_regular() && other.stat.size < group_.fragment_bytes(xattrs.size)) return {};
     if (counts(ashlar::keys::link_count) || counts(ashlar::keys::inodelk_count)) return {};
   }

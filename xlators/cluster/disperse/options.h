@@ -20,7 +20,7 @@ struct Options {
   bool heal_daemon_enabled = true;
   bool is_heal_daemon = false;
   std::string node_uuid;
-  bool repairs_damage = false;
+  bool has_checksums = false;
   std::string read_policy = "gfid-hash";
   bool hedges_reads = true;
   std::uint32_t heal_threads = 4;
@@ -53,8 +53,8 @@ struct Options {
       key("self-heal-daemon", &Options::heal_daemon_enabled,
           "The self-heal daemon heals this volume"),
       key("iam-self-heal-daemon", &Options::is_heal_daemon, "This process is the heal daemon"),
-      key("ashlar.bitrot", &Options::repairs_damage,
-          "In the self-heal daemon: repair the blocks whose checksums are wrong"),
+      key("ashlar.bitrot", &Options::has_checksums,
+          "Bitrot detection is on: repair bad blocks, and trust no single brick's names"),
       key("node-uuid", &Options::node_uuid,
           "The id of this node, for the heal daemon; unset: bricks of this host are its own"),
       key("read-policy", &Options::read_policy, "How the bricks to read from are chosen")

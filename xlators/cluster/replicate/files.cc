@@ -130,6 +130,12 @@ std::size_t Replicate::choose_listing(ChildSet good, const Inode& directory) con
   return replicas_.choose(good, directory.gfid(), true);
 }
 
+/// A brick with checksums restores the sizes of its files itself.
+std::optional<listing_keys::Digest> Replicate::digest_for(bool must_agree) const {
+  if (group_.options().has_checksums) return listing_keys::Digest::names;
+  return must_agree ? std::optional(listing_keys::Digest::names_and_sizes) : std::nullopt;
+}
+
 void Replicate::invalidate_listings(Inode& directory) { replicas_.forget(directory); }
 
 /// Removes hidden entries, and attributes that may be stale on this child.

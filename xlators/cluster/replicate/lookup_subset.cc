@@ -45,6 +45,7 @@ void Replicate::record_index_state(const Answers<Lookup>& answers, const Session
 HeldLockPtr Replicate::directory_lock(const Loc& loc) const {
   // A brick that has just replaced another has an empty root.
   if (!loc.is_named() || loc.parent->is_root()) return {};
+  if (group_.options().has_checksums) return {};  // one brick may have lost the name
   HeldLockPtr held = locks_.find_open(*loc.parent, ChangeType::entry);
   if (!held || held->members() != group_.all() || clean_at_ <= held->began_at()) return {};
   return held;
@@ -101,7 +102,7 @@ std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, con
   finds_names_ = true;
   if (!op.xdata.contains(lookup_keys::may_be_old) || !xdata.contains(keys::mdata)) return {};
   const ReplicaState seen = replicas_.read(*reply);
-  if (seen.witness.has_any() || seen.is_bad) return {};
+  if (seen.witness.has_any() || seen.is_bad || seen.stat.nlink == 0) return {};
   if (op.loc.inode && op.loc.gfid() != seen.stat.gfid) return {};
   const InodePtr inode = inodes().intern(seen.stat);
   if (!replicas_.trust_all(*inode, clean_at_ + clean_for)) return {};

@@ -50,7 +50,7 @@ struct Options {
   bool use_anonymous_inode = false;
   std::string volume_id;
   std::string node_uuid;
-  bool repairs_damage = false;
+  bool has_checksums = false;
   bool halo_enabled = false;
   std::string mandatory_locking = "off";
 
@@ -139,8 +139,8 @@ struct Options {
       key("mandatory-locking", &Options::mandatory_locking, "As on the bricks' features/locks")
           .one_of("off|file|forced|optimal"),
       key("volume-id", &Options::volume_id, "The volume's id"),
-      key("ashlar.bitrot", &Options::repairs_damage,
-          "In the self-heal daemon: repair the blocks whose checksums are wrong"),
+      key("ashlar.bitrot", &Options::has_checksums,
+          "Bitrot detection is on: repair bad blocks, and trust no single brick's names"),
       key("node-uuid", &Options::node_uuid, "The id of this node"),
       key("halo-enabled", &Options::halo_enabled, "Not built"),
   };

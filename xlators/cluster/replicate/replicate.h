@@ -164,6 +164,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool may_list() const override;
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet good, const Inode& directory) const override;
+  std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
   void invalidate_listings(Inode& directory) override;
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries) override;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/listing_keys.h"
 #include "protocol/lookup_keys.h"
 
 namespace ashlar::delegation {
@@ -147,6 +148,7 @@ Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
     Readdirp read{
         .fd = fd, .offset = entries.empty() ? 0 : entries.back().d_off, .size = 128 * 1024};
     request_xattrs(read.xdata);
+    read.xdata.set_int(listing_keys::must_agree, 1);
     TRY(Readdirp::Reply page, self_.next(call, read));
     at_end = page.at_end || page.entries.empty();
     std::ranges::move(page.entries, std::back_inserter(entries));

@@ -25,7 +25,8 @@ class Fetcher {
   /// name  with the name, a lookup reaches only the subvolume that has the file
   void fetch_content(const Gfid& gfid, const std::string& name, bool is_prefetch);
   /// Reads a whole directory, with the gfid of every entry.
-  /// errors  again: a name is listed twice, or there are too many · those of the child
+  /// errors  again: a name is listed twice, there are too many, or the replicas differ ·
+  ///         those of the child
   /// cost    1 round trip, and up to 2 more if it has subdirectories
   Result<std::vector<DirEntry>> read_entries(const Gfid& directory);
 

@@ -12,12 +12,18 @@ namespace {
 
 constexpr std::size_t read_bytes_max = 64 * 1024 * 1024;
 
+off_t length_of(int descriptor) {
+  struct stat st{};
+  return ::fstat(descriptor, &st) == 0 ? st.st_size : -1;
+}
+
 }  // namespace
 
 LocalReader::LocalReader(int descriptor, int sums_descriptor, bool is_direct, Pace& pace,
                          Nanos good_until)
     : descriptor_(descriptor),
       sums_descriptor_(sums_descriptor),
+      checked_length_(sums_descriptor < 0 ? -1 : length_of(descriptor)),
       is_direct_(is_direct),
       pace_(pace),
       good_until_(good_until) {}
@@ -68,7 +74,9 @@ std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) 
   const bool has_all =
       (is_brief && !is_direct_ && offload_brief(read_cached_part)) ||
       (is_brief ? offload_paced(pace_, read_rest, priority) : offload(read_rest, priority));
-  if (!has_all || (st.st_mode & S_ISVTX) != 0) {
+  // Only the brick knows whether a new length is right.
+  const bool is_resized = sums_descriptor_ >= 0 && st.st_size != checked_length_;
+  if (!has_all || is_resized || (st.st_mode & S_ISVTX) != 0) {
     good_until_ = Nanos(0);
     return {};
   }

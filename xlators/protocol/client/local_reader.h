@@ -1,6 +1,8 @@
 // Short-circuit reads: reading a brick's file directly (docs/internals/local-transport.md).
 #pragma once
 
+#include <sys/types.h>
+
 #include <optional>
 #include <span>
 
@@ -22,8 +24,8 @@ class LocalReader {
 
   bool is_good(Nanos now) const { return now < good_until_; }
   /// The reply has no attributes. An empty result means that the caller must read through the
-  /// brick: the data could not be verified, or the read failed or the file is migrating, after
-  /// which the reader is no longer good. Suspends.
+  /// brick: the data could not be verified, or the read failed, the file is migrating or has
+  /// checksums and a new length, after which the reader is no longer good. Suspends.
   /// cost  2 system calls from the page cache; else 1 more, in the pool unless the disk is fast;
   ///       1 more with checksums
   std::optional<Read::Reply> read(const Read& op, Priority priority);
@@ -32,6 +34,7 @@ class LocalReader {
   bool is_intact(std::span<const std::byte> data, const Read& op) const;
 
   const int descriptor_, sums_descriptor_;
+  const off_t checked_length_;  ///< With checksums: the length when the brick handed the file over.
   const bool is_direct_;
   Pace& pace_;
   Nanos good_until_;

@@ -265,6 +265,7 @@ NewObject::~NewObject() {
 void NewObject::made(const struct stat& st) {
   is_made = true;
   inode->set_type(st.st_mode);
+  posix.fds_.drop(object);  // may belong to an earlier object with this gfid
   posix.clear_dying(object);
   posix.cache_ino(object, st);
   posix.queue_if_dirty(*inode, object);

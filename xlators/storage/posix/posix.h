@@ -180,6 +180,7 @@ class Target {
   bool is_fresh_ = false;  ///< cached_ was opened here.
   bool is_anonymous_ = false;
   bool is_badf_ = false;
+  bool may_be_nameless_ = false;  ///< An open file without any link is still the brick's copy.
   std::uint32_t type_;
   Node node_;
   struct stat before_{};

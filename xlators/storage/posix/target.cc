@@ -19,6 +19,9 @@ Target::Target(Posix& posix, const FdPtr& fd) : Target(posix, fd->inode()) {
   if (is_anonymous_) return;
   file_ = fd->slots().get<OpenFile>(posix.index());
   is_badf_ = !file_;
+  // If another program has removed the file, heal makes a new copy that this fd would not change.
+  may_be_nameless_ = file_ && (object_.is_dying || inode_->is_dir() ||
+                               !posix.brick_->checksums().epochs().is_enabled());
 }
 
 Target::~Target() {
@@ -43,7 +46,10 @@ Result<Void> Target::open_as_directory() {
 
 Result<Void> Target::find(bool with_stat) {
   TRY_VOID(locate(with_stat));
-  if (!with_stat || !settings_.options.ctime) return Void{};
+  if (!with_stat) return Void{};
+  const Errno checked = posix_.brick_->checksums().check_length(gfid(), node_, before_);
+  if (checked != Errno::ok) return fail(checked, posix_.name());
+  if (!settings_.options.ctime) return Void{};
   const Errno loaded = object_.times.load(node_);
   if (loaded != Errno::ok) return fail(loaded, posix_.name());
   return Void{};
@@ -66,7 +72,7 @@ Result<Void> Target::locate(bool with_stat) {
     found = node_.stat(before_);
   }
   // A cached descriptor can outlive its object.
-  if (found == Errno::ok && !file_ && before_.st_nlink == 0) found = Errno::noent;
+  if (found == Errno::ok && !may_be_nameless_ && before_.st_nlink == 0) found = Errno::noent;
   if (found != Errno::ok) {
     before_ = {};
     return fail(found, posix_.name());

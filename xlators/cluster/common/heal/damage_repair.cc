@@ -52,6 +52,7 @@ Result<Void> HealDaemon::repair_file(std::size_t child, const Gfid& gfid,
   const InodePtr inode = group_.inodes().intern(gfid, S_IFREG);
   Result<Void> outcome = Void{};
   for (const bitrot::Blocks range : ranges) {
+    if (range.overlaps(bitrot::name_block)) continue;  // see lost_names.cc
     for (std::uint64_t first = range.first; first < range.end; first += blocks_at_once) {
       if (this_fiber::stopping()) return group_.raise(Errno::canceled);
       const std::uint64_t bytes = std::min(range.end - first, blocks_at_once) * bitrot::block_bytes;

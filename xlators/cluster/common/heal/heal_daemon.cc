@@ -22,8 +22,9 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 void HealDaemon::start() {
   work_.between_steps = std::bind_front(&HealDaemon::between_steps, this);
   for (std::size_t child = 0; child < group_.size(); ++child)
-    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
-                            &HealDaemon::repair_when_damaged})
+    for (const auto loop :
+         {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
+          &HealDaemon::repair_when_damaged, &HealDaemon::compare_names_when_scrubbed})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
   nursery_.spawn([this] { verify_when_woken(); });
 }

@@ -84,7 +84,7 @@ class HealDaemon {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
   };
 
-  /// Starts three fibers for each child, and one that verifies bricks after an unclean stop.
+  /// Starts four fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
@@ -151,6 +151,11 @@ class HealDaemon {
   void repair_when_damaged(std::size_t child);
   Result<Void> repair_file(std::size_t child, const Gfid& gfid,
                            const std::vector<bitrot::Blocks>& ranges);
+
+  // lost_names.cc
+  void compare_names_when_scrubbed(std::size_t child);
+  Result<Void> compare_tree(std::size_t child);
+  Result<Void> restore_names(const InodePtr& directory);
 
   // heal_index.cc
   struct Listed;

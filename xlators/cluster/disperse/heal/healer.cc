@@ -19,7 +19,7 @@ HealWork::Policy Healer::heal_policy() const {
           .children_min = group_.needed() + 1,
           .node_uuid = options.node_uuid,
           .begins_at_root = true,
-          .repairs_damage = options.repairs_damage};
+          .repairs_damage = options.has_checksums};
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {

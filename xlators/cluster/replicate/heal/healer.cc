@@ -171,7 +171,7 @@ HealWork::Policy Healer::heal_policy() const {
           .timeout_s = options.heal_timeout.count,
           .threads = options.heal_threads,
           .node_uuid = options.node_uuid,
-          .repairs_damage = options.repairs_damage};
+          .repairs_damage = options.has_checksums};
 }
 
 Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode) {

@@ -21,20 +21,64 @@ void Checksums::evict_locked(Files::iterator file, Files& evicted) {
   evicted.splice(evicted.end(), files_, file);
 }
 
-std::shared_ptr<FileChecksums> Checksums::of(const Gfid& gfid, ino_t ino) {
-  Files evicted;
-  const std::lock_guard lock(mutex_);
+std::shared_ptr<FileChecksums> Checksums::find_locked(const Gfid& gfid, ino_t ino) {
   for (auto [one, end] = by_gfid_.equal_range(gfid); one != end; ++one) {
     if ((*one->second)->ino() != ino) continue;
     files_.splice(files_.begin(), files_, one->second);
     return files_.front();
   }
+  return nullptr;
+}
+
+std::shared_ptr<FileChecksums> Checksums::of(const Gfid& gfid, ino_t ino) {
+  Files evicted;
+  const std::lock_guard lock(mutex_);
+  if (auto cached = find_locked(gfid, ino)) return cached;
   // Two attempts, so that the cache shrinks again after its oldest file was in use.
   for (int attempt = 0; attempt < 2 && files_.size() >= cached_files_max; ++attempt)
     evict_locked(std::prev(files_.end()), evicted);
   files_.push_front(std::make_shared<FileChecksums>(*this, gfid, ino));
   by_gfid_.emplace(gfid, files_.begin());
   return files_.front();
+}
+
+/// A file that is merely looked up does not enter the cache, and its checksum file stays closed.
+Errno Checksums::check_length(const Gfid& gfid, const Node& node, struct stat& st) {
+  if (!epochs_.is_enabled() || !S_ISREG(st.st_mode)) return Errno::ok;
+  const auto size = static_cast<std::uint64_t>(st.st_size);
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<FileChecksums> cached = find_locked(gfid, st.st_ino);
+  lock.unlock();
+  if (cached && cached->is_known_to_have(size)) return Errno::ok;
+  const Result<bool> is_right = FileChecksums::xattr_allows(epochs_, node, size);
+  if (is_right.value_or(false)) return Errno::ok;
+  Node opened = node.borrow();
+  struct stat now{};
+  Errno found = is_right ? opened.open_for_xattrs() : is_right.error().code;
+  if (found == Errno::ok) found = opened.stat(now);
+  // The name may be gone by now, or lead to another file.
+  if (found != Errno::ok || now.st_ino != st.st_ino)
+    return is_storage_error(found) ? found : Errno::ok;
+  const Errno restored = of(gfid, st.st_ino)->restore_length(opened, now);
+  st.st_size = now.st_size;
+  st.st_blocks = now.st_blocks;
+  return restored;
+}
+
+void Checksums::report_nameless(const Gfid& gfid) {
+  if (!damage_.add(gfid, bitrot::name_block)) return;
+  on_corrupt(gfid);
+  log_.error(
+      "<gfid:{}> has lost its name on {}; \"gluster volume bitrot VOLNAME scrub status\" lists it "
+      "until it is repaired",
+      gfid.text(), brick_.path());
+}
+
+void Checksums::recheck_name(const Gfid& gfid) {
+  struct stat st{};
+  if (!damage_.find(gfid, bitrot::name_block).empty() &&
+      brick_.handle(gfid).stat(st) == Errno::ok && st.st_nlink > 1)
+    damage_.remove(gfid, bitrot::name_block, true);
 }
 
 void Checksums::remove(const Gfid& gfid) {

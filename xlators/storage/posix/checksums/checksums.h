@@ -36,6 +36,16 @@ class Checksums {
   /// Returns the one object for the file. The inode number tells a file that is unlinked but open
   /// from a new one with the same gfid.
   std::shared_ptr<FileChecksums> of(const Gfid& gfid, ino_t ino);
+  /// Call this before `st`, the attributes of `node`, are used. If another program has changed the
+  /// length of the file, this restores the length and updates `st`. The blocks that were lost are
+  /// bad from then on.
+  /// cost  1 syscall; none for a file that is in use, and while checksums are off
+  /// errors  io: the length is wrong and cannot be restored · the file system's
+  Errno check_length(const Gfid& gfid, const Node& node, struct stat& st);
+  /// Lists the file as damaged, because only its handle is left.
+  void report_nameless(const Gfid& gfid);
+  /// Takes the file off the damage list, as repaired, if it was nameless and has a name again.
+  void recheck_name(const Gfid& gfid);
   /// Call this when the file is gone. cost  1 syscall; none while checksums are off
   void remove(const Gfid& gfid);
   /// Frees the space of all checksums, after epochs().disable().
@@ -55,6 +65,7 @@ class Checksums {
   /// Each may hold a descriptor.
   static constexpr std::size_t cached_files_max = 1024;
   using Files = std::list<std::shared_ptr<FileChecksums>>;
+  std::shared_ptr<FileChecksums> find_locked(const Gfid& gfid, ino_t ino);
   void evict_locked(Files::iterator file, Files& evicted);
 
   const Brick& brick_;

@@ -54,6 +54,12 @@ bool DamageList::remove(const Gfid& gfid, Blocks blocks, bool is_repair) {
   return true;
 }
 
+void DamageList::count_repair() {
+  const std::lock_guard lock(mutex_);
+  ++contents_.found_blocks;
+  ++contents_.repaired_blocks;
+}
+
 std::vector<std::uint64_t> DamageList::find(const Gfid& gfid, Blocks blocks) const {
   std::vector<std::uint64_t> listed;
   if (ranges_ == 0 || blocks.count() == 0) return listed;

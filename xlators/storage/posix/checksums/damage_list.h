@@ -26,6 +26,8 @@ class DamageList {
   bool add(const Gfid& gfid, bitrot::Blocks blocks);
   /// Returns true if those were the file's last bad blocks. cost  no lock if the list is empty
   bool remove(const Gfid& gfid, bitrot::Blocks blocks, bool is_repair);
+  /// Counts damage that was repaired without being listed, as one block.
+  void count_repair();
   /// Returns those of `blocks` that are listed. cost  no lock if the list is empty
   std::vector<std::uint64_t> find(const Gfid& gfid, bitrot::Blocks blocks) const;
 

@@ -14,7 +14,9 @@ namespace ashlar::posix {
 namespace {
 
 constexpr std::size_t epoch_record_bytes = 512, invalid_ranges_max = 16;
-constexpr int epoch_record_version = 1;
+/// Releases that know only version 1 do not maintain the lengths of files. They discard a record of
+/// version 2, and so all checksums, before they change a file.
+constexpr int epoch_record_version = 2, epoch_record_version_without_lengths = 1;
 /// The current epoch and the two before it can have changes that are not on the disk.
 constexpr std::uint32_t unsynced_epochs = 3;
 
@@ -52,7 +54,9 @@ std::optional<Epochs::Record> Epochs::read() const {
   std::size_t ranges = 0;
   words >> version >> record.current.generation >> record.current.epoch >> record.is_stopped >>
       ranges;
-  if (version != epoch_record_version || ranges > invalid_ranges_max) return {};
+  record.lacks_lengths = version == epoch_record_version_without_lengths;
+  if ((version != epoch_record_version && !record.lacks_lengths) || ranges > invalid_ranges_max)
+    return {};
   record.invalid.resize(ranges);
   for (auto& [first, last] : record.invalid) words >> first >> last;
   if (!words || record.current.generation == 0 || record.current.epoch < unsynced_epochs) return {};
@@ -84,9 +88,10 @@ Errno Epochs::enable(std::uint32_t new_generation) {
   Record record = read().value_or(
       Record{.current = {std::max(new_generation, 1u), unsynced_epochs}, .invalid = {}});
   const bool was_stopped = std::exchange(record.is_stopped, false);
+  const bool lacks_lengths = std::exchange(record.lacks_lengths, false);
   record.skip_recent(was_stopped);
   if (const Errno stored = commit(std::move(record)); stored != Errno::ok) return stored;
-  if (!was_stopped) has_invalidated_ = true;
+  if (!was_stopped || lacks_lengths) has_invalidated_ = true;
   is_enabled_ = true;
   return Errno::ok;
 }

@@ -67,13 +67,14 @@ class Epochs {
   /// The stamp for a change that begins now.
   Stamp current() const;
   bool is_valid(Stamp stamp) const;
-  /// True once after checksums have become invalid.
+  /// True once after checksums have become invalid, or if files may lack a recorded length.
   bool take_invalidation() { return has_invalidated_.exchange(false); }
 
  private:
   struct Record {
     Stamp current;
     bool is_stopped = false;
+    bool lacks_lengths = false;  ///< It was written by a release that records no lengths.
     std::vector<std::pair<std::uint32_t, std::uint32_t>> invalid;  ///< First and last epochs.
     void skip_recent(bool are_valid);
   };

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 #include <span>
 #include <string>
@@ -21,6 +22,9 @@ constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
 /// Of GlusterFS's bitrot detection.
 constexpr const char* bad_file_xattr = "trusted.bit-rot.bad-file";
 constexpr const char* signature_xattr = "trusted.bit-rot.signature";
+
+/// Set in the stored epoch. An xattr without it lacks the field for the length.
+constexpr std::uint32_t has_length_field = 1u << 31;
 
 constexpr std::size_t sum_bytes = sizeof(std::uint32_t);
 constexpr std::uint64_t sums_per_write = 16384;
@@ -78,11 +82,27 @@ FileChecksums::Lock::~Lock() {
 
 // --- Reading ------------------------------------------------------------------------------------
 
+Result<FileChecksums::Record> FileChecksums::read_record(const Node& node) {
+  std::array<char, sizeof(Record)> bytes{};
+  const ssize_t got = node.get_xattr(checksums_xattr, bytes.data(), bytes.size());
+  if (got < 0 && got != -ENODATA && got != -ERANGE) return fail(static_cast<Errno>(-got));
+  if ((std::bit_cast<Record>(bytes).stamp.epoch & has_length_field) == 0) {
+    const std::span rest = std::span(bytes).subspan(sizeof(Stamp));
+    std::shift_right(rest.begin(), rest.end(), sizeof(Record::length_plus_one));
+    std::ranges::fill(rest.first(sizeof(Record::length_plus_one)), '\0');
+  }
+  auto record = std::bit_cast<Record>(bytes);
+  record.stamp.epoch &= ~has_length_field;
+  return record;
+}
+
 Errno FileChecksums::load(const Node& node) {
   if (is_loaded_) return Errno::ok;
-  record_ = {};
-  const ssize_t got = node.get_xattr(checksums_xattr, &record_, sizeof record_);
-  if (got < 0 && got != -ENODATA && got != -ERANGE) return static_cast<Errno>(-got);
+  const Result<Record> stored = read_record(node);
+  record_ = stored.value_or(Record{});
+  file_.reset();
+  is_end_checked_ = false;
+  if (!stored) return stored.error().code;
   is_stored_ = owner_.epochs().is_valid(record_.stamp);
   Errno outcome = Errno::ok;
   if (!is_stored_)
@@ -209,7 +229,10 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
     if (removed != Errno::ok) return fail(removed);
   }
   may_be_signed_ = false;
-  if (st.st_size == 0 && is_alone) restart(true);
+  if (st.st_size == 0 && is_alone) {
+    restart(true);
+    record_.length_plus_one = 1;
+  }
   if (const Errno stamped = update_stamp(node); stamped != Errno::ok) return fail(stamped);
   if (covered_blocks() == 0) return std::nullopt;
   return static_cast<std::uint64_t>(st.st_size);
@@ -225,7 +248,9 @@ Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {
 }
 
 Errno FileChecksums::store(const Node& node) {
-  std::string_view bytes(reinterpret_cast<const char*>(&record_), sizeof record_);
+  Record record = record_;
+  record.stamp.epoch |= has_length_field;
+  std::string_view bytes(reinterpret_cast<const char*>(&record), sizeof record);
   bytes = bytes.substr(0, bytes.find_last_not_of('\0') + 1);
   const Errno stored = node.set_xattr(checksums_xattr, bytes, 0);
   is_stored_ = stored == Errno::ok;
@@ -293,11 +318,20 @@ void FileChecksums::clear(const Node& node, Blocks blocks) {
   discard_after(node, outcome);
 }
 
-void FileChecksums::extend(const Node& node, const Sums& sums, bool is_end_of_file) {
+void FileChecksums::set_length(std::uint64_t length, bool is_truncation) {
+  const std::lock_guard lock(mutex_);
+  const bool grows = record_.length_plus_one != 0 && length >= record_.length_plus_one;
+  if (covered_blocks() != Blocks::infinity || !(grows || is_truncation)) return;
+  if (std::exchange(record_.length_plus_one, length + 1) != length + 1) is_stored_ = false;
+}
+
+void FileChecksums::extend(const Node& node, const Sums& sums,
+                           std::optional<std::uint64_t> length) {
   const std::lock_guard lock(mutex_);
   if (record_.renewed_up_to == 0) return;
   const std::uint64_t first = record_.renewed_up_to - 1;
-  record_.renewed_up_to = is_end_of_file ? 0 : record_.renewed_up_to + sums.size();
+  record_.renewed_up_to = length ? 0 : record_.renewed_up_to + sums.size();
+  if (length) record_.length_plus_one = *length + 1;
   // A hole stays one in the checksum file.
   const bool is_hole = std::ranges::all_of(sums, [](std::uint32_t sum) { return sum == 0; });
   discard_after(node, is_hole ? store(node) : store_sums(node, first, sums, true));

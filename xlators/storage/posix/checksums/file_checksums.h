@@ -8,6 +8,7 @@
 #include <list>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 #include "protocol/block_checksums.h"
 #include "xlators/storage/posix/checksums/checksums.h"
@@ -68,8 +69,23 @@ class FileChecksums {
   void put(const Node& node, std::uint64_t first, const Sums& sums);
   /// As put, for blocks of zeros.
   void clear(const Node& node, Blocks blocks);
-  /// Appends checksums to the covered prefix.
-  void extend(const Node& node, const Sums& sums, bool is_end_of_file);
+  /// Appends checksums to the covered prefix. `length` is given if they reach the end of the file.
+  void extend(const Node& node, const Sums& sums, std::optional<std::uint64_t> length);
+  /// Records the length after a truncation, or else that the file has at least this length. The
+  /// next put() or clear() stores it.
+  void set_length(std::uint64_t length, bool is_truncation);
+
+  // file_length.cc
+  /// Whether the cached record has nothing against this size. Never waits.
+  bool is_known_to_have(std::uint64_t size);
+  /// The same for the record in the xattr. cost  1 syscall
+  static Result<bool> xattr_allows(const Epochs& epochs, const Node& node, std::uint64_t size);
+  /// See Checksums::check_length. `node` is open. Reads its attributes into `st`.
+  Errno restore_length(const Node& node, struct stat& st);
+  /// Records the present length, if the checksums were written without one.
+  Errno add_missing_length(const Node& node);
+  /// Returns the first ranges of `blocks` whose checksums are not those of zeros.
+  Result<std::vector<Blocks>> find_data(const Node& node, Blocks blocks, std::size_t ranges_max);
 
   /// Returns those of `blocks` that were found bad. They stay bad if the checksums become invalid.
   std::vector<std::uint64_t> known_bad(Blocks blocks) const {
@@ -84,12 +100,17 @@ class FileChecksums {
   /// The value of the xattr, which is stored without its trailing zero bytes.
   struct Record {
     Stamp stamp;
+    std::uint64_t length_plus_one = 0;  ///< 0 if the length of the file is unknown.
     std::array<std::uint32_t, block_checksums::blocks_in_xattr> sums{};
     std::uint64_t has_file = 0;
     std::uint64_t renewed_up_to = 0;  ///< 1 + the covered blocks; 0 if all are.
   };
 
+  static Result<Record> read_record(const Node& node);
+  Errno change_length(const Node& node, std::uint64_t size, std::uint64_t length) const;
+
   // The caller holds the mutex.
+  bool allows(std::uint64_t size) const;
   Errno load(const Node& node);
   Errno open_file(const Node& node);
   Errno adopt_bad_file_mark(const Node& node);
@@ -112,7 +133,9 @@ class FileChecksums {
   std::mutex mutex_;  ///< Protects the rest.
   std::atomic<std::uint32_t> changes_ = 0;
   bool is_loaded_ = false, may_be_signed_ = true;
-  bool is_stored_ = false;  ///< The xattr has the current stamp.
+  bool is_stored_ = false;  ///< The xattr has the current stamp and length.
+  /// The record has no length, but there are no checksums beyond the end of the file.
+  bool is_end_checked_ = false;
   Record record_;
   SharedFd file_;
 };

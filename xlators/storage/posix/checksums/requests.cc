@@ -19,21 +19,43 @@ Result<Void> accept_damage(Checksums& checksums, const Gfid& gfid) {
   return Void{};
 }
 
+/// The scrubber has listed the file only if its handle was left.
+void count_restored_name(Checksums& checksums, const Gfid& gfid) {
+  if (!checksums.epochs().is_enabled()) return;
+  if (checksums.damage().find(gfid, bitrot::name_block).empty())
+    checksums.damage().count_repair();
+  else
+    checksums.damage().remove(gfid, bitrot::name_block, true);
+}
+
 }  // namespace
 
 std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ipc& op) {
   using bitrot::Request;
   const auto request = static_cast<Request>(op.op);
-  if (request < Request::list_damage || request > Request::failed_checkpoint) return std::nullopt;
+  if (request < Request::list_damage || request > Request::name_restored) return std::nullopt;
   const bool is_daemon = call.uid == 0 && call.pid == pids::self_heal;
-  if (call.client && !(is_daemon && request == Request::list_damage))
+  const bool is_for_daemon = request == Request::list_damage || request == Request::last_scrub ||
+                             request == Request::name_restored;
+  if (call.client && !(is_daemon && is_for_daemon))
     return raise(Errno::perm, "a client may not control the brick's checksums");
   Checksums& checksums = brick_->checksums();
   Ipc::Reply reply;
   switch (request) {
     case Request::list_damage:
+      if (is_daemon)
+        offload_brief([&] {
+          for (const auto& [gfid, ranges] : checksums.damage().contents().damage)
+            checksums.recheck_name(gfid);
+        });
       reply.xdata.set_bytes(bitrot::damage_key,
                             bitrot::encode(checksums.damage().contents().damage));
+      break;
+    case Request::last_scrub:
+      reply.xdata.set_uint(bitrot::scrub_key, scrubber_->last_scrub());
+      break;
+    case Request::name_restored:
+      count_restored_name(checksums, op.xdata.get_gfid(bitrot::gfid_key).value_or(Gfid::null()));
       break;
     case Request::status:
       reply.xdata = scrubber_->status();

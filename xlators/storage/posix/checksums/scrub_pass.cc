@@ -26,6 +26,7 @@ struct DiskSums {
   Sums sums;
   std::vector<std::uint64_t> unreadable;
   bool is_end_of_file = false;
+  std::uint64_t file_bytes = 0;
 };
 
 /// Covers one step from the block `first` on. A hole is not read.
@@ -40,6 +41,7 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
   std::uint64_t hole = data < 0 ? 0 : (static_cast<std::uint64_t>(data) - offset) / block_bytes;
   if (data < 0 && errno == ENXIO) hole = left;
   DiskSums disk;
+  disk.file_bytes = static_cast<std::uint64_t>(st.st_size);
   disk.sums.resize(std::min({left, std::max(hole, step_blocks), step_hole_blocks}));
   disk.is_end_of_file = disk.sums.size() == left;
   if (disk.sums.size() <= hole) return disk;
@@ -66,7 +68,7 @@ Result<DiskSums> renew_step(Epochs& epochs, FileChecksums& file, const Node& nod
   TRY(DiskSums disk, sums_on_disk(node, first));
   for (const std::uint64_t block : file.known_bad({first, first + disk.sums.size()}))
     disk.sums[block - first] = FileChecksums::bad_sum;
-  file.extend(node, disk.sums, disk.is_end_of_file);
+  file.extend(node, disk.sums, disk.is_end_of_file ? std::optional(disk.file_bytes) : std::nullopt);
   for (const std::uint64_t block : disk.unreadable) file.report_bad({block, block + 1});
   if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");
   return disk;
@@ -165,11 +167,19 @@ Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& block
   struct stat st{};
   if (const Errno found = handle.stat(st); found != Errno::ok) return fail(found);
   if (!S_ISREG(st.st_mode) || is_linkto(st)) return true;
+  const bool is_nameless = st.st_nlink == 1;
   const Descriptor opened = open_for_scrub(handle);
   if (!opened || ::fstat(opened.get(), &st) != 0) return fail(last_errno());
   const Node node = Node::of_fd(opened.get());
+  if (const Errno checked = checksums_.check_length(progress.gfid, node, st); checked != Errno::ok)
+    return fail(checked);
   const std::shared_ptr<FileChecksums> file = checksums_.of(progress.gfid, st.st_ino);
   TRY(const std::uint64_t covered, file->covered(node));
+  // The brick removes a handle before the last name. A nameless file without checksums is a
+  // leftover of GlusterFS, or its loss was accepted.
+  if (is_nameless && verifies_ && covered > 0) checksums_.report_nameless(progress.gfid);
+  if (is_nameless) return true;
+  checksums_.recheck_name(progress.gfid);
   bool is_done = true;
   if (covered != Blocks::infinity) {
     TRY(const DiskSums disk, renew_step(checksums_.epochs(), *file, node));
@@ -181,8 +191,10 @@ Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& block
     progress.block += disk.sums.size();
     is_done = disk.is_end_of_file;
   }
-  if (is_done) ++progress.files;
-  return is_done;
+  if (!is_done) return false;
+  if (const Errno added = file->add_missing_length(node); added != Errno::ok) return fail(added);
+  ++progress.files;
+  return true;
 }
 
 ScrubProgress ScrubPass::step(ScrubProgress progress) {

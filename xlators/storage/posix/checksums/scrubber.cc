@@ -64,6 +64,7 @@ Errno write_scrub_state(const Checksums& checksums, const std::string& text) {
 void Scrubber::start(const Options& options) {
   configure(options);
   if (checksums_.epochs().is_enabled()) load();
+  if (state_.scrub.is_running) last_scrub_ = lane_.random() >> 1 | 1;
   nursery_.spawn([this] { run(); });
 }
 
@@ -85,6 +86,7 @@ Result<Void> Scrubber::start_scrub() {
   if (!checksums_.epochs().is_enabled()) return fail(Errno::inval, {}, "checksums are off");
   if (state_.scrub.is_running) return fail(Errno::busy, {}, "a scrub is running");
   state_.scrub = {.is_running = true};
+  last_scrub_ = lane_.random() >> 1 | 1;
   scrub_.rewind();
   is_woken_ = true;
   woken_.notify_all();

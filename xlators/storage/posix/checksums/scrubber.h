@@ -31,6 +31,8 @@ class Scrubber {
   Result<Void> start_scrub();
   /// Computes the checksums that files lack, before it goes on with a scrub.
   void start_renewal();
+  /// See bitrot::scrub_key.
+  std::uint64_t last_scrub() const { return last_scrub_; }
   /// The reply to bitrot::Request::status.
   Dict status() const;
 
@@ -56,6 +58,7 @@ class Scrubber {
   int idle_factor_ = 0;  ///< The scrubber sleeps this many times as long as it works.
   std::int64_t period_s_ = 0;
   State state_;
+  std::uint64_t last_scrub_ = 0;
   ScrubPass renewal_{checksums_, false}, scrub_{checksums_, true};
   bool is_renewal_wanted_ = false, is_woken_ = false;
   Nanos owed_sleep_{0}, saved_at_{0};

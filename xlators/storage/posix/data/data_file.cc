@@ -124,6 +124,14 @@ class PartialBlocks {
   std::vector<std::pair<std::uint64_t, std::uint32_t>> errors_;
 };
 
+/// A change that was to extend the file to `length` has failed, possibly after a part of its work.
+void record_partial_growth(FileChecksums& file, const Node& node, std::uint64_t length) {
+  struct stat st{};
+  if (node.stat(st) != Errno::ok) return;  // the caller reports the first error
+  file.set_length(std::min(length, static_cast<std::uint64_t>(st.st_size)), false);
+  file.clear(node, {0, 0});
+}
+
 }  // namespace
 
 Result<std::shared_ptr<FileChecksums>> DataFile::checksums() const {
@@ -164,12 +172,46 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   return bad->empty() ? again : -EIO;
 }
 
+off_t DataFile::seek(std::uint64_t offset, int whence) const {
+  const off_t at = ::lseek(fd(), static_cast<off_t>(offset), whence);
+  const off_t found = at < 0 ? -errno : at;
+  if (!brick_.checksums().epochs().is_enabled() || (at < 0 && found != -ENXIO)) return found;
+  struct stat st{};
+  if (::fstat(fd(), &st) != 0) return -errno;
+  if (!S_ISREG(st.st_mode) || std::cmp_greater_equal(offset, st.st_size)) return found;
+  if (whence == SEEK_HOLE && (at < 0 || at >= st.st_size)) return found;
+  const std::uint64_t block = static_cast<std::uint64_t>(at) / block_bytes;
+  // The blocks that the answer declares to be a hole.
+  const Blocks hole = whence == SEEK_HOLE
+                          ? Blocks{block, block + 1}
+                          : Blocks{offset / block_bytes, at < 0 ? bitrot::name_block.first : block};
+  const std::shared_ptr<FileChecksums> file = brick_.checksums().of(gfid_, st.st_ino);
+  const Result<std::vector<Blocks>> data = file->find_data(node_, hole, 1);
+  if (!data) return minus_errno_of(data.error());
+  const std::vector<std::uint64_t> bad =
+      file->known_bad({hole.first, data->empty() ? hole.end : data->front().first});
+  if (data->empty() && bad.empty()) return found;
+  if (whence == SEEK_HOLE) return st.st_size;
+  const std::uint64_t lost = bad.empty() ? data->front().first : bad.front();
+  return static_cast<off_t>(std::max(offset, lost * block_bytes));
+}
+
 // --- Changing -----------------------------------------------------------------------------------
 
 /// The bytes that a system call replaces: by `data`, or else by zeros.
 struct DataFile::Edit {
   std::uint64_t offset = 0, size = 0;
   const std::vector<iovec>* data = nullptr;
+  std::uint64_t length_min = 0;  ///< An allocation extends the file to this length.
+  bool truncates = false;        ///< The file ends at `offset` afterwards.
+
+  static Edit truncation(std::uint64_t length) {
+    return {.offset = length, .size = Blocks::infinity * block_bytes - length, .truncates = true};
+  }
+  /// The end of the range that the change replaces or allocates.
+  std::uint64_t end() const { return std::max(offset + size, length_min); }
+  /// The length of the file afterwards, unless it was longer and is not truncated.
+  std::uint64_t length() const { return truncates ? offset : data != nullptr ? end() : length_min; }
 };
 
 /// `apply` returns minus errno, or for a write the number of bytes.
@@ -181,7 +223,8 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   if (!found) return minus_errno_of(found.error());
   FileChecksums& file = **found;
   const bool is_append = edit.data != nullptr && appends_;
-  FileChecksums::Lock lock(file, is_append ? Blocks{} : Blocks::of_bytes(edit.offset, edit.size));
+  FileChecksums::Lock lock(
+      file, is_append ? Blocks{} : Blocks::of_bytes(edit.offset, edit.end() - edit.offset));
   const bool writes_whole_blocks = edit.data != nullptr && !is_append &&
                                    edit.offset % block_bytes == 0 && edit.size % block_bytes == 0;
   const Result<std::optional<std::uint64_t>> begun =
@@ -205,11 +248,13 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   // After a wait for the disk, the data would no longer be in the processor's cache.
   Sums sums = edit.data != nullptr ? sums_of_write(*edit.data, edit.offset, edit.size) : Sums();
   const ssize_t done = apply();
+  if (done < 0 && !edit.truncates) record_partial_growth(file, node_, edit.length());
   if (done < 0 || (edit.data != nullptr && done == 0)) return done;
   if (edit.data != nullptr && std::cmp_not_equal(done, edit.size)) {
     edit.size = static_cast<std::uint64_t>(done);
     sums = sums_of_write(*edit.data, edit.offset, edit.size);
   }
+  file.set_length(edit.length(), edit.truncates);
   const Blocks blocks = Blocks::of_bytes(edit.offset, edit.size);
   if (edit.data == nullptr) file.clear(node_, blocks);
   if (edit.size == 0) return done;
@@ -227,6 +272,10 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   file.put(node_, blocks.first, sums);
   file.report_good(node_, replaced, edit.data != nullptr);
   return done;
+}
+
+Errno DataFile::initialize() const {
+  return errno_of(change(Edit::truncation(0), []() -> ssize_t { return 0; }));
 }
 
 ssize_t DataFile::write(std::vector<iovec> parts, std::uint64_t offset) const {
@@ -260,7 +309,7 @@ Errno DataFile::write_zeros(std::uint64_t offset, std::uint64_t size) const {
 
 Errno DataFile::truncate(std::uint64_t size) const {
   const auto length = static_cast<off_t>(size);
-  return errno_of(change({size, Blocks::infinity * block_bytes - size}, [&]() -> ssize_t {
+  return errno_of(change(Edit::truncation(size), [&]() -> ssize_t {
     const int outcome = node_.is_open() ? ::ftruncate(fd(), length)
                                         : ::truncate(brick_.handle_path(gfid_).c_str(), length);
     return outcome == 0 ? 0 : -errno;
@@ -269,7 +318,10 @@ Errno DataFile::truncate(std::uint64_t size) const {
 
 Errno DataFile::allocate(int mode, std::uint64_t offset, std::uint64_t size) const {
   const bool zeroes = (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
-  return errno_of(change({offset, zeroes ? size : 0}, [&]() -> ssize_t {
+  const Edit edit{.offset = offset,
+                  .size = zeroes ? size : 0,
+                  .length_min = (mode & FALLOC_FL_KEEP_SIZE) != 0 ? 0 : offset + size};
+  return errno_of(change(edit, [&]() -> ssize_t {
     const int outcome =
         ::fallocate(fd(), mode, static_cast<off_t>(offset), static_cast<off_t>(size));
     return outcome == 0 ? 0 : -errno;

@@ -41,10 +41,16 @@ class DataFile {
   /// cost  1 syscall beyond the first 32 KiB, and 1 for each block that is read in part
   ssize_t verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset) const;
 
+  /// As lseek(2) with SEEK_DATA or SEEK_HOLE, but returns minus errno. Blocks that have lost their
+  /// data count as data, so that a caller reads them and gets the error.
+  off_t seek(std::uint64_t offset, int whence) const;
+
+  /// Gives a new, empty file its checksums, and so a recorded length. cost  4 syscalls
+  Errno initialize() const;
   /// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2),
   /// an error after some bytes gives a short count, and the write of the rest reports the error.
   /// cost  1 syscall for whole blocks of a file that had data; else 2, and 4 for each block that
-  ///       keeps some old data. See also FileChecksums::begin_change
+  ///       keeps some old data; 1 more if the file grows. See also FileChecksums::begin_change
   ssize_t write(std::vector<iovec> parts, std::uint64_t offset) const;
   /// As write. errors  those of write(2), also after some bytes
   Errno write_all(std::span<const std::byte> data, std::uint64_t offset) const;

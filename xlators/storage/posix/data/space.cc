@@ -119,8 +119,8 @@ Result<Seek::Reply> Posix::serve(Call&, Seek& op) {
   return offload_brief([&]() -> Result<Seek::Reply> {
     TRY_VOID(target.resolve_open());
     const int whence = op.what == SeekWhat::data ? SEEK_DATA : SEEK_HOLE;
-    const off_t at = ::lseek(target.fd(), static_cast<off_t>(op.offset), whence);
-    if (at < 0) return fail(last_errno(), name());
+    const off_t at = target.data().seek(op.offset, whence);
+    if (at < 0) return fail(static_cast<Errno>(-at), name());
     return Seek::Reply{.offset = static_cast<std::uint64_t>(at)};
   });
 }

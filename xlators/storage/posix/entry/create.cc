@@ -119,6 +119,8 @@ Result<Void> initialize_object(const Creation& creation, const Node& node, std::
   const std::string_view bytes(reinterpret_cast<const char*>(creation.gfid.bytes.data()), 16);
   const Errno identified = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
   if (identified != Errno::ok) return creation.brick.fail(identified);
+  if (S_ISREG(mode) && (mode & 07777) != S_ISVTX)
+    optional("checksums", DataFile(creation.brick, creation.gfid, node).initialize());
   if (!creation.settings.options.ctime) return Void{};
   const std::uint32_t flags =
       creation.call.time_flags & (time_flags::ctime | time_flags::mtime | time_flags::atime);
@@ -252,7 +254,6 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
   };
   TRY_VOID(offload_brief(work));
   made.made(st);
-  fds_.drop(made.object);  // may belong to an earlier directory with this gfid
   fds_.put(made.object, std::move(opened));
   return reply;
 }

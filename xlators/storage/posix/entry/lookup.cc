@@ -164,6 +164,8 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     const Errno removed = is_protected ? node.remove_xattr(names::protect_writes) : Errno::ok;
     if (is_storage_error(removed)) return fail(removed);
   }
+  const Errno checked = lookup.brick.checksums().check_length(found.gfid, node, found.st);
+  if (checked != Errno::ok) return fail(checked);
   TRY(found.xattrs, answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
                            found.gfid, found.mdata));
   return Void{};
@@ -208,7 +210,8 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
   const std::uint32_t writes_before = known ? known->versioned_writes.load() : 0;
   const bool is_complete =
       !found.gfid.is_null() && (found.is_mdata_known || !settings_->options.ctime);
-  if (!is_complete || has_request_keys(op.xdata)) {
+  const bool checks_length = S_ISREG(found.st.st_mode) && brick_->checksums().epochs().is_enabled();
+  if (!is_complete || checks_length || has_request_keys(op.xdata)) {
     auto ask = [&] { return identify(lookup, parent.fd(), found); };
     Result<Void> identified = offload_brief(ask);
     if (identified && known && find_by_ino(found.st, before) != known) {

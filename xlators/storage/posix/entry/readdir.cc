@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include <algorithm>
 
@@ -135,6 +136,31 @@ void add_gfids(const Call& call, int dirfd, std::vector<DirEntry>& entries, Cach
     offload_brief(read);
 }
 
+/// See listing_keys::digest. The root's private entries differ between bricks, and are left out.
+/// cost  4 syscalls, 1 for each 32 KiB of names, and with sizes 1 for each regular file
+Result<std::uint64_t> digest_of_directory(int dirfd, bool is_root, listing_keys::Digest digest) {
+  const int fd = ::openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOATIME);
+  if (fd < 0) return fail(last_errno());
+  const OpenDir dir(::fdopendir(fd));
+  if (!dir) {
+    ::close(fd);
+    return fail(Errno::nomem);
+  }
+  std::uint64_t sum = 0;
+  for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0) {
+    const std::string_view name = entry->d_name;
+    if (is_root && (name.starts_with(names::private_dir) || name == ".landfill")) continue;
+    struct stat st{};
+    const bool has_size = digest == listing_keys::Digest::names_and_sizes &&
+                          (entry->d_type == DT_REG || entry->d_type == DT_UNKNOWN) &&
+                          ::fstatat(fd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                          S_ISREG(st.st_mode);
+    sum += XXH64(name.data(), name.size(), has_size ? static_cast<std::uint64_t>(st.st_size) : 0);
+  }
+  if (errno != 0) return fail(last_errno());
+  return sum;
+}
+
 /// The last two entries of a directory's ancestry, without attributes.
 /// cost  1 syscall
 Result<Readdirp::Reply> locate_directory(const Brick& brick, const Gfid& gfid) {
@@ -174,6 +200,8 @@ Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& ent
     // An object without a gfid is listed without attributes. The client's lookup then heals it.
     TRY(found.gfid, read_gfid(node));
   }
+  outcome = request.brick.checksums().check_length(found.gfid, node, found.st);
+  if (outcome != Errno::ok) return fail(outcome);
   if (reads_mdata) {
     TRY(found.mdata, read_mdata(node));
     found.is_mdata_known = true;
@@ -211,6 +239,16 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
   if (!op.fd) return raise(Errno::badf);
   auto* directory = op.fd->slots().get<OpenFile>(index());
   if (!directory) return raise(Errno::badf, "readdir of a directory that was not opened");
+  if (const auto wanted = op.xdata.get_int(listing_keys::digest)) {
+    const auto hash = [&, is_root = op.fd->inode()->is_root()] {
+      return digest_of_directory(directory->fd(), is_root,
+                                 static_cast<listing_keys::Digest>(*wanted));
+    };
+    TRY(const std::uint64_t digest, offload(hash, call.priority));
+    Readdir::Reply reply;
+    reply.xdata.set_uint(listing_keys::digest, digest >> 1);
+    return reply;
+  }
   const NameRequest request{
       .offset = op.offset,
       .budget = op.size == 0 || op.size > size_default ? size_default : op.size,

@@ -1,3 +1,4 @@
 # Loads the modules of the build tree; `meson test` builds them first.
-test('delegations', executable('delegations_test', 'read_test.cc', 'write_test.cc', override_options: jumbo,
+test('delegations', executable('delegations_test', 'read_test.cc', 'write_test.cc',
+  'brick_changes_test.cc', override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)

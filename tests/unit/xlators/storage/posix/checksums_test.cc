@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <random>
 #include <string>
@@ -81,6 +82,20 @@ class ChecksumsTest : public PosixTest {
          std::filesystem::recursive_directory_iterator(path(".glusterfs/checksums")))
       count += Gfid::parse(one.path().filename().string()).has_value() ? 1 : 0;
     return count;
+  }
+  void resize(const std::string& name, std::uint64_t length) const {
+    std::filesystem::resize_file(path(name), length);
+  }
+  /// Converts the records of a stopped brick to the format without lengths.
+  void remove_lengths(std::initializer_list<const char*> files) const {
+    constexpr const char* name = "trusted.glusterfs.sums.stime";
+    for (const char* file : files) {
+      std::string record = xattr(path(file), name);
+      record[7] = '\0';
+      record.erase(8, 8);
+      ASSERT_EQ(::setxattr(path(file).c_str(), name, record.data(), record.size(), 0), 0);
+    }
+    std::fstream(path(".glusterfs/unlink/checksum-epochs")) << '1';
   }
   /// Makes one random change of the file "f", and the same to `model`.
   void change_at_random(const FdPtr& fd, std::string& model);
@@ -337,6 +352,121 @@ TEST_F(ChecksumsTest, AFileThatHasLostItsChecksumFileStaysReadable) {
     await("renewing", 0);
     flip("f", 15 * block);
     EXPECT_EQ(read_error(open("f"), 0, 1 << 20), Errno::io);
+  });
+}
+
+TEST_F(ChecksumsTest, EveryRequestSeesTheRecordedLengthAndCannotReadWhatIsLost) {
+  serve([&] {
+    const std::string content = noise(20 * block + 100);
+    const FdPtr fd = make("f", content);
+    const auto listed_size = [&] {
+      const auto entries = must(Readdirp{.fd = Fd::anonymous(root(), O_DIRECTORY)}).entries;
+      return std::ranges::find(entries, "f", &DirEntry::name)->stat.size;
+    };
+    const std::vector<std::function<std::uint64_t()>> sizes = {
+        [&] { return lookup(root(), "f").stat.size; },
+        [&] { return must(Lookup{.loc = Loc::of(fd->inode())}).stat.size; },
+        [&] { return must(Fstat{.fd = fd}).stat.size; },
+        [&] { return write(fd, content.substr(0, block)).poststat.size; }, listed_size};
+    for (const std::uint64_t length : {std::uint64_t{0}, 9 * block, 20 * block + 1}) {
+      for (const auto& size : sizes) {
+        resize("f", length);
+        EXPECT_EQ(size(), content.size());
+        EXPECT_EQ(status("damaged_files"), 1);
+        EXPECT_EQ(read_error(fd, 20 * block + 50), Errno::io);
+        write(fd, content);
+        EXPECT_EQ(status("damaged_files"), 0);
+      }
+      resize("f", length);
+      EXPECT_EQ(read_error(fd, length, 1 << 20), Errno::io);
+      write(fd, content);
+    }
+  });
+}
+
+TEST_F(ChecksumsTest, TheSurplusOfALengthenedFileIsSavedAndNotServed) {
+  Gfid gfid;
+  serve([&] {
+    gfid = make("f", "right")->gfid();
+    create(root(), "empty");
+  });
+  for (const char* name : {"f", "empty"}) std::ofstream(path(name), std::ios::app) << "wrong";
+  serve([&] {
+    Dict wants_content;
+    wants_content.set_uint(keys::content, 1 << 20);
+    EXPECT_EQ(lookup(root(), "f", wants_content).xdata.get_bytes(keys::content), "right");
+    scrub();
+    EXPECT_EQ(stat_of(path("empty")).st_size, 0);
+    EXPECT_EQ(status("repaired_blocks"), 2);
+    EXPECT_EQ(status("damaged_files"), 0);
+  });
+  std::string saved;
+  std::ifstream(path(".glusterfs/checksums/surplus/" + gfid.text() + ".10")).ignore(5) >> saved;
+  EXPECT_EQ(saved, "wrong");
+}
+
+TEST_F(ChecksumsTest, SeekDoesNotTakeLostBlocksForAHole) {
+  serve([&] {
+    const FdPtr fd = make("f", noise(block));
+    write(fd, noise(block), 5000 * block);
+    const auto seek = [&](SeekWhat what, std::uint64_t offset) {
+      return must(Seek{.fd = fd, .offset = offset, .what = what}).offset;
+    };
+    resize("f", block);
+    EXPECT_EQ(seek(SeekWhat::hole, 0), block);
+    EXPECT_EQ(seek(SeekWhat::data, block), 5000 * block);
+    EXPECT_EQ(seek(SeekWhat::hole, 5000 * block), 5001 * block);
+    EXPECT_EQ(status("found_blocks"), 1);
+  });
+}
+
+TEST_F(ChecksumsTest, ChecksumsWithoutLengthsStayValidAndGetThem) {
+  const std::string content = noise(20 * block + 100);
+  serve([&] {
+    for (const char* name : {"whole", "flipped", "short"}) make(name, content);
+    await("renewing", 0);
+  });
+  remove_lengths({"whole", "flipped", "short"});
+  flip("flipped", 12 * block);
+  resize("short", 10 * block);
+  options["ashlar.scrub-paused"] = "on";
+  serve([&] {
+    EXPECT_TRUE(read(open("whole"), 0, 1 << 20) == content);
+    EXPECT_EQ(read_error(open("flipped"), 12 * block), Errno::io);
+    EXPECT_EQ(read_error(open("short"), 20 * block), Errno::io);
+    reconfigure("ashlar.scrub-paused", "off");
+    await("renewing", 0);
+    resize("whole", content.size() + 1);
+    EXPECT_EQ(lookup(root(), "whole").stat.size, content.size());
+    write(open("short"), content);
+    EXPECT_TRUE(read(open("short"), 0, 1 << 20) == content);
+  });
+}
+
+TEST_F(ChecksumsTest, AScrubListsAFileUntilItHasANameAgain) {
+  serve([&] {
+    const Gfid gfid = make("f", "data")->gfid();
+    ASSERT_EQ(::unlink(path("f").c_str()), 0);
+    scrub();
+    EXPECT_EQ(status("damaged_files"), 1);
+    ASSERT_EQ(::link(handle(gfid).c_str(), path("f").c_str()), 0);
+    scrub();
+    EXPECT_EQ(status("damaged_files"), 0);
+    EXPECT_EQ(status("repaired_blocks"), 1);
+  });
+}
+
+TEST_F(ChecksumsTest, NoDescriptorOfARemovedCopyStandsInForTheNewOne) {
+  serve([&] {
+    const FdPtr old = create(root(), "f"), anonymous = Fd::anonymous(old->inode(), O_RDWR);
+    write(anonymous, "old");
+    for (const std::string& link : {path("f"), handle(old->gfid())})
+      ASSERT_EQ(::unlink(link.c_str()), 0);
+    must(Mknod{
+        .loc = Loc::of(root(), "f"), .mode = S_IFREG | 0644, .xdata = with_gfid(old->gfid())});
+    write(anonymous, "new");
+    EXPECT_EQ(read(open("f")), "new");
+    EXPECT_EQ(error_of(Write{.fd = old, .data = Payload(IoBuf::copy_of("x"))}), Errno::noent);
   });
 }
 

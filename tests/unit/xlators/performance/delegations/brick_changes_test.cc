@@ -1,0 +1,183 @@
+// Delegations when a brick differs from the others, or changes something that no client asked for.
+#include <sys/xattr.h>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "volume_test.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+using NameList = std::vector<std::string>;
+
+class LostCopyTest : public VolumeTest, public testing::WithParamInterface<const char*> {
+ public:
+  /// Each of the first three bricks has lost one file, and the end of another.
+  void damage(const std::function<void()>& body) {
+    run(GetParam(), [&] {
+      App writer = mount("writer", "off");
+      writer.mkdir(writer.name("d"));
+      for (const std::string& name : all) writer.create(writer.name("d/" + name), content);
+      unmount(writer);
+      for (std::size_t i = 0; i < 3; ++i) {
+        const std::string base = volume.bricks[i].path + "/d/";
+        std::filesystem::remove(base + all[i]);
+        std::filesystem::resize_file(base + all[3 + i], 512);
+      }
+      body();
+    });
+  }
+  const NameList all = {"gone0", "gone1", "gone2", "short0", "short1", "short2"};
+  const std::string content = std::string(20000, 'x');
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, LostCopyTest, testing::Values("replica3", "4+2"));
+
+TEST_P(LostCopyTest, NoSingleBrickFillsADelegation) {
+  damage([&] {
+    App app = mount("app");
+    for (int round = 0; round < 2; ++round) {
+      EXPECT_EQ(app.names("d"), all);
+      for (const std::string& name : all) EXPECT_TRUE(app.read("d/" + name) == content) << name;
+      this_fiber::sleep_for(61s);
+    }
+  });
+}
+
+TEST_P(LostCopyTest, WithChecksumsNoSingleBrickDecidesANameWithoutDelegationsEither) {
+  volume.options["features.bitrot"] = "on";
+  damage([&] {
+    App prober = mount("prober", "off");
+    const InodePtr directory = prober.at("d").inode;
+    // The client holds the directory's lock after a change, and expects names to be absent.
+    prober.mkdir(Loc::of(directory, "new"));
+    for (const char* name : {"gone0", "gone1"}) {
+      EXPECT_FALSE(prober.attempt(Lookup{.loc = Loc::of(directory, "absent")}));
+      EXPECT_TRUE(prober.attempt(Lookup{.loc = Loc::of(directory, name)})) << name;
+    }
+    prober.send(Rmdir{.loc = Loc::of(directory, "new")});
+    for (std::size_t i = 0; i < 3; ++i)
+      std::filesystem::remove(volume.bricks[i].path + "/d/" + all[i]);
+    App app = mount("app", "off");
+    EXPECT_EQ(app.names("d"), all);
+    for (const DirEntry& entry : app.list(app.at("d").inode))
+      EXPECT_EQ(entry.stat.size, content.size()) << entry.name;
+  });
+}
+
+using BrickChangeTest = VolumeTest;
+
+TEST_F(BrickChangeTest, AListingOmitsRemovedNamesAfterARecall) {
+  run("1", [&] {
+    App other = mount("other", "off"), holder = mount("holder");
+    const InodePtr made = other.mkdir(other.name("d"));
+    for (int i = 0; i < 20; ++i) other.create(Loc::of(made, std::to_string(i)), "x");
+    this_fiber::sleep_for(5s);
+    const Loc directory = holder.at("d");
+    holder.list(directory.inode);
+    for (int i = 0; i < 10; ++i)
+      holder.send(Unlink{.loc = Loc::of(directory.inode, std::to_string(2 * i))});
+    const FdPtr fd = holder.send(Opendir{.loc = directory}).fd;
+    auto page = holder.send(Readdirp{.fd = fd, .size = 700}).entries;
+    other.chmod(made, 0700);
+    EXPECT_GT(counter(holder, "recalls"), 0u);
+    std::size_t count = 0;
+    while (!page.empty()) {
+      count += page.size();
+      page = holder.send(Readdirp{.fd = fd, .offset = page.back().d_off, .size = 700}).entries;
+    }
+    EXPECT_EQ(count, 12u);
+  });
+}
+
+TEST_F(BrickChangeTest, ANewOwnerOfTheRootIsSeenAndHasItsRights) {
+  run("replica3", [&] {
+    App app = mount("app");
+    app.uid = 36;
+    app.list(app.root());
+    set_brick_option("storage.owner-uid", "36");
+    this_fiber::sleep_for(round_trip);
+    EXPECT_EQ(app.send(Stat{.loc = Loc::of(app.root())}).stat.uid, 36u);
+    app.mkdir(app.name("d"));
+  });
+}
+
+TEST_F(BrickChangeTest, TheTrashAndItsFilesAreSeenAtOnce) {
+  run("1", [&] {
+    App other = mount("other", "off"), holder = mount("holder");
+    const InodePtr directory = other.mkdir(other.name("d"));
+    for (const char* name : {"a", "b", "c"}) other.create(Loc::of(directory, name), "x");
+    this_fiber::sleep_for(5s);
+    holder.list(holder.root());
+    set_brick_option("features.trash", "on");
+    this_fiber::sleep_for(round_trip);
+    const auto held_names = [&](const std::string& path) {
+      this_fiber::sleep_for(61s);
+      return holder.names(path).size();
+    };
+    EXPECT_EQ(holder.error_of(".trashcan"), Errno::ok);
+    EXPECT_EQ(held_names(".trashcan"), 0u);
+    other.send(Unlink{.loc = other.name("d/a")});
+    EXPECT_EQ(holder.names(".trashcan"), NameList{"d"});
+    EXPECT_EQ(held_names(".trashcan/d"), 1u);
+    other.send(Unlink{.loc = other.name("d/b")});
+    EXPECT_EQ(holder.names(".trashcan/d").size(), 2u);
+    EXPECT_EQ(held_names(".trashcan/d"), 2u);
+    holder.send(Unlink{.loc = holder.name("d/c")});
+    EXPECT_EQ(holder.names(".trashcan/d").size(), 3u);
+    other.create(other.name("d/cut"), "x");
+    EXPECT_EQ(held_names(".trashcan/d"), 3u);
+    other.send(Truncate{.loc = other.at("d/cut")});
+    EXPECT_EQ(holder.names(".trashcan/d").size(), 4u);
+  });
+}
+
+TEST_F(BrickChangeTest, ACommitByWormShowsTheEndOfTheRetention) {
+  volume.options["features.worm-file-level"] = "on";
+  volume.options["features.auto-commit-period"] = "20";
+  run("1", [&] {
+    App other = mount("other", "off"), holder = mount("holder");
+    other.create(other.name("f"), "x");
+    this_fiber::sleep_for(30s);
+    holder.list(holder.root());
+    const FileTime before = holder.stat("f").atime;
+    EXPECT_FALSE(other.attempt(Open{.loc = other.at("f"), .flags = O_WRONLY}));
+    EXPECT_GT(holder.stat("f").atime, before);
+  });
+}
+
+/// tmpfs limits the number of xattrs as little as XFS does.
+TEST_F(BrickChangeTest, XattrNamesAreLimitedAndAFileBeyondTheLimitKeepsItsXattrs) {
+  run("1", [&] {
+    App app = mount("app", "write");
+    app.mkdir(app.name("d"));
+    for (const char* path : {"d/f", "d/old"}) app.create(app.name(path), "x");
+    const auto name_of = [](int i) {
+      return "user." + std::to_string(1000 + i) + std::string(240, 'x');
+    };
+    const auto set = [&](const std::string& path, int i) {
+      Setxattr op{.loc = app.at(path)};
+      op.dict.set_bytes(DictKey(name_of(i)), "v");
+      const auto reply = app.attempt(op);
+      return reply ? Errno::ok : reply.error().code;
+    };
+    int count = 0;
+    while (count < 300 && set("d/f", count) == Errno::ok) ++count;
+    EXPECT_LE(count * 250, 60 << 10);
+    EXPECT_EQ(set("d/f", count), Errno::nospc);
+    EXPECT_EQ(set("d/f", 0), Errno::ok);
+    app.send(Fsyncdir{.fd = app.send(Opendir{.loc = app.at("d")}).fd});
+    const std::string old = volume.bricks[0].path + "/d/old";
+    for (int i = 0; i < 300; ++i)
+      if (::setxattr(old.c_str(), name_of(i).c_str(), "v", 1, 0) != 0) return;  // as on ext4
+    unmount(app);
+    App reader = mount("reader");
+    reader.names("d");
+    const Getxattr get{.loc = reader.at("d/old"), .name_ = name_of(299)};
+    EXPECT_EQ(reader.send(get).dict.get_bytes(get.name_), "v");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
