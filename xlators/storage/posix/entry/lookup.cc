@@ -2,7 +2,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "protocol/lookup_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -152,7 +154,8 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
       const std::string key = pgfid_key(lookup.parent());
       TRY(const bool has_count, node.has_xattr(key.c_str()));
       // If this fails, the next lookup tries again.
-      if (!has_count) node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
+      if (!has_count && check_xattr_name_room(node, key) == Errno::ok)
+        node.set_xattr(key.c_str(), {one, sizeof one}, XATTR_CREATE);
     }
   }
   if (lookup.op.xdata.contains("glusterfs.clean.writexattr")) {
@@ -161,6 +164,8 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     const Errno removed = is_protected ? node.remove_xattr(names::protect_writes) : Errno::ok;
     if (is_storage_error(removed)) return fail(removed);
   }
+  const Errno checked = lookup.brick.checksums().check_length(found.gfid, node, found.st);
+  if (checked != Errno::ok) return fail(checked);
   TRY(found.xattrs, answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
                            found.gfid, found.mdata));
   return Void{};
@@ -171,7 +176,13 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
 /// cost  a missing name: 2 syscalls, 3 for distribute; a known object: 2, or with request keys 5
 ///       and 1 for each answer; an unknown object: 8 and 1 for each answer
 Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
-  return op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+  Result<Lookup::Reply> reply =
+      op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+  // Heal and rebalance, also those of GlusterFS, would make a copy without the other xattrs.
+  if (reply && call.is_internal() && op.xdata.contains(keys::list_xattr) &&
+      reply->xdata.contains(lookup_keys::xattrs_incomplete))
+    return raise(Errno::toobig, "the object has more xattrs than can be listed; remove some");
+  return reply;
 }
 
 Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
@@ -199,7 +210,8 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
   const std::uint32_t writes_before = known ? known->versioned_writes.load() : 0;
   const bool is_complete =
       !found.gfid.is_null() && (found.is_mdata_known || !settings_->options.ctime);
-  if (!is_complete || has_request_keys(op.xdata)) {
+  const bool checks_length = S_ISREG(found.st.st_mode) && brick_->checksums().epochs().is_enabled();
+  if (!is_complete || checks_length || has_request_keys(op.xdata)) {
     auto ask = [&] { return identify(lookup, parent.fd(), found); };
     Result<Void> identified = offload_brief(ask);
     if (identified && known && find_by_ino(found.st, before) != known) {
