@@ -60,6 +60,10 @@ Result<nlohmann::json> answer_bitrot_question(Graph& graph, const nlohmann::json
     answer["is_started"] = started.has_value();
     return answer;
   }
+  if (action != "status" && action != "damage")
+    return fail(Errno::opnotsupp, "brick",
+                "this brick does not support the bitrot action " + action +
+                    "; restart it so that it runs the same release as glusterd");
   TRY(const Dict status, ask_posix(graph, bitrot::request(bitrot::Request::status)));
   for (const auto& [key, value] : status)
     answer[std::string(key.text())] = status.get_int(key.text()).value_or(0);

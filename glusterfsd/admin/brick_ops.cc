@@ -34,6 +34,13 @@ Result<Json> question_of(const msg::BrickOpRequest& request) {
   return fail(Errno::inval, "brick", "the request has no question; is glusterd of this release?");
 }
 
+std::unexpected<Error> unknown_action(const Json& question) {
+  return fail(Errno::opnotsupp, "brick",
+              fmt::format("this process does not support the action {}; restart it so that it runs "
+                          "the same release as glusterd",
+                          question.at("action").dump()));
+}
+
 /// Waits until the barrier option, which arrives with the new volfile, is in effect. Suspends.
 /// errors  timedout: the volfile did not arrive
 Result<Void> await_barrier(const Graph& graph, bool is_up) {
@@ -125,13 +132,17 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
       case msg::xlator_info:
         if (question.at("action") == "monitor")
           return answer_monitor_question(*graph, request.name, question.at("what"));
-        return question.at("action") == "top" ? brick_top_lists(*graph, request.name, question)
-                                              : brick_profile(*graph, question);
+        if (question.at("action") == "top") return brick_top_lists(*graph, request.name, question);
+        if (question.at("action") == "profile") return brick_profile(*graph, question);
+        return unknown_action(question);
       case msg::xlator_op:
         if (question.at("action") == "georep") return answer_georep_question(*graph);
         if (question.at("action") == "lost-brick") return check_lost_brick(*graph, question);
-        return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
-                                                    : answer_heal_question(*graph, question);
+        if (question.at("action") == "rebalance")
+          return answer_rebalance_question(*graph, question);
+        if (question.at("action") == "heal" || question.at("action") == "heal-progress")
+          return answer_heal_question(*graph, question);
+        return unknown_action(question);
       case msg::node_bitrot:
         return answer_bitrot_question(*graph, question);
       case msg::brick_operation:
@@ -166,6 +177,7 @@ Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
     TRY_VOID(await_barrier(graph, question.at("is_up")));
     return Json::object();
   }
+  if (question.at("action") != "statedump") return unknown_action(question);
   process_.dump();
   return Json::object();
 }
