@@ -5,6 +5,8 @@ and reads back other bytes than it wrote. A file that any client shortens as its
 what was cut off (docs/internals/migration.md).
 """
 
+import os
+
 from interop.handover_test import bring_up, shut_down
 from lib.case import timeout
 from lib.clients import Worker
@@ -97,3 +99,25 @@ def test_we_move_files_on_their_bricks(box):
 @timeout(300)
 def test_they_move_files_on_our_bricks(box):
     _move_on_bricks_of(box, box.ours, box.theirs)
+
+
+@timeout(180)
+def test_their_fchmod_follows_a_file_that_has_migrated(box):
+    volume = Volume.create(box.node(), bricks=2)
+    ours = volume.node.mount(volume.node, volume.name)
+    theirs = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name, "attribute-timeout=600")
+    first_name = "file"
+    path = ours / first_name
+    path.write_text("data")
+    for number in range(64):  # until the name hashes to the other brick
+        path = path.rename(ours / f"file{number}")
+        if all((brick / path.name).exists() for brick in volume.bricks):
+            break
+    with open(theirs / path.name, "r+b", buffering=0) as file:
+        file.write(b"DATA")
+        os.fsync(file.fileno())
+        os.setxattr(path, "trusted.distribute.migrate-data", b"force")
+        path = path.rename(ours / first_name)  # the former source now has a linkto file
+        os.fchmod(file.fileno(), 0o640)
+    seen = volume.node.mount(volume.node, volume.name) / path.name
+    assert seen.read_text() == "DATA" and seen.stat().st_mode & 0o7777 == 0o640

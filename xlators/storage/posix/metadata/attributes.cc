@@ -6,6 +6,7 @@
 #include <cmath>
 #include <mutex>
 
+#include "protocol/caller_flags.h"
 #include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
@@ -59,6 +60,19 @@ Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const 
   return flags ? times.advance_and_flush(node, flags, call.time) : Errno::ok;
 }
 
+/// Whether the request is an application's change of mode that has reached a linkto file. It was
+/// meant for a file that has migrated, and would turn the linkto file into an empty file that hides
+/// it. The unchanged mode in the reply makes the client repeat the request at the new location.
+/// cost  0, or 1 syscall for a file with the mode of a linkto file
+template <class F>
+Result<bool> would_alter_linkto(const Call& call, const F& op, const Target& target) {
+  if (!(op.valid & setattr_valid::mode) || !is_linkto(target.before())) return false;
+  if (call.is_internal() || caller_flags::has(call, caller_flags::housekeeping) ||
+      op.xdata.contains(keys::internal_fop) || op.xdata.contains(setattr_keys::only_from_mode))
+    return false;
+  return target.node().has_xattr(names::linkto);
+}
+
 }  // namespace
 
 template <class F>
@@ -97,7 +111,8 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
     std::lock_guard lock(target.object().update);
     TRY_VOID(target.resolve());
     PrePostReply reply{.prestat = target.iatt()};
-    if (!setattr_keys::applies_to(op.xdata, reply.prestat.mode)) {
+    TRY(const bool is_misdirected, would_alter_linkto(call, op, target));
+    if (is_misdirected || !setattr_keys::applies_to(op.xdata, reply.prestat.mode)) {
       reply.poststat = reply.prestat;
       return reply;
     }

@@ -163,6 +163,8 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
                               target.object().times.value()));
       if (op.xdata.contains(keys::mode_in_xattr) && S_ISREG(target.before().st_mode))
         reply.xdata.set_int(keys::mode_in_xattr, target.before().st_mode);
+      if (op.xdata.contains(keys::iatt_in_xattr))
+        reply.xdata.set_iatt(keys::iatt_in_xattr, target.iatt());
       if (op.xdata.contains(disperse_keys::atomic_writes))
         TRY_VOID(describe_last_change(*brick_, target, now_s, reply.xdata));
     }

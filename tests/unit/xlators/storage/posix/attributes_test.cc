@@ -70,6 +70,30 @@ TEST_F(PosixTest, SetattrCanSpareALinktoFile) {
   });
 }
 
+TEST_F(PosixTest, AnApplicationCannotChangeTheModeOfARetiredSource) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const auto chmod = [&](std::uint32_t mode) {
+      const Fsetattr op{.fd = fd, .stbuf = {.mode = mode}, .valid = setattr_valid::mode};
+      return must(op).poststat.mode & 07777u;
+    };
+    EXPECT_EQ(chmod(S_ISVTX), 01000u);
+    EXPECT_EQ(chmod(0600), 0600u) << "without the xattr it is an ordinary file";
+    EXPECT_EQ(chmod(S_ISVTX), 01000u);
+    Fsetxattr retire{.fd = fd};
+    retire.dict.set_text(keys::dht_linkto, "elsewhere");
+    must(retire);
+    EXPECT_EQ(chmod(0600), 01000u);
+    Fxattrop count{.fd = fd};
+    count.xdata.set_int(keys::iatt_in_xattr, 1);
+    const Fxattrop::Reply counted = must(count);
+    ASSERT_NE(counted.xdata.get_iatt(keys::iatt_in_xattr), nullptr);
+    EXPECT_EQ(counted.xdata.get_iatt(keys::iatt_in_xattr)->mode & 07777u, 01000u);
+    call.pid = pids::rebalance;
+    EXPECT_EQ(chmod(0600), 0600u) << "a migrator may roll the source back";
+  });
+}
+
 TEST_F(PosixTest, SetattrOfALinkLeavesItsTargetAlone) {
   serve([&] {
     create(root(), "target");
