@@ -285,14 +285,32 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
 
 /// While children are down, only a child whose directory is good and not dirty proves that a name
 /// is gone. The others may have missed an interrupted removal, and would bring the name back.
-/// cost  1 round trip. Suspends. errors  notconn: no such child is up
+/// A change in progress makes the directory dirty too, so a dirty one is examined again under its
+/// lock, which leaves only this client's own count.
+/// cost  1 round trip; up to 2 more if the directory is dirty. Suspends.
+/// errors  notconn: no such child is up
 Result<Void> Replicate::confirm_absence(const Call& call, const InodePtr& directory) {
-  TRY(const ReplicaStates seen, replicas_.look(call, directory));
-  for (const std::size_t child : assess(seen, {}).data)
-    if (seen[child] && seen[child]->witness.dirty[ChangeType::entry] == 0) return Void{};
-  return raise(
-      Errno::notconn,
-      "no reachable brick has every change of the directory; start the bricks that are down");
+  const auto confirm = [&](ChildSet own_dirty) -> Result<Void> {
+    TRY(const ReplicaStates seen, replicas_.look(call, directory));
+    for (const std::size_t child : assess(seen, {}).data)
+      if (seen[child] &&
+          seen[child]->witness.dirty[ChangeType::entry] == (own_dirty.contains(child) ? 1u : 0u))
+        return Void{};
+    return raise(
+        Errno::notconn,
+        "no reachable brick has every change of the directory; start the bricks that are down");
+  };
+  if (Result<Void> confirmed = confirm({}); confirmed || confirmed.error() != Errno::notconn)
+    return confirmed;
+  Shield shield;
+  const Lockee whole{.inode = directory,
+                     .fd = {},
+                     .extent = Extent::whole(ChangeType::entry),
+                     .uses_changelog = false};
+  TRY(EagerLocks::LockRef lock, locks_.acquire(whole, call));
+  Result<Void> confirmed = confirm(lock.held->dirty_on());
+  locks_.release(std::move(lock), false);
+  return confirmed;
 }
 
 /// Returns the trusted children among those that have the name.

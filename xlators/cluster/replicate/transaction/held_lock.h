@@ -87,6 +87,8 @@ class HeldLock : public SharedLock {
   bool has_unblamed() const { return !(group_.all() - members() - blamed_).empty(); }
   /// The members that no changelog blames; nothing if the changelogs were not read.
   std::optional<ChildSet> good() const { return good_; }
+  /// The children whose dirty xattr includes a count of this lock.
+  ChildSet dirty_on() const { return dirty_on_; }
   Nanos began_at() const { return began_at_; }
 
   /// Records that a change took effect on some child.
