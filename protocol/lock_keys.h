@@ -1,6 +1,7 @@
 // Ashlar's extensions of the LK fop. See docs/internals/protocol-extensions.md.
 #pragma once
 
+#include "core/fops.h"
 #include "core/keys.h"
 
 namespace ashlar::lock_keys {
@@ -10,4 +11,30 @@ namespace ashlar::lock_keys {
 /// I/O, and with EBUSY if the caller is fenced.
 inline constexpr KeyName tests_io{"ashlar.lk.test-io"};
 
+/// In a GETLK request, within the client: protocol/client answers without asking its brick. The
+/// request fails with EBADFD if a lock of the fd was lost with a connection.
+inline constexpr KeyName probe{"ashlar.lk.probe"};
+
+/// The virtual xattr through which a brick moves POSIX locks from one fd to another.
+inline constexpr KeyName lockinfo{"trusted.glusterfs.lockinfo"};
+
 }  // namespace ashlar::lock_keys
+
+namespace ashlar {
+
+/// Returns the request with lock_keys::probe. A translator that keeps a file's data in other places
+/// than its locks sends it before I/O through an fd that may hold locks.
+inline Lk lock_probe(FdPtr fd) {
+  Lk op{.fd = std::move(fd), .cmd = LockCmd::getlk, .flock = {.type = Flock::read}};
+  op.xdata.set_int(lock_keys::probe, 1);
+  return op;
+}
+
+/// Updates `has_locks`, which says whether the fd may hold POSIX locks, after `op` has succeeded.
+inline void track_locks(bool& has_locks, const Lk& op, const Lk::Reply& reply) {
+  // The reply to an unlock has the type `unlock` if the fd has no lock left.
+  if (op.cmd != LockCmd::getlk)
+    has_locks = op.flock.type != Flock::unlock || reply.flock.type != Flock::unlock;
+}
+
+}  // namespace ashlar

@@ -36,15 +36,6 @@ def wait_until_healed(volume):
              .count("Number of entries: 0") == len(volume.bricks), timeout_s=90, poll_s=0.5)
 
 
-REMOVING = threading.Lock()
-
-
-def one_at_a_time(remove):
-    """A rename onto a name that another client is removing can wait for a minute (docs/reference/limits.md)."""
-    with REMOVING:
-        remove()
-
-
 def random_operation(draws, top, offsets=(0, 5000, 9 * MIB)):
     def place():
         return top.joinpath(*draws.choices("ab", k=draws.randrange(3)), draws.choice("abcdef"))
@@ -55,8 +46,8 @@ def random_operation(draws, top, offsets=(0, 5000, 9 * MIB)):
             file.write(bytes(draws.randrange(1, 3000)))
 
     operation = draws.choice((
-        write, write, write, lambda: place().mkdir(), lambda: one_at_a_time(place().rmdir),
-        lambda: one_at_a_time(place().unlink), lambda: one_at_a_time(lambda: place().rename(place())),
+        write, write, write, lambda: place().mkdir(), lambda: place().rmdir(),
+        lambda: place().unlink(), lambda: place().rename(place()),
         lambda: os.link(place(), place(), follow_symlinks=False),
         lambda: os.truncate(place(), draws.randrange(6 * MIB)), lambda: place().symlink_to("nowhere")))
     with contextlib.suppress(OSError):  # the two clients get in each other's way

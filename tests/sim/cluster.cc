@@ -315,6 +315,7 @@ std::string Cluster::link(std::size_t number, std::size_t brick) const {
 
 void Cluster::part(const std::string& link, bool is_silent) {
   network.refuse(link, true);
+  had_silent_cut |= is_silent;
   if (is_silent)
     network.black_hole(link, true);
   else

@@ -127,6 +127,8 @@ class Cluster {
   SimNetwork network;
   Progress progress;
   JournalCheck journal;
+  /// A link was cut silently, so a brick may keep the locks of a client that cannot release them.
+  bool had_silent_cut = false;
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;

@@ -22,6 +22,29 @@ constexpr std::uint64_t fault_spacing = 24;  // operations of applications
 constexpr Nanos heal_patience = 600s;
 constexpr Nanos run_patience = 24h;
 
+/// Reports a removal that a brick has carried out only after its timeout. Unless the holder of the
+/// lock was cut off, two clients were waiting for each other.
+class DeadlockWatch {
+ public:
+  explicit DeadlockWatch(Cluster& cluster) {
+    cluster_ = &cluster;
+    log_sink::set_observer(&observe);
+  }
+  ~DeadlockWatch() { log_sink::set_observer(nullptr); }
+  DeadlockWatch(const DeadlockWatch&) = delete;
+  DeadlockWatch& operator=(const DeadlockWatch&) = delete;
+
+ private:
+  static void observe(LogLevel, std::string_view line) {
+    const std::size_t at = line.find("removing <gfid:");
+    if (at != std::string_view::npos && line.contains("did not release their locks") &&
+        !cluster_->had_silent_cut)
+      cluster_->trace().wrong("a brick has ended a deadlock by its timeout: {}", line.substr(at));
+  }
+
+  static inline Cluster* cluster_ = nullptr;
+};
+
 class Run {
  public:
   Run(Cluster& cluster) : cluster_(cluster), trace_(cluster.trace()) {
@@ -280,12 +303,15 @@ class Run {
 }  // namespace
 
 Outcome run(const Shape& shape, std::uint64_t seed, XlatorLoader& loader) {
-  log_sink::set_level(std::getenv("ASHLAR_SEED") ? LogLevel::debug : LogLevel::none);
+  const bool is_replay = std::getenv("ASHLAR_SEED") != nullptr;
+  log_sink::set_level(is_replay ? LogLevel::debug : LogLevel::warning);
+  if (!is_replay) log_sink::open("/dev/null");  // only DeadlockWatch reads the warnings
   Streams streams(shape.name, seed);
   SimLane lane(streams.product, streams.scheduler);
   Trace trace(lane);
   Cluster cluster(lane, shape, streams, trace, loader);
   if (!cluster.can_run()) return {.can_run = false};
+  const DeadlockWatch deadlocks(cluster);
   lane.spawn([&] {
     Nursery watch;
     watch.spawn([&] {

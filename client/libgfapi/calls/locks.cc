@@ -74,6 +74,10 @@ Result<Void> wait_for_lock(Request& request, const glfs_fd& file, const Lk& want
       op.flock.type = Flock::unlock;
       (void)request.send_as(own, op);  // on failure the brick drops the lock at disconnect
     }
+    // A request that waits has given up its owner's locks on the range.
+    Flock given_up = wanted.flock;
+    given_up.type = Flock::unlock;
+    request.volume().record_lock(given_up, file, fd->gfid(), false);
     request.change_graph();
   }
 }
@@ -100,7 +104,7 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, const FdPtr& fd, 
   } else {
     return fail(Errno::inval);
   }
-  request.volume().record_lock(range, file, fd->gfid());
+  request.volume().record_lock(range, file, fd->gfid(), is_mandatory);
   return Void{};
 }
 

@@ -219,17 +219,24 @@ void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
     file.fd = Fd::anonymous(next.inodes().intern(old->gfid(), old->inode()->type()), O_PATH);
     return;
   }
-  front::Handover handover(from, next, sync_errors, log_);
-  Result<FdPtr> fd = handover.file(old, file.is_dir);
-  if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
-  if (!fd) {
+  if (file.broken == Errno::ok) {
+    const auto handle = reinterpret_cast<std::uintptr_t>(&file);
+    std::vector<front::LockRecord> locks;
+    if (const front::LockRecords* all = locks_of(old->gfid())) locks = all->of_handle(handle);
+    front::Handover handover(from, next, sync_errors, log_);
+    Result<FdPtr> fd = handover.file(old, file.is_dir, locks);
+    if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
+    if (fd) {
+      file.fd = *std::move(fd);
+      return;
+    }
     file.broken = fd.error().code;
-    file.fd = FdPtr(new Fd(next.inodes().intern(old->gfid(), old->inode()->type()), old->flags()));
-    return;
+    if (front::LockRecords* all = locks_of(old->gfid())) {
+      all->drop_handle(handle);
+      if (all->empty()) locks_.erase(old->gfid());
+    }
   }
-  file.fd = *std::move(fd);
-  if (front::LockRecords* locks = locks_of(old->gfid()))
-    handover.locks(old, file.fd, reinterpret_cast<std::uintptr_t>(&file), *locks);
+  file.fd = FdPtr(new Fd(next.inodes().intern(old->gfid(), old->inode()->type()), old->flags()));
 }
 
 // --- Files --------------------------------------------------------------------------------------
@@ -265,9 +272,10 @@ front::LockRecords* Volume::locks_of(const Gfid& gfid) {
   return found == locks_.end() ? nullptr : &found->second;
 }
 
-void Volume::record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid) {
+void Volume::record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid,
+                         bool is_mandatory) {
   front::LockRecords& records = locks_[gfid];
-  records.set(front::LockRecord::of(lock, reinterpret_cast<std::uintptr_t>(&file)));
+  records.set(front::LockRecord::of(lock, reinterpret_cast<std::uintptr_t>(&file), is_mandatory));
   if (records.empty()) locks_.erase(gfid);
 }
 

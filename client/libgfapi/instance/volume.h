@@ -66,7 +66,7 @@ class Volume {
 
   /// The locks granted through this instance on a file; null if there are none.
   front::LockRecords* locks_of(const Gfid& gfid);
-  void record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid);
+  void record_lock(const Flock& lock, const glfs_fd& file, const Gfid& gfid, bool is_mandatory);
   void drop_locks(const Gfid& gfid, const LkOwner& owner);
 
   /// Sets an option in the current graph and in all later ones. Suspends.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/cluster/file_lock.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
 
@@ -26,6 +27,7 @@ struct OpenFd final : Slot {
   /// Set while the fd has POSIX locks under client.strict-locks. Returns the children that still
   /// have them all; none if those are too few to exclude other clients.
   std::function<ChildSet()> lock_holders;
+  bool has_locks = false;  ///< For stripe: the fd may hold POSIX locks on the first child.
   /// A directory entry that was returned, kept for resuming the listing on another child.
   struct ListedEntry {
     std::uint64_t offset;  ///< The offset after the entry; offsets differ between children.
@@ -125,7 +127,7 @@ class ChildGroup {
   }
   /// Sends `make(child)` to each of `targets` in parallel. Bricks near a quota limit can disagree.
   /// If one has accepted the change, the others are told to follow it, so that the copies stay
-  /// equal.
+  /// equal. The same applies to an unlink that meets a file lock on only some of the bricks.
   /// cost  1 round trip; 2 after such a disagreement. Suspends.
   template <class F, class Make>
   Answers<F> wind_each(ChildSet targets, Call& call, Make make) {
@@ -136,6 +138,15 @@ class ChildGroup {
       return wind(child, call, std::move(op));
     };
     Answers<F> answers = ask_all<F>(targets, send);
+    if constexpr (std::same_as<F, Unlink>)
+      if (const ChildSet left = yielded(answers); !left.empty() && !succeeded(answers).empty()) {
+        Answers<F> repeated = ask_all<F>(left, [&](std::size_t child) {
+          F op = make(child);
+          file_lock::ignore_holder(op.xdata);
+          return wind(child, call, std::move(op));
+        });
+        for (const std::size_t child : left) answers[child] = std::move(repeated[child]);
+      }
     if constexpr (InodeWrite<F> || EntryWrite<F>) {
       const ChildSet refused = failed_with(answers, Errno::dquot);
       is_accepted = !refused.empty() && !(succeeded(answers) & quota_deciders()).empty();
@@ -144,6 +155,13 @@ class ChildGroup {
       for (const std::size_t child : refused) answers[child] = std::move(repeated[child]);
     }
     return answers;
+  }
+  /// The children that have refused an unlink because another client holds the file lock.
+  static ChildSet yielded(const Answers<Unlink>& answers) {
+    ChildSet found;
+    for (const std::size_t child : failed(answers))
+      if (file_lock::has_yielded(answers[child]->error())) found.add(child);
+    return found;
   }
   /// Runs `ask(child)`, which returns a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>
@@ -160,6 +178,13 @@ class ChildGroup {
   bool has_lost_locks(Fd& fd) const {
     const OpenFd* open = open_fd(fd);
     return open && open->lock_holders && open->lock_holders().empty();
+  }
+  /// Whether the fd has lost a POSIX lock, going by the children's answers to a request through it.
+  /// Another client can hold the lock only if most of the children have lost it.
+  template <class F>
+  bool has_lost_locks(Fd& fd, const Answers<F>& answers) const {
+    return has_lost_locks(fd) ||
+           failed_with(answers, Errno::badfd).size() > succeeded(answers).size();
   }
   /// Returns the child's own fd. Opens the file on a child that was down at open time. May suspend.
   Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);

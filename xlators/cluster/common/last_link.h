@@ -26,10 +26,10 @@ inline ChildSet with_last_link(const Answers<Lookup>& found) {
 /// cost  1 round trip. Suspends.
 inline Answers<Unlink> unlink_one_of_several(ChildGroup& group, ChildSet targets,
                                              ChildSet last_holders, Call& call, const Unlink& op) {
-  return group.ask_all<Unlink>(targets, [&](std::size_t child) {
+  return group.wind_each<Unlink>(targets, call, [&](std::size_t child) {
     Unlink own = op;
     if (last_holders.contains(child)) own.xdata.set_int(unlink_keys::keeps_last, 1);
-    return group.wind(child, call, own);
+    return own;
   });
 }
 

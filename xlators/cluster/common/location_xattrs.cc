@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "protocol/lock_keys.h"
 #include "protocol/rebalance_keys.h"
 #include "rpc/codec/xdr.h"
 #include "xlators/cluster/common/group_keys.h"
@@ -14,7 +15,7 @@ namespace {
 constexpr std::string_view list_node_uuids = "trusted.glusterfs.list-node-uuids",
                            short_pathinfo = "glusterfs.pathinfo",
                            clear_locks_prefix = "glusterfs.clrlk",
-                           lock_info = "trusted.glusterfs.lockinfo";
+                           lock_info = lock_keys::lockinfo.text;
 constexpr std::string_view null_uuid = "00000000-0000-0000-0000-000000000000";
 
 bool is_pathinfo(std::string_view name) {
@@ -60,6 +61,9 @@ Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
   F question = op;
   if (wanted == list_node_uuids) question.name_ = group_keys::node_uuid.text;
   Answers<F> answers = group.wind_all(group.up(), call, question);
+  if constexpr (FdFop<F>)
+    if (wanted == lock_info && op.fd && group.template has_lost_locks<F>(*op.fd, answers))
+      return group.raise(Errno::badfd);
   const ChildSet known = succeeded(answers);
   if (known.empty()) return std::unexpected(most_relevant_error(answers));
   if (wanted == group_keys::node_uuid.text) return std::move(**answers[known.front()]);

@@ -6,6 +6,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
+#include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/rebalance_keys.h"
 
@@ -23,7 +24,7 @@ inline constexpr KeyName rename_log{"changelog.rename-op"};
 inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";
-inline constexpr const char* migrate_domain = "dht.file.migrate";
+inline constexpr const char* migrate_domain = file_lock::domain;
 /// Ashlar only: the copy lock, held while data is copied from a source to its target.
 using unlink_keys::copy_domain;
 /// Ashlar only: lets one rebalance process at a time check a layout or fill a target.

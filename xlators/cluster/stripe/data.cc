@@ -113,6 +113,7 @@ Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan
 /// cost  1 round trip; 2 or 3 at the end of the file and in holes
 Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
+  TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.size) return raise(Errno::inval);
@@ -223,6 +224,7 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
 /// cost  1 round trip; to append 4
 Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
+  TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);
@@ -267,6 +269,7 @@ Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
 }
 Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
   if (!op.fd) return raise(Errno::badf);
+  TRY_VOID(check_locks(call, op.fd));
   return truncate_file(call, op, op.fd->inode());
 }
 
@@ -275,6 +278,7 @@ Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
 template <class F>
 Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
   if (!op.fd) return raise(Errno::badf);
+  TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.size == 0) return raise(Errno::inval);

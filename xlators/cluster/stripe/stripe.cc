@@ -10,6 +10,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
 #include "protocol/inode_keys.h"
+#include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
 
@@ -229,7 +230,8 @@ Result<Statfs::Reply> Stripe::fop(Call& call, Statfs& op) {
 /// cost  1 round trip
 template <class F>
 Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
-  if (cluster::is_location_xattr(op.name_))
+  // Only the first child has POSIX locks.
+  if (cluster::is_location_xattr(op.name_) && op.name_ != lock_keys::lockinfo.text)
     return cluster::gather_locations(group_, call, op, "STRIPE");
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
@@ -238,6 +240,19 @@ Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
 }
 Result<Getxattr::Reply> Stripe::fop(Call& call, Getxattr& op) { return get_xattr(call, op); }
 Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xattr(call, op); }
+
+/// cost  1 round trip
+Result<Lk::Reply> Stripe::fop(Call& call, Lk& op) {
+  TRY(Lk::Reply reply, group_.wind(0, call, op));
+  if (cluster::OpenFd* open = group_.open_fd(*op.fd)) track_locks(open->has_locks, op, reply);
+  return reply;
+}
+
+Result<Void> Stripe::check_locks(Call& call, const FdPtr& fd) {
+  const cluster::OpenFd* open = group_.open_fd(*fd);
+  if (open && open->has_locks) TRY_VOID(group_.wind(0, call, lock_probe(fd)));
+  return Void{};
+}
 
 constexpr std::uint32_t owner_and_mode =
     setattr_valid::uid | setattr_valid::gid | setattr_valid::mode;

@@ -79,6 +79,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<Statfs::Reply> fop(Call& call, Statfs& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
   Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override;
+  Result<Lk::Reply> fop(Call& call, Lk& op) override;
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op);
 
@@ -99,6 +100,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
 
   // stripe.cc
   Result<std::vector<SizeRule>> parse_sizes(const std::string& text) const;
+  /// errors  badfd: the fd has lost a POSIX lock. May suspend; cost 0
+  Result<Void> check_locks(Call& call, const FdPtr& fd);
   ChildSet others() const { return group_.all() - ChildSet::of(0); }
   static bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
   static Call as_root(const Call& call);

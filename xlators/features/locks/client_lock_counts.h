@@ -24,7 +24,7 @@ class ClientLockCounts {
   }
 
  private:
-  static bool counts(const Holder& holder) { return holder.pid >= 0; }
+  static bool counts(const Holder& holder) { return !holder.is_internal(); }
   std::unordered_map<const Client*, std::size_t> locks_;
 };
 

@@ -70,12 +70,14 @@ struct InodeLocks final : Slot {
     return sum;
   }
 
-  /// True when a client other than this one has range locks, internal callers' not counted.
-  bool has_other_range_holder(const ClientPtr& client) const {
+  /// True when a client other than this one has a range lock in a domain whose name `matches`.
+  /// Internal callers are not counted.
+  template <class Predicate>
+  bool has_other_range_holder(const ClientPtr& client, Predicate matches) const {
     return std::ranges::any_of(range_domains, [&](const RangeDomain& domain) {
-      if (domain.name == unlink_keys::copy_domain) return false;
+      if (!matches(domain.name)) return false;
       return std::ranges::any_of(domain.granted, [&](const RangeDomain::Lock& lock) {
-        return lock.holder.pid >= 0 && !is_same_client(lock.holder.client, client);
+        return !lock.holder.is_internal() && !is_same_client(lock.holder.client, client);
       });
     });
   }

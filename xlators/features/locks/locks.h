@@ -21,6 +21,9 @@ inline constexpr KeyName enforce_key{"trusted.glusterfs.enforce-mandatory-lock"}
 /// The action that a request wants from a LockDomain.
 enum class LockAction : std::uint8_t { lock, try_lock, unlock };
 
+/// What a removal does if another client holds distribute's file lock.
+enum class OnFileLock : std::uint8_t { wait, fail, proceed };
+
 /// features/locks: POSIX locks, inode locks and entry locks.
 ///
 /// Place     brick graph, below the xlators that do not know locks; one child.
@@ -164,7 +167,7 @@ class Locks final : public EveryFopXlator<Locks> {
   template <class F>
   Result<typename F::Reply> remove(Call& call, F& op, const Loc& victim);
   InodePtr find_victim(Call& call, const Loc& victim);
-  Errno wait_for_holders(const Call& call, InodeLocks& locks);
+  Result<Void> wait_for_holders(const Call& call, InodeLocks& locks, OnFileLock on_file_lock);
   bool is_open_to(const InodeLocks& locks, const Holder& holder) const;
 
   // POSIX locks, posix_fops.cc

@@ -41,8 +41,9 @@ Result<DictReply> Locks::get_lockinfo(Fd& fd) {
   return reply;
 }
 
-/// Transfers the locks of the fd that `lockinfo` names to `fd`. Entries from other bricks, or from
-/// an earlier process of this brick, match no lock.
+/// Transfers the locks of the fd that `lockinfo` names to `fd`. A value without an entry of this
+/// brick asks for nothing, as for a replica that was added after the locks were granted.
+/// errors  nolck: the fd that it names has no locks here any more
 Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lockinfo) {
   bool ok = false;
   const Dict info = parsed(lockinfo, ok);
@@ -54,7 +55,11 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
   TRY(const std::string key, lockinfo_key());
   const auto former = static_cast<std::uint64_t>(info.get_int(key).value_or(0));
   InodeLocks* locks = find_locks(*fd.inode());
-  if (former == 0 || !locks) return Void{};
+  if (former == 0) return Void{};
+  if (!locks || !locks->posix.has_lock_of_fd(former))
+    return raise(Errno::nolck,
+                 "the locks of the old file descriptor were released, or lost with a connection or "
+                 "a restart of the brick; acquire them again");
   const std::uint64_t number = assign_fd_number(fd);
   locks->posix.for_each_granted([&](PosixLock& lock) {
     if (lock.fd_number != former) return;

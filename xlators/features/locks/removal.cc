@@ -3,10 +3,28 @@
 // A client that holds an inode lock is in the middle of a change. A removal would interrupt that
 // change at a different point on each brick. So the holder gets a contention notice, and the
 // removal waits.
+#include "protocol/caller_flags.h"
+#include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
+namespace {
+
+/// A rename, a heal or a cleanup holds the lock on the name. The holder of the file lock takes that
+/// lock next, and then checks the name again. Only the unlink of an older client has to wait,
+/// because nothing else keeps it out of a rename that is under way.
+template <class F>
+OnFileLock file_lock_rule(const Call& call, const F& op) {
+  if (!std::same_as<F, Unlink>) return OnFileLock::proceed;
+  if (const auto yields = op.xdata.get_int(file_lock::yields))
+    return *yields != 0 ? OnFileLock::fail : OnFileLock::proceed;
+  const bool is_cleanup = call.is_internal() || op.xdata.contains(keys::internal_fop) ||
+                          caller_flags::has(call, caller_flags::housekeeping);
+  return is_cleanup ? OnFileLock::proceed : OnFileLock::wait;
+}
+
+}  // namespace
 
 Result<Unlink::Reply> Locks::fop(Call& call, Unlink& op) { return remove(call, op, op.loc); }
 Result<Rmdir::Reply> Locks::fop(Call& call, Rmdir& op) { return remove(call, op, op.loc); }
@@ -20,8 +38,8 @@ Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {
   if (!inode) return every(call, op);
   InodeLocks& locks = locks_of(*inode);
   ++locks.removals;
-  Result<typename F::Reply> reply = raise(Errno::intr);
-  if (wait_for_holders(call, locks) == Errno::ok) reply = every(call, op);
+  const Result<Void> waited = wait_for_holders(call, locks, file_lock_rule(call, op));
+  Result<typename F::Reply> reply = waited ? every(call, op) : std::unexpected(waited.error());
   --locks.removals;
   serve_waiting<RangeExtent>(locks);
   return reply;
@@ -37,10 +55,21 @@ InodePtr Locks::find_victim(Call& call, const Loc& victim) {
   return found ? inodes().find(found->stat.gfid) : InodePtr();
 }
 
-/// errors  intr. Suspends.
-Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
+/// errors  intr · busy: another client holds the file lock. Suspends.
+Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFileLock on_file_lock) {
   const Nanos deadline = lane().now() + removal_timeout;
-  while (locks.has_other_range_holder(call.client)) {
+  const auto is_file_lock = [](std::string_view domain) { return domain == file_lock::domain; };
+  const auto counts = [&](std::string_view domain) {
+    return is_file_lock(domain) ? on_file_lock != OnFileLock::proceed
+                                : domain != unlink_keys::copy_domain;
+  };
+  while (locks.has_other_range_holder(call.client, counts)) {
+    if (on_file_lock == OnFileLock::fail &&
+        locks.has_other_range_holder(call.client, is_file_lock)) {
+      Error yielded(Errno::busy, name());
+      yielded.xdata.set_int(file_lock::yields, 1);
+      return std::unexpected(std::move(yielded));
+    }
     std::vector<Event> notices;
     const RangeDomain::Lock everything{.holder = {.client = call.client},
                                        .extent = {.range = {}, .is_write = true}};
@@ -48,21 +77,21 @@ Errno Locks::wait_for_holders(const Call& call, InodeLocks& locks) {
       collect_notices(locks, domain, everything, notices);
     send(notices);
     const Wake wake = locks.range_locks_changed.wait(deadline);
-    if (wake == Wake::canceled) return Errno::intr;
+    if (wake == Wake::canceled) return raise(Errno::intr);
     if (wake == Wake::signaled) continue;
     log_.warning(
         "removing <gfid:{}> although clients did not release their locks on it within {} s; "
         "they may get ESTALE",
         locks.inode.gfid().text(),
         std::chrono::duration_cast<std::chrono::seconds>(removal_timeout).count());
-    return Errno::ok;
+    break;
   }
-  return Errno::ok;
+  return Void{};
 }
 
 /// During a removal, only internal callers and clients that already hold an inode lock get more.
 bool Locks::is_open_to(const InodeLocks& locks, const Holder& holder) const {
-  return locks.removals == 0 || holder.pid < 0 || locks.has_range_lock_of(holder.client);
+  return locks.removals == 0 || holder.is_internal() || locks.has_range_lock_of(holder.client);
 }
 
 }  // namespace ashlar::locks

@@ -16,6 +16,7 @@ struct Holder {
   std::int32_t pid = 0;  ///< Reported to other clients, but not compared.
 
   static Holder of(const Call& call) { return {call.client, call.lk_owner, call.pid}; }
+  bool is_internal() const { return Call{.pid = pid}.is_internal(); }
 };
 
 /// Compares uids too, because a migrated lock has a stand-in Client with the uid of its client.

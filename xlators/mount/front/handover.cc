@@ -6,12 +6,11 @@
 #include <limits>
 
 #include "protocol/caller_flags.h"
+#include "protocol/lock_keys.h"
 
 namespace ashlar::front {
 namespace {
 
-/// The virtual xattr through which a brick moves POSIX locks from one fd to another.
-constexpr std::string_view lock_info = "trusted.glusterfs.lockinfo";
 /// The xdata key that identifies the last FSYNC of a file on the old graph.
 constexpr std::string_view last_fsync = "last-fsync";
 
@@ -27,6 +26,10 @@ Flock flock_of(const LockRecord& lock, std::uint32_t type) {
 Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::uint32_t type) {
   Call call{.pid = static_cast<std::int32_t>(record.pid), .lk_owner = record.owner};
   Lk lk{.fd = fd, .cmd = LockCmd::setlk, .flock = flock_of(record, type)};
+  if (type != Flock::unlock) {
+    lk.xdata.set_int(keys::lock_reclaim, 1);
+    if (record.is_mandatory) lk.xdata.set_uint(keys::lock_mode, 1);
+  }
   TRY_VOID(graph.top().fop(call, lk));
   return Void{};
 }
@@ -55,7 +58,7 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
   return std::move(reply.fd);
 }
 
-Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir) {
+Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks) {
   const InodePtr inode = next_.inodes().intern(old->gfid(), old->inode()->type());
   Call call = caller_flags::for_housekeeping({.pid = old->pid()});
   if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
@@ -68,38 +71,43 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir) {
     }
   }
   Result<FdPtr> fd = open_by_gfid(next_, call, inode, old->flags(), is_dir);
-  if (!fd)
+  if (!fd) {
     log_.error("open file {} is lost in the graph switch: {}", old->gfid().text(),
                describe(fd.error()));
+    return fd;
+  }
+  if (const Result<Void> moved = move_locks(old, *fd, locks); !moved) {
+    log_.error(
+        "a POSIX lock on {} is lost in the graph switch: {}; the file descriptor now fails with "
+        "EBADFD, so reopen the file",
+        old->gfid().text(), describe(moved.error()));
+    return std::unexpected(moved.error());
+  }
   return fd;
 }
 
-/// The bricks move the locks between the fds if they can. Otherwise each lock is released and
-/// acquired again, and another client may take it in between.
-void Handover::locks(const FdPtr& old, const FdPtr& fd, std::uint64_t handle, LockRecords& locks) {
-  if (move_lock_info(old, fd)) return;
-  const std::vector<LockRecord> records = locks.records();
-  for (const LockRecord& record : records) {
-    if (record.handle != handle) continue;
-    (void)lock(from_, old, record, Flock::unlock);  // a dead graph holds no locks
-    if (auto taken = lock(next_, fd, record, record.type); !taken) {
-      log_.error("a posix lock of process {} on {} is lost in the graph switch: {}", record.pid,
-                 old->gfid().text(), describe(taken.error()));
-      LockRecord gone = record;
-      gone.type = Flock::unlock;
-      locks.set(gone);
-    }
+/// The bricks move the locks between the fds, so that no other client can take one in between. Each
+/// lock is then released on the old graph and requested on the new one. Where the bricks have moved
+/// it, that changes nothing there, but the new graph learns what to reclaim after a reconnect. It
+/// also brings the lock to the bricks that did not have it or could not move it.
+Result<Void> Handover::move_locks(const FdPtr& old, const FdPtr& fd,
+                                  const std::vector<LockRecord>& locks) {
+  if (locks.empty()) return Void{};
+  Call call = caller_flags::for_housekeeping({.pid = old->pid()});
+  Fgetxattr get{.fd = old, .name_ = std::string(lock_keys::lockinfo.text)};
+  Result<Fgetxattr::Reply> info = from_.top().fop(call, get);
+  if (!info && info.error() == Errno::badfd) return std::unexpected(info.error());  // lost before
+  if (info && info->dict.contains(lock_keys::lockinfo)) {
+    Fsetxattr set{.fd = fd, .dict = std::move(info->dict)};
+    if (const auto moved = next_.top().fop(call, set); !moved)
+      log_.info("the bricks cannot move the POSIX locks on {}, so they are acquired again: {}",
+                old->gfid().text(), describe(moved.error()));
   }
-}
-
-bool Handover::move_lock_info(const FdPtr& old, const FdPtr& fd) {
-  Call call;
-  Fgetxattr get{.fd = old, .name_ = std::string(lock_info)};
-  auto info = from_.top().fop(call, get);
-  if (!info || !info->dict.contains(lock_info)) return false;
-  Fsetxattr set{.fd = fd};
-  set.dict = std::move(info->dict);
-  return next_.top().fop(call, set).has_value();
+  for (const LockRecord& record : locks) {
+    (void)lock(from_, old, record, Flock::unlock);  // a dead graph holds no locks
+    TRY_VOID(lock(next_, fd, record, record.type));
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::front

@@ -21,16 +21,14 @@ class Handover {
   Handover(Graph& from, Graph& next, SyncErrors& sync_errors, const Log& log)
       : from_(from), next_(next), sync_errors_(sync_errors), log_(log) {}
 
-  /// Syncs what was written through `old`, and opens the file on the next graph. A disk error of
-  /// the sync is kept in `sync_errors`. Suspends.
-  /// errors  those of OPEN or OPENDIR, which are also logged
-  Result<FdPtr> file(const FdPtr& old, bool is_dir);
-  /// Transfers to `fd` the locks that were granted through `old`; `handle` identifies them in
-  /// `locks`. A lock that another client takes first is logged and removed from `locks`. Suspends.
-  void locks(const FdPtr& old, const FdPtr& fd, std::uint64_t handle, LockRecords& locks);
+  /// Syncs what was written through `old`, opens the file on the next graph, and transfers `locks`,
+  /// which were granted through `old`. A disk error of the sync is kept in `sync_errors`. Suspends.
+  /// errors  those of OPEN, OPENDIR or LK, which are also logged. The caller must fail every later
+  ///         request on the file, or the application would go on without its locks
+  Result<FdPtr> file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks);
 
  private:
-  bool move_lock_info(const FdPtr& old, const FdPtr& fd);
+  Result<Void> move_locks(const FdPtr& old, const FdPtr& fd, const std::vector<LockRecord>& locks);
 
   Graph& from_;
   Graph& next_;

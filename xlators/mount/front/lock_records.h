@@ -16,10 +16,11 @@ struct LockRecord {
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::uint32_t pid = 0;
+  bool is_mandatory = false;
   friend bool operator==(const LockRecord&, const LockRecord&) = default;
 
   /// Returns the record for `lock`, granted through the open file `handle`.
-  static LockRecord of(const Flock& lock, std::uint64_t handle);
+  static LockRecord of(const Flock& lock, std::uint64_t handle, bool is_mandatory = false);
 };
 
 /// The locks that this client holds on one inode, kept so that a graph switch can acquire them
@@ -30,6 +31,9 @@ class LockRecords {
   /// Records a granted lock. Flock::unlock removes the range.
   void set(const LockRecord& lock);
   void drop_owner(const LkOwner& owner);
+  void drop_handle(std::uint64_t handle);
+  /// The locks that were granted through one open file.
+  std::vector<LockRecord> of_handle(std::uint64_t handle) const;
   bool has_owner(const LkOwner& owner) const;
   bool empty() const { return records_.empty(); }
   const std::vector<LockRecord>& records() const { return records_; }

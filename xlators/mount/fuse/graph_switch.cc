@@ -90,17 +90,24 @@ void Bridge::move_nodes(Graph& next, const InodePtr& root) {
 
 void Bridge::move_handle(Graph& from, Handle& handle) {
   const FdPtr old = handle.fd;
-  front::Handover handover(from, *next_graph_, sync_errors_, log_);
-  Result<FdPtr> fd = handover.file(old, handle.is_dir);
-  if (!fd) {
+  const auto records = [&]() -> front::LockRecords* {
+    Node* node = nodes_.find(handle.node);
+    return node ? node->locks.get() : nullptr;
+  };
+  if (handle.broken == Errno::ok) {
+    std::vector<front::LockRecord> locks;
+    if (const front::LockRecords* all = records()) locks = all->of_handle(handle.id);
+    front::Handover handover(from, *next_graph_, sync_errors_, log_);
+    Result<FdPtr> fd = handover.file(old, handle.is_dir, locks);
+    if (fd) {
+      handle.fd = *std::move(fd);
+      return;
+    }
     handle.broken = fd.error().code;
-    const InodePtr inode = inodes_->intern(old->gfid(), old->inode()->type());
-    handle.fd = FdPtr(new Fd(inode, old->flags(), old->pid()));
-    return;
+    if (front::LockRecords* all = records()) all->drop_handle(handle.id);
   }
-  handle.fd = *std::move(fd);
-  Node* node = nodes_.find(handle.node);
-  if (node && node->locks) handover.locks(old, handle.fd, handle.id, *node->locks);
+  const InodePtr inode = inodes_->intern(old->gfid(), old->inode()->type());
+  handle.fd = FdPtr(new Fd(inode, old->flags(), old->pid()));
 }
 
 }  // namespace ashlar::fuse

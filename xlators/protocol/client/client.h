@@ -147,8 +147,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool accepts_traces_ = false;  ///< See protocol/monitoring/trace.h.
-  bool is_same_host_ = false;    ///< The brick is on this host.
-  bool has_local_link_ = false;  ///< See rpc/shm/link.h.
+  bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.
+  bool is_same_host_ = false;          ///< The brick is on this host.
+  bool has_local_link_ = false;        ///< See rpc/shm/link.h.
   Pace local_pace_;
   std::uint64_t local_read_count_ = 0;
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.

@@ -4,6 +4,7 @@
 #include "protocol/all_groups.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
@@ -28,9 +29,6 @@ Payload payload_of(const F& op) {
   else
     return {};
 }
-
-/// An FSETXATTR of this name transfers the locks of an fd of another graph to this fd.
-constexpr std::string_view lock_info = "trusted.glusterfs.lockinfo";
 
 template <class F>
 constexpr bool changes_data = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
@@ -99,7 +97,7 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   if constexpr (std::same_as<F, Lk>)
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Fsetxattr>)
-    if (op.dict.contains(lock_info)) record_lock_request(*op.fd);
+    if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
@@ -115,6 +113,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       }
     }
     TRY_VOID(open_fds(op));
+    if constexpr (std::same_as<F, Lk>)
+      if (op.xdata.contains(lock_keys::probe)) return Lk::Reply{.flock = {.type = Flock::unlock}};
     if constexpr (std::same_as<F, Read>)
       if (auto reply = read_locally(call, op)) return *std::move(reply);
     [[maybe_unused]] std::uint64_t changes = 0;
@@ -166,12 +166,15 @@ template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
   XdrWriter out;
-  if (options_.send_gids) {
+  // A brick that does not know the translator pid would squash the request.
+  const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;
+  if (options_.send_gids && !needs_old_pid) {
     out = connection->begin_call(msg::programs::glfs4, F::procedure, call);
   } else {
-    Call alone = call;
-    alone.groups = {call.gid};
-    out = connection->begin_call(msg::programs::glfs4, F::procedure, alone);
+    Call adapted = call;
+    if (!options_.send_gids) adapted.groups = {call.gid};
+    if (needs_old_pid) adapted.pid = pids::no_root_squash;
+    out = connection->begin_call(msg::programs::glfs4, F::procedure, adapted);
   }
   // Bricks do not check reads and writes, so the groups in the credential are enough for them.
   const bool sends_all_groups = !AnyOf<F, Read, Write> && options_.send_gids && accepts_groups_ &&

@@ -3,6 +3,7 @@
 
 #include "core/graph.h"
 #include "core/lease.h"
+#include "protocol/lock_keys.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -64,6 +65,32 @@ void watch_strict_lock(ChildGroup& group, Fd& fd, ChildSet holders, const IsEnou
   };
 }
 
+/// Answers a request with lock_keys::probe.
+Result<Lk::Reply> probe_locks(ChildGroup& group, Call& call, const Lk& op) {
+  Answers<Lk> answers = group.wind_all(group.up(), call, op);
+  if (group.has_lost_locks<Lk>(*op.fd, answers)) return group.raise(Errno::badfd);
+  const ChildSet usable = succeeded(answers);
+  if (usable.empty()) return std::unexpected(most_relevant_error(answers));
+  return std::move(*answers[usable.front()]);
+}
+
+/// Takes a lock that the caller already holds. A minority may refuse it: a client that waits for
+/// this lock has been granted it on the children that never had it.
+Result<Lk::Reply> reclaim_lock(ChildGroup& group, Call& call, const Lk& op,
+                               const IsEnough& is_enough) {
+  Answers<Lk> answers = group.wind_all(group.up(), call, op);
+  const ChildSet granted = succeeded(answers), refused = failed_with(answers, Errno::again);
+  if (granted.size() > refused.size() && is_enough(granted)) {
+    watch_strict_lock(group, *op.fd, granted, is_enough);
+    return std::move(*answers[granted.front()]);
+  }
+  Shield shield;
+  // A lock that cannot be released went with its connection.
+  (void)group.wind_all(granted, call, unlocking(op));
+  if (!refused.empty()) return std::move(*answers[refused.front()]);
+  return std::unexpected(most_relevant_error(answers));
+}
+
 }  // namespace
 
 template <class F>
@@ -108,6 +135,8 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
   const FdPtr keep = op.fd;
   const ChildSet up = group.up();
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
+  if (op.xdata.contains(lock_keys::probe)) return probe_locks(group, call, op);
+  if (op.xdata.contains(keys::lock_reclaim)) return reclaim_lock(group, call, op, is_enough);
   if (op.cmd == LockCmd::getlk) {
     Result<Lk::Reply> reply = group.raise(Errno::notconn);
     for (const std::size_t child : up)

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 #include "xlators/cluster/distribute/migration/steps.h"
@@ -212,18 +213,32 @@ Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode
   return durability_.sync_file(call, inode, source);
 }
 
+bool MigrationClient::is_lock_lost(const FdPtr& fd, const Error& error) const {
+  const FdState* state = fd->slots().get<FdState>(index());
+  return error == Errno::badfd && state && state->has_locks;
+}
+
+Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
+  const FdPtr fd = op.fd;
+  TRY(Lk::Reply reply, lock_where_file_is(call, op));
+  if (FdState* state = fd->slots().get<FdState>(index())) track_locks(state->has_locks, op, reply);
+  return reply;
+}
+
 /// A POSIX lock. A file with such a lock does not migrate, but a lock granted by a subvolume that
 /// the file has left is worthless, so the location is checked after the lock is granted. The
 /// migrator's own lock can cause a refusal, so a refusal is final only if the file is not
 /// migrating.
 /// cost  2 round trips; 1 to unlock
-Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
+Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
   const InodePtr inode = op.fd->inode();
   const bool only_gives_up = op.flock.type == Flock::unlock;
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     Lk copy = op;
     Result<Lk::Reply> reply = send_to(child, call, copy);
+    if (op.xdata.contains(lock_keys::probe) || (!reply && is_lock_lost(op.fd, reply.error())))
+      return reply;
     const bool is_gone = !reply && is_absent(reply.error().code);
     const bool is_refused = !reply ? !is_gone : op.cmd == LockCmd::getlk;
     if (attempt == retry_limits::file_fop || (only_gives_up && reply)) return reply;

@@ -127,6 +127,9 @@ class MigrationClient : Component {
   template <class F>
   Result<Void> repeat_at_target(Call& call, const F& op, const Extent& written, Child target);
   Result<Lk::Reply> lock_range(Call& call, Lk& op);
+  Result<Lk::Reply> lock_where_file_is(Call& call, Lk& op);
+  /// Whether the error means that the fd has lost a POSIX lock. It must then keep failing.
+  bool is_lock_lost(const FdPtr& fd, const Error& error) const;
 
   Durability& durability_;
   NameLookup& lookup_;

@@ -144,6 +144,8 @@ template <class F>
 Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent,
                                           const Result<typename F::Reply>& reply, Child child,
                                           std::vector<AppendRecord>& appends) {
+  if constexpr (FdFop<F>)
+    if (!reply && is_lock_lost(op.fd, reply.error())) return false;
   const bool is_refused = !reply && is_refusal<F>(reply.error());
   const bool was_missing = !reply && is_absent(reply.error().code);
   TRY(const bool has_moved, is_elsewhere(call, inode_of(op), child, was_missing));

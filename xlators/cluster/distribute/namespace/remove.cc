@@ -1,9 +1,10 @@
 // Unlink and rmdir.
 //
 // The brick alone unlinks a file on its hashed subvolume. It refuses if another client's rename has
-// put a linkto file there. A file with a linkto file is removed under the namespace lock, data
-// first: the linkto file reserves the name while the data exists, and a client that dies leaves
-// only a stale linkto file. A migrating file is removed in the same way, after its migration.
+// put a linkto file there or holds the file lock. Such a file is removed under the file lock and
+// the namespace lock, data first: the linkto file reserves the name while the data exists, and a
+// client that dies leaves only a stale linkto file. A migrating file is removed in the same way,
+// after its migration.
 //
 // Rmdir holds the namespace lock, for which heal waits, and removes the copy on the hashed
 // subvolume last: the directory exists as long as that copy does. If a copy cannot be removed
@@ -59,12 +60,13 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
 }
 
 /// wanted   the file to remove; null if the caller does not know it
-/// is_done  set to false if the name is missing or a linkto file there, and may be elsewhere
+/// is_done  set to false if the name is missing there, is a linkto file, or is being renamed
 Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child hashed,
                                                    const Gfid& wanted, bool& is_done) {
   Unlink own = op;
   own.xdata.set_int(unlink_keys::no_linkto, static_cast<std::int64_t>(1));
   own.xdata.set_int(keys::iatt_in_xattr, static_cast<std::int64_t>(1));
+  file_lock::yield_to_holder(own.xdata);
   Result<Unlink::Reply> reply = durability_.unlink_on(hashed, call, own);
   is_done = reply || !(is_absent(reply.error().code) || reply.error() == Errno::busy);
   hints_.forget(op.loc);
@@ -90,8 +92,7 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
   return reply;
 }
 
-/// Locks the file before the name, as a rename does, because a brick that removes a file waits for
-/// the holders of locks on it.
+/// Locks the file before the name, as a rename and a migration do.
 Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
@@ -143,6 +144,7 @@ Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const 
 
 Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Place& place) {
   Unlink data = op;
+  file_lock::ignore_holder(data.xdata);  // another client may have it on a brick that has returned
   Result<Unlink::Reply> reply = durability_.unlink_on(*place.cached, call, data);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);

@@ -74,7 +74,13 @@ class Removal {
   }
 
   /// Sends to `last` only if the children of the `first` step were reachable, or are blamed now.
-  Answers<F> send_after(const Answers<F>& first, F& op, ChildSet last) {
+  /// The first step also decides whether an unlink yields to the holder of the file lock.
+  Answers<F> send_after(const Answers<F>& first, F op, ChildSet last) {
+    if constexpr (std::same_as<F, Unlink>) {
+      if (const ChildSet yielded = Group::yielded(first); !yielded.empty())
+        return refused_by(last, first[yielded.front()]->error());
+      if (!succeeded(first).empty()) file_lock::ignore_holder(op.xdata);
+    }
     const ChildSet lost = failed_with(first, Errno::notconn);
     if (lost.empty() || leave_out_(lost)) return group_.wind_all(last, call_, op);
     return refused_by(last, group_.raise(Errno::notconn).error());
@@ -82,9 +88,8 @@ class Removal {
 
   /// Arbiters get `op` in either step.
   Answers<F> send_in_two_steps(F& op_of_first, ChildSet first, F& op, ChildSet last) {
-    Answers<F> answers = group_.template ask_all<F>(first, [&](std::size_t child) {
-      F own = group_.arbiters().contains(child) ? op : op_of_first;
-      return group_.wind(child, call_, own);
+    Answers<F> answers = group_.template wind_each<F>(first, call_, [&](std::size_t child) {
+      return group_.arbiters().contains(child) ? op : op_of_first;
     });
     Answers<F> rest = send_after(answers, op, last);
     for (const std::size_t child : last) answers[child] = std::move(rest[child]);
@@ -166,6 +171,7 @@ class Removal {
     } else {
       answers = group_.wind_all(targets - behind, call_, op);
       if (succeeded(answers).empty()) return answers;
+      file_lock::ignore_holder(any.xdata);
       others = group_.wind_all(behind, call_, any);
     }
     for (const std::size_t child : behind) answers[child] = std::move(others[child]);

@@ -73,7 +73,8 @@ void on_interrupt(fuse_req_t, void* data) {
 }
 
 /// Waits for the lock without a time limit, and repeats the request after a graph switch. Suspends.
-Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const Flock& lock) {
+Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
+                           const Flock& lock) {
   for (;;) {
     TRY(FdPtr fd, request.fd(&info));
     std::shared_ptr<BlockedLock> blocked(new BlockedLock{
@@ -96,6 +97,10 @@ Result<Void> wait_for_lock(Request& request, const fuse_file_info& info, const F
       return Void{};
     }
     if (blocked->reply) release_lock(*blocked);
+    // A request that waits has given up its owner's locks on the range.
+    Flock given_up = lock;
+    given_up.type = Flock::unlock;
+    record_lock(request, id, info, given_up);
     request.change_graph();
   }
 }
@@ -124,7 +129,7 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   lock.lk_owner = request.call().lk_owner;
   if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
   if (wait && lock.type != Flock::unlock) {
-    TRY_VOID(wait_for_lock(request, info, lock));
+    TRY_VOID(wait_for_lock(request, id, info, lock));
   } else {
     TRY(FdPtr fd, request.fd(&info));
     Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = lock};

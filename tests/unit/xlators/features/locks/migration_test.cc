@@ -97,6 +97,15 @@ TEST_F(MigrationTest, LockinfoOfAnotherBrickOrLifeMovesNothing) {
   });
 }
 
+TEST_F(MigrationTest, LockinfoFailsIfItsLocksAreGone) {
+  with_brick([&] {
+    ASSERT_TRUE(lk(call_of(alice), fd, Flock::write, {0, 10}));
+    const std::string value = *lockinfo(fd);
+    graph->client_gone(*alice);
+    EXPECT_EQ(set_lockinfo(call_of(bob), open(), value), Errno::nolck);
+  });
+}
+
 TEST_F(MigrationTest, NewLocksWaitWhileTheyAreMovedAndGoOnWhenThatFails) {
   with_brick([&] {
     ASSERT_EQ(begin(), Errno::ok);

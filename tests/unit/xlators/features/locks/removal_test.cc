@@ -1,4 +1,5 @@
 // unlink, rmdir and rename of inodes that clients have locked.
+#include "protocol/cluster/file_lock.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 
 namespace ashlar {
@@ -89,6 +90,51 @@ TEST_F(RemovalTest, DoesNotWaitForWhoFollowsAFileThatMoves) {
     ASSERT_EQ(inodelk(call_of(bob), Flock::write, {}, LockCmd::setlk, "ashlar.file.copy"),
               Errno::ok);
     EXPECT_EQ(start_unlink(alice)->outcome, Errno::ok);
+  });
+}
+
+TEST_F(RemovalTest, AnUnlinkYieldsToTheFileLockOrIgnoresItAsItAsks) {
+  with_tree([&] {
+    ASSERT_EQ(lock(bob, 1, LockCmd::setlk, file_lock::domain), Errno::ok);
+    Call call = call_of(alice);
+    Unlink op{.loc = Loc::of(dir, "f")};
+    file_lock::yield_to_holder(op.xdata);
+    const Result<Unlink::Reply> refused = send(call, op);
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(file_lock::has_yielded(refused.error()));
+    EXPECT_EQ(seen("unlink"), 0u);
+    file_lock::ignore_holder(op.xdata);
+    EXPECT_EQ(start([&] { return code(send(call, op)); })->outcome, Errno::ok);
+  });
+}
+
+TEST_F(RemovalTest, OnlyTheUnlinkOfAnOlderClientWaitsForTheFileLock) {
+  with_tree([&] {
+    ASSERT_EQ(lock(bob, 1, LockCmd::setlk, file_lock::domain), Errno::ok);
+    Call call = call_of(alice);
+    const Rename onto{.from = Loc::of(dir, "other"), .to = Loc::of(dir, "f")};
+    EXPECT_EQ(start([&] { return code(send(call, onto)); })->outcome, Errno::ok);
+    Unlink cleanup{.loc = Loc::of(dir, "f")};
+    cleanup.xdata.set_int(keys::internal_fop, 1);
+    EXPECT_EQ(start([&] { return code(send(call, cleanup)); })->outcome, Errno::ok);
+    auto older = start_unlink(alice);
+    EXPECT_FALSE(older->outcome);
+    EXPECT_EQ(unlock(bob, 1, file_lock::domain), Errno::ok);
+    settle();
+    EXPECT_EQ(older->outcome, Errno::ok);
+  });
+}
+
+TEST_F(RemovalTest, WaitsForAnApplicationOnANoRootSquashMount) {
+  with_tree([&] {
+    Call user = call_of(bob);
+    user.pid = pids::no_root_squash;
+    ASSERT_EQ(inodelk(user, Flock::write, {}), Errno::ok);
+    auto unlink = start_unlink(alice);
+    EXPECT_FALSE(unlink->outcome);
+    EXPECT_EQ(inodelk(user, Flock::unlock, {}), Errno::ok);
+    settle();
+    EXPECT_EQ(unlink->outcome, Errno::ok);
   });
 }
 

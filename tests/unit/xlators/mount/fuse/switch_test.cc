@@ -162,6 +162,23 @@ TEST_F(FuseSwitch, LocksAreHeldOnTheNewGraph) {
   });
 }
 
+TEST_F(FuseSwitch, AFileWhoseLockIsLostFails) {
+  log_sink::set_level(LogLevel::none);  // the loss is worth an error line
+  with_open_file([&] {
+    child->on<Lk>([](Call&, Lk& op) -> Result<Lk::Reply> { return Lk::Reply{.flock = op.flock}; });
+    second.child->on<Lk>([](Call&, Lk&) -> Result<Lk::Reply> { return fail(Errno::again); });
+    second.child->on<Fsync>([](Call&, Fsync&) -> Result<Fsync::Reply> { return PrePostReply{}; });
+    fuse_lk_in in{};
+    in.fh = handle;
+    in.owner = 7;
+    in.lk = {.start = 10, .end = 19, .type = F_WRLCK, .pid = 1234};
+    EXPECT_EQ(kernel->ask(FUSE_SETLK, file, K::bytes_of(in)).error, 0);
+    switch_now();
+    EXPECT_EQ(fsync(), EBADFD);
+  });
+  log_sink::set_level(LogLevel::info);
+}
+
 TEST_F(FuseSwitch, WaitsForRequestsThatAreUnderWay) {
   with_open_file([&] {
     Condition released;

@@ -1,0 +1,162 @@
+"""A POSIX lock survives graph switches and restarts of the bricks, or its file descriptor fails."""
+
+import errno
+import fcntl
+import os
+import signal
+import struct
+import subprocess
+
+from lib import kinds
+from lib.case import expect_errno, timeout
+from lib.kinds import for_kinds
+from lib.shell import wait_for
+
+MIB = 1 << 20
+OFFSETS = (0, 128 << 10, 5 * MIB)  # the first block, another stripe, and another shard
+UNCACHED = [("performance.write-behind", "off")]
+WHOLE_FILE = struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 0, 0)
+WAYS = {
+    "fcntl": lambda fd: fcntl.fcntl(fd, fcntl.F_SETLK, WHOLE_FILE),
+    "ofd": lambda fd: fcntl.fcntl(fd, fcntl.F_OFD_SETLK, WHOLE_FILE),
+    "flock": lambda fd: fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB),
+}
+
+# Locks /gfapi, and answers each line with the errno of a write, or 0.
+PROGRAM = """
+import ctypes, os, struct, sys
+from ctypes import c_long, c_void_p
+lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
+lib.glfs_new.restype = lib.glfs_open.restype = c_void_p
+fs = c_void_p(lib.glfs_new(b"vol"))
+lib.glfs_set_volfile_server(fs, b"tcp", sys.argv[1].encode(), 24007)
+lib.glfs_set_logging(fs, sys.argv[2].encode(), 7)
+assert lib.glfs_init(fs) == 0
+fd = c_void_p(lib.glfs_open(fs, b"/gfapi", os.O_RDWR))
+assert lib.glfs_posix_lock(fd, 6, ctypes.create_string_buffer(struct.pack("hhqqi", 1, 0, 0, 0, 0), 32)) == 0
+for line in sys.stdin:
+    status = lib.glfs_pwrite(fd, b"new", c_long(3), c_long(int(line)), 0, None, None)
+    print(ctypes.get_errno() if status < 0 else 0, flush=True)
+"""
+
+
+def is_granted(lock, fd):
+    try:
+        lock(fd)
+    except BlockingIOError:
+        return False
+    return True
+
+
+class Holders:
+    """A mount that holds a lock of each kind, a program with libgfapi that holds one, and a rival mount."""
+
+    def __init__(self, box, kind):
+        self.volume = volume = kinds.create(box.node(), kind, UNCACHED)
+        self.mount, self.rival = (volume.node.mount(volume.node, volume.name, "direct-io-mode=on") for _ in range(2))
+        for name in (*WAYS, "gfapi"):
+            with open(self.mount / name, "wb", buffering=0) as file:
+                for offset in OFFSETS:
+                    os.pwrite(file.fileno(), b"old", offset)
+        # A child process that starts later would close the locked files, and wait for their client and bricks.
+        words = ["sh", "-c", "read go && gluster --mode=script volume stop vol && gluster volume start vol"]
+        self.restarter = volume.node.start(words, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+        self.fds = {name: os.open(self.mount / name, os.O_RDWR) for name in WAYS}
+        for name, lock in WAYS.items():
+            lock(self.fds[name])
+        self.log = box.scratch / "gfapi.log"
+        self.program = volume.node.start(["/usr/bin/python3", "-c", PROGRAM, volume.node.address, self.log],
+                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        assert self.write_in_program(0) == 0
+        self.switches = 0
+
+    def write_in_program(self, offset):
+        print(offset, file=self.program.stdin, flush=True)
+        return int(self.program.stdout.readline())
+
+    def switch_graphs(self, change=None):
+        if change:
+            change()
+        else:
+            self.volume.set("performance.quick-read", "on" if self.switches % 2 else "off")
+        self.switches += 1
+        for log in (self.mount.log, self.rival.log, self.log.read_text):
+            wait_for("the graph switch", lambda log=log: f"switched to graph {self.switches}" in log())
+
+    def restart_bricks(self):
+        self.restarter.communicate(b"go\n")
+        assert self.restarter.returncode == 0
+        self.volume.wait_for_bricks(self.rival, len(self.volume.bricks))
+
+    def rival_locks(self):
+        """Returns the rival's file descriptor for each file, with the function that locks it."""
+        return [(os.open(self.rival / name, os.O_RDWR), WAYS.get(name, WAYS["fcntl"])) for name in (*WAYS, "gfapi")]
+
+    def assert_held(self):
+        for fd, lock in self.rival_locks():
+            expect_errno(errno.EAGAIN, lock, fd)
+            os.close(fd)
+        for offset in OFFSETS:
+            assert all(os.pwrite(fd, b"new", offset) == 3 for fd in self.fds.values())
+            assert self.write_in_program(offset) == 0
+
+    def assert_failing(self):
+        for offset in OFFSETS:
+            for fd in self.fds.values():
+                expect_errno((errno.EBADFD, errno.ENOTCONN), os.pwrite, fd, b"new", offset)
+            assert self.write_in_program(offset) in (errno.EBADFD, errno.ENOTCONN)
+
+
+@for_kinds("single", "2x3", "arbiter", "disperse", "stripe", "sharded-distribute")
+def a_lock_survives_a_switch_and_a_restart(box, kind):
+    holders = Holders(box, kind)
+    holders.switch_graphs()
+    holders.restart_bricks()
+    holders.assert_held()
+    holders.switch_graphs()
+    holders.assert_held()
+    for fd in holders.fds.values():
+        os.close(fd)
+    holders.program.communicate()
+    for fd, lock in holders.rival_locks():  # the kernel releases a file in the background
+        wait_for("the release of the lock", lambda fd=fd, lock=lock: is_granted(lock, fd))
+
+
+@for_kinds("distribute", "2x3", "disperse", "stripe", "sharded-replica3", "sharded-2xdisperse")
+def a_lost_lock_fails_its_descriptor_for_good(box, kind):
+    holders = Holders(box, kind)
+    holders.switch_graphs()
+    stopped = (holders.mount.client_pid(), holders.program.pid)
+    for pid in stopped:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        holders.restart_bricks()
+        taken = holders.rival_locks()
+        for fd, lock in taken:
+            lock(fd)
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+    wait_for("the failed reclaim", lambda: "cannot reclaim a lock" in holders.mount.log())
+    holders.volume.wait_for_bricks(holders.mount, len(holders.volume.bricks))
+    holders.assert_failing()
+    for fd, _ in taken:
+        assert [os.pread(fd, 3, offset) for offset in OFFSETS[1:]] == [b"old", b"old"]
+        os.close(fd)
+    holders.switch_graphs()
+    holders.assert_failing()
+
+
+@timeout(180)
+def test_a_waiting_client_does_not_take_a_lock_through_a_new_brick(box):
+    holders = Holders(box, "replica3")
+    volume = holders.volume
+    old, volume.bricks[0] = volume.brick_name(), volume.brick.parent / "new"
+    volume.node.gluster("volume", "replace-brick", volume.name, old, volume.brick_name(), "commit", "force")
+    wait_for("the heal", (volume.bricks[0] / "flock").exists)
+    waiter = volume.node.start(["flock", holders.rival / "flock", "true"])
+    wait_for("the waiting request", lambda: "(BLOCKED)" in volume.statedump(volume.brick_pid(1)), poll_s=1.5)
+    holders.switch_graphs()
+    assert os.pwrite(holders.fds["flock"], b"new", 0) == 3 and waiter.poll() is None
+    os.close(holders.fds["flock"])
+    assert waiter.wait(60) == 0
