@@ -19,7 +19,10 @@ struct Peer final : Slot {
   Nanos recall_ends{0};       ///< Until then, it may be sending its log after a recall.
 };
 
-/// Whether the call comes from heal, rebalance or another part of the system.
-inline bool is_background(const Call& call) { return call.is_internal(); }
+/// Whether the call comes from heal, rebalance or another part of the system. A translator's own
+/// request does not count, because an application is usually waiting for it.
+inline bool is_background(const Call& call) {
+  return call.is_internal() && call.pid != pids::translator;
+}
 
 }  // namespace ashlar::qos

@@ -1,7 +1,7 @@
 // features/read-only: refuses every change of the volume by its users.
 //
 // Place     brick graph; client graph of a snapshot volume. One child.
-// Promise   with option read-only on, fops of callers with pid >= 0 that would change anything fail
+// Promise   with option read-only on, fops of ordinary callers that would change anything fail
 //           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop whose operands are
 //           all zero only reads, and passes because replicate's reads need it.
 #include <fcntl.h>

@@ -9,6 +9,7 @@
 
 #include "core/gfid.h"
 #include "core/keys.h"
+#include "protocol/cluster/shard_directory.h"
 #include "protocol/inode_keys.h"
 
 namespace ashlar::shard {
@@ -18,11 +19,8 @@ inline constexpr KeyName sizes_key{"trusted.glusterfs.shard.file-size"};
 using shard_keys::reach_key;
 inline constexpr std::string_view own_prefix = "trusted.glusterfs.shard.";
 
-/// The directory of all shards, in the root, and its subdirectory of removal markers.
-inline constexpr std::string_view directory_name = ".shard";
+/// The subdirectory of /.shard that holds the removal markers.
 inline constexpr std::string_view markers_name = ".remove_me";
-inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
-                                               0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
 inline constexpr Gfid markers_gfid{.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92, 0xb3,
                                              0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}};
 

@@ -14,6 +14,7 @@ Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
   Result<Lookup::Reply> reply = next(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
+  if (reply->stat.gfid == directory_gfid) return raise(Errno::perm);  // outside the root
   TRY(const FileStatePtr state, update_state(reply->stat, reply->xdata, asked));
   drop_own(reply->xdata);
   if (!state) return reply;
@@ -44,15 +45,31 @@ Result<Fstat::Reply> Shard::handle(Call& call, Fstat& op) {
   return stat(call, copy);
 }
 
+/// Whether a subdirectory mount of an earlier release has created the shard directory in `parent`.
+/// Suspends; cost 1 round trip
+Result<bool> Shard::holds_shard_directory(const Call& caller, const InodePtr& parent) {
+  Call call = as_root(caller);
+  Lookup look{.loc = Loc::of(parent, directory_name)};
+  const Result<Lookup::Reply> found = next(call, look);
+  if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+  return found && found->stat.gfid == directory_gfid;
+}
+
 /// Hides /.shard. If it was a batch's only entry, reads on, because an empty batch means the end.
 template <class F>
 Result<Readdir::Reply> Shard::list(Call& call, F& op) {
-  const bool is_root = op.fd && op.fd->inode()->is_root();
+  if (!op.fd) return raise(Errno::badf);
+  const InodePtr directory = op.fd->inode();
   const std::uint64_t start = op.offset;
   Result<Readdir::Reply> reply = next(call, op);
-  while (is_root && reply) {
+  while (reply) {
     const auto own = std::ranges::find(reply->entries, directory_name, &DirEntry::name);
     if (own == reply->entries.end()) break;
+    if (!directory->is_root()) {
+      const Result<bool> is_own = holds_shard_directory(call, directory);
+      if (!is_own) reply = std::unexpected(is_own.error());
+      if (!is_own || !*is_own) break;
+    }
     op.offset = own->d_off;
     reply->entries.erase(own);
     if (!reply->entries.empty() || reply->at_end) break;
@@ -174,6 +191,35 @@ Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
   if (reply) record_removal(name);
   removals_.end(call, name);
   return reply;
+}
+
+/// Moves the shard directory to the root if it is in the way, because it serves the whole volume.
+/// cost  1 round trip; 2 if the directory is not empty
+Result<Rmdir::Reply> Shard::handle(Call& call, Rmdir& op) {
+  Rmdir copy = op;
+  Result<Rmdir::Reply> reply = next(call, copy);
+  if (reply || reply.error() != Errno::notempty || !op.loc.inode) return reply;
+  TRY(const bool is_in_the_way, holds_shard_directory(call, op.loc.inode));
+  if (!is_in_the_way) return reply;
+  // A mount of this directory that runs an earlier release finds its shards only by this name, so
+  // they stay while there is anything else.
+  bool has_others = false;
+  TRY_VOID(store_.for_each_name(call, op.loc.inode, [&](std::string_view entry) {
+    has_others |= entry != "." && entry != ".." && entry != directory_name;
+  }));
+  if (has_others) return reply;
+  Call own = as_root(call);
+  Rename move{.from = Loc::of(op.loc.inode, directory_name),
+              .to = Loc::of(inodes().root(), directory_name)};
+  move.from.inode = store_.directory();
+  move.xdata.set_int(keys::internal_fop, 1);
+  if (const Result<Rename::Reply> moved = next(own, move); !moved) {
+    log_.warning(
+        "cannot remove {}: it holds the volume's {}, which cannot be moved to the root: {}",
+        describe(op.loc), directory_name, describe(moved.error()));
+    return reply;
+  }
+  return next(call, op);
 }
 
 /// A file that has the new name is removed as by unlink.

@@ -138,11 +138,7 @@ void Removals::end(const Call&, const Name& name) {
 /// Locks the gfid as a name in the root, as SizeKeeper::lock does, because the file may migrate.
 Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   Call call{.lk_owner = name.owner};
-  Entrylk op{.loc = Loc::of(owner_.inodes().root()),
-             .volume = owner_.name(),
-             .basename = name.inode->gfid().text(),
-             .cmd = cmd,
-             .type = EntrylkType::write};
+  Entrylk op = volume_lock(owner_, owner_.name(), name.inode->gfid().text(), cmd);
   return send_lock(owner_, call, op);
 }
 
@@ -157,7 +153,7 @@ Result<Void> Removals::lock_marker(const Gfid& file, const LkOwner& owner, Entry
 }
 
 Result<Void> Removals::make_directories(const Call& caller) {
-  TRY_VOID(store_.make_directory(caller, owner_.inodes().root(), directory_name, directory_gfid));
+  TRY_VOID(store_.make_shard_directory(caller));
   return store_.make_directory(caller, store_.directory(), markers_name, markers_gfid);
 }
 

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "protocol/lock_keys.h"
+
 namespace ashlar::shard {
 
 Shard::Shard(Setup setup, Options options)
@@ -152,6 +154,16 @@ FdPtr Shard::below(const FdPtr& fd) const {
   return fd;
 }
 
+/// Shards are reached through anonymous fds, which would not notice that a lock is lost.
+/// errors  badfd: the fd has lost a POSIX lock · notconn: it may have. May suspend; cost 0
+Result<Void> Shard::check_locks(Call& call, const FdPtr& fd) {
+  const OpenFile* open = fd ? fd->slots().get<OpenFile>(index()) : nullptr;
+  if (!open || !open->has_locks) return Void{};
+  Lk probe = lock_probe(below(fd));
+  TRY_VOID(next(call, probe));
+  return Void{};
+}
+
 Result<File> Shard::file_of(const Call& call, const FdPtr& fd) {
   if (!fd) return raise(Errno::badf);
   TRY(FileStatePtr state, state_of(call, fd->inode(), fd));
@@ -200,6 +212,8 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
     return raise(Errno::opnotsupp, "sharded volumes make files by create and mknod only");
   } else if constexpr (std::same_as<F, Lk>) {
     Result<Lk::Reply> reply = pass(call, op);
+    if (OpenFile* open = reply ? op.fd->slots().template get<OpenFile>(index()) : nullptr)
+      track_locks(open->has_locks, op, *reply);
     // As after an open: a replica of a shard may have missed the writes of the lock's last holder.
     if (reply && op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock)
       store_.forget_all(op.fd->gfid());

@@ -47,6 +47,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (call.pid == pids::gsyncd) return next(call, op);  // geo-replication copies the raw shards
     TRY_VOID(refuse_own_names(op));
+    if constexpr (AnyOf<F, Read, Write, Fallocate, Discard, Zerofill>)
+      TRY_VOID(check_locks(call, op.fd));
     return handle(call, op);
   }
 
@@ -56,6 +58,7 @@ class Shard final : public EveryFopXlator<Shard> {
     FdPtr below;
     /// The value of FileState::losses at the open or the last report.
     std::uint64_t losses_seen = 0;
+    bool has_locks = false;  ///< POSIX locks, which are on block 0.
   };
 
   // shard.cc
@@ -64,6 +67,7 @@ class Shard final : public EveryFopXlator<Shard> {
   template <class F>
   Result<Void> refuse_own_names(const F& op) const;
   Result<Void> refuse_own(const Loc& loc) const;
+  Result<Void> check_locks(Call& call, const FdPtr& fd);
   FdPtr below(const FdPtr& fd) const;
   Result<File> file_of(const Call& call, const FdPtr& fd);
   Result<File> file_of(const Call& call, const InodePtr& inode);
@@ -97,11 +101,13 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Mknod::Reply> handle(Call& call, Mknod& op);
   Result<Open::Reply> handle(Call& call, Open& op);
   Result<Unlink::Reply> handle(Call& call, Unlink& op);
+  Result<Rmdir::Reply> handle(Call& call, Rmdir& op);
   Result<Rename::Reply> handle(Call& call, Rename& op);
   Result<Readdir::Reply> handle(Call& call, Readdir& op);
   Result<Readdirp::Reply> handle(Call& call, Readdirp& op);
   template <class F>
   Result<Readdir::Reply> list(Call& call, F& op);
+  Result<bool> holds_shard_directory(const Call& call, const InodePtr& parent);
   FdPtr for_callers(FdPtr fd, std::int32_t flags) const;
   Dict with_sizes(const Dict& xdata) const;
   Result<Removals::Name> begin_removal(const Call& call, const Loc& loc);

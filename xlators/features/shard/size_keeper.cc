@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "protocol/inode_keys.h"
+#include "xlators/features/shard/store.h"
 
 namespace ashlar::shard {
 namespace {
@@ -26,11 +27,7 @@ constexpr Nanos held_max = std::chrono::seconds(10);
 Result<Entrylk::Reply> SizeKeeper::lock(const InodePtr& inode, FileState& state, EntrylkCmd cmd) {
   if (cmd == EntrylkCmd::lock) ++state.size_lock.requests;
   Call call{.lk_owner = state.size_lock.owner};
-  Entrylk op{.loc = Loc::of(owner_.inodes().root()),
-             .volume = domain(),
-             .basename = inode->gfid().text(),
-             .cmd = cmd,
-             .type = EntrylkType::write};
+  Entrylk op = volume_lock(owner_, domain(), inode->gfid().text(), cmd);
   return owner_.next(call, op);
 }
 

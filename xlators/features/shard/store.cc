@@ -14,6 +14,16 @@ namespace ashlar::shard {
 
 Call as_root(const Call& call) { return caller_flags::for_housekeeping(call); }
 
+Entrylk volume_lock(Xlator& owner, std::string domain, std::string name, EntrylkCmd cmd) {
+  Entrylk op{.loc = Loc::of(owner.inodes().root()),
+             .volume = std::move(domain),
+             .basename = std::move(name),
+             .cmd = cmd,
+             .type = EntrylkType::write};
+  op.xdata.set_int(volume_root_key, 1);
+  return op;
+}
+
 std::string Store::removed_concurrently(const Gfid& file, std::uint64_t index, int attempts) {
   return fmt::format("{}/{}: other clients removed the shard during each of {} attempts",
                      directory_name, shard_name(file, index), attempts);
@@ -57,20 +67,53 @@ void Store::trim() {
   }
 }
 
+/// The lookup by name heals the directory on bricks that were added since its creation. But only
+/// the gfid proves that there is none: an earlier release may have created it in a mounted
+/// subdirectory, and its bricks do not show the root to such a mount.
+/// Suspends; cost 0 once it was found, else 1 to 3 round trips
+Result<bool> Store::has_directory(const Call& caller) {
+  if (is_directory_seen_) return true;
+  Call call = as_root(caller);
+  for (const Loc& loc : {Loc::of(owner_.inodes().root(), directory_name), Loc::of(directory())}) {
+    Lookup look{.loc = loc};
+    const Result<Lookup::Reply> seen = owner_.next(call, look);
+    if (!seen && !is_absent(seen.error().code)) return std::unexpected(seen.error());
+    if (!seen || seen->stat.gfid != directory_gfid) continue;
+    is_directory_seen_ = true;
+    return true;
+  }
+  return false;
+}
+
+/// A second directory with the same gfid would hide the shards of the first. Mounts of different
+/// subdirectories lock different names for a mkdir, so they need a lock in common.
+Result<Void> Store::make_shard_directory(const Call& caller) {
+  Call locker{.lk_owner = LkOwner::from_number(owner_.lane().random())};
+  const auto send_lock = [&](EntrylkCmd cmd) {
+    Entrylk op = volume_lock(owner_, owner_.name(), std::string(directory_name), cmd);
+    return owner_.next(locker, op);
+  };
+  const auto make_if_absent = [&]() -> Result<Void> {
+    is_directory_seen_ = false;  // a power loss may have undone its creation
+    TRY(const bool exists, has_directory(caller));
+    if (exists) return Void{};
+    return make_directory(caller, owner_.inodes().root(), directory_name, directory_gfid);
+  };
+  TRY_VOID(send_lock(EntrylkCmd::lock));
+  Result<Void> made = make_if_absent();
+  Shield shield;
+  (void)send_lock(EntrylkCmd::unlock);  // a lock that cannot be released went with its connection
+  return made;
+}
+
 Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t index) {
   if (const auto known = by_key_.find({file, index}); known != by_key_.end()) {
     recent_.splice(recent_.end(), recent_, known->second);
     return known->second->shard;
   }
+  TRY(const bool may_exist, has_directory(caller));
+  if (!may_exist) return InodePtr();
   Call call = as_root(caller);
-  if (!is_directory_seen_) {
-    // One lookup by name heals the directory on bricks that were added since its creation.
-    Lookup look{.loc = Loc::of(owner_.inodes().root(), directory_name)};
-    const Result<Lookup::Reply> seen = owner_.next(call, look);
-    if (!seen && is_absent(seen.error().code)) return InodePtr();
-    if (!seen) return std::unexpected(seen.error());
-    is_directory_seen_ = true;
-  }
   Lookup look{.loc = Loc::of(directory(), shard_name(file, index))};
   const std::uint64_t forgotten_before = forgotten_;
   Result<Lookup::Reply> found = owner_.next(call, look);
@@ -100,7 +143,7 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
       return shard;
     }
     if (is_absent(made.error().code)) {
-      TRY_VOID(make_directory(caller, owner_.inodes().root(), directory_name, directory_gfid));
+      TRY_VOID(make_shard_directory(caller));
     } else if (made.error() == Errno::exist) {
       TRY(InodePtr shard, find(caller, file, index));
       if (shard) return shard;
@@ -114,6 +157,8 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
 Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::uint64_t first,
                                     std::uint64_t last, std::uint64_t at_once) {
   std::uint64_t blocks = 0;
+  // That lookup also lets the bricks join a directory that an earlier release has split.
+  if (first <= last) TRY_VOID(has_directory(caller));
   while (first <= last) {
     if (this_fiber::stopping()) return fail(Errno::canceled, owner_.name());
     std::vector<std::uint64_t> batch;

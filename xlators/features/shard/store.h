@@ -19,6 +19,10 @@ inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno
 /// file.
 Call as_root(const Call& call);
 
+/// Returns the request for a lock that all clients of the volume share, whichever directory they
+/// have mounted.
+Entrylk volume_lock(Xlator& owner, std::string domain, std::string name, EntrylkCmd cmd);
+
 /// The ordinary files in /.shard, with an LRU cache from file and block index to shard inode.
 class Store {
  public:
@@ -83,6 +87,8 @@ class Store {
     return fail(Errno::stale, owner_.name(), removed_concurrently(file, index, attempts_max));
   }
 
+  /// Creates /.shard unless the volume has it. Suspends; cost up to 7 round trips
+  Result<Void> make_shard_directory(const Call& caller);
   /// Creates an internal directory unless it exists, and syncs it. Suspends; cost 2 round trips
   Result<Void> make_directory(const Call& caller, const InodePtr& parent, std::string_view name,
                               const Gfid& gfid);
@@ -100,6 +106,7 @@ class Store {
 
   /// The error text for a shard that kept disappearing.
   static std::string removed_concurrently(const Gfid& file, std::uint64_t index, int attempts);
+  Result<bool> has_directory(const Call& caller);
   void remember(const Key& key, InodePtr shard);
   void forget(const Gfid& file, std::uint64_t index);
   void trim();

@@ -248,6 +248,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_text(DictKey("client-version"), std::string(client_version));
   dict.set_uint(DictKey("clnt-lk-version"), 1);
   dict.set_uint(DictKey("volfile-checksum"), 0);
+  dict.set_int(handshake_keys::translator_pid, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
     dict.set_text(DictKey("volume-id"), volume_id_);
   return dict;
@@ -281,6 +282,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
+  knows_translator_pid_ = dict.get_int(handshake_keys::translator_pid) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;
   is_same_host_ =

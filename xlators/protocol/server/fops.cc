@@ -8,7 +8,9 @@
 #include "protocol/local_file.h"
 #include "protocol/monitoring/trace.h"
 #include "xlators/protocol/server/compound_steps.h"
+#include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/server.h"
+#include "xlators/protocol/server/subdirectory.h"
 
 namespace ashlar::server {
 namespace {
@@ -116,6 +118,15 @@ void map_old_parent(const Session& session, Link& op) {
 }
 
 template <class F>
+Result<typename F::Reply> run_in_session(Server& server, Session& session, Call& call, F& op) {
+  if constexpr (std::same_as<F, Lookup>)
+    if (session.subdir && names_shard_directory(session, op.loc))
+      return lookup_shard_directory(session, server.inodes().root(), call, op);
+  if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
+  return run_with_steps(*session.brick, call, op);
+}
+
+template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
   if constexpr (is_lock_fop<F>) {
@@ -137,6 +148,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
   all_groups::take_from(op.xdata, call);
+  translate_pid(session, call, op);
   server.map_identity(session, call);
   call.client = session.client;
   call.id = trace::take_from(op.xdata, server.new_call_id());
@@ -146,7 +158,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   bool asks_for_steps = false;
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Setattr, Fsetattr>)
     asks_for_steps = op.xdata.erase(compound_keys::has_steps);
-  Result<typename F::Reply> outcome = run_with_steps(*session.brick, call, op);
+  Result<typename F::Reply> outcome = run_in_session(server, session, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());
     return outcome;

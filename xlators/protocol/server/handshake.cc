@@ -106,6 +106,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->process_name = text(dict, "process-name");
   session->version = text(dict, "client-version");
   session->op_version = dict.get_int("opversion").value_or(0);
+  session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   if (!authorize(connection, *session, auth_name(*brick)))
     return raise(Errno::acces, "Authentication failed");
   session->identity = identity_of(session->client->uid());
@@ -121,6 +122,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
             connection.peer().text, session->version, brick->name());
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
   answer.set_int(caller_keys::accepts_groups, 1);
+  answer.set_int(handshake_keys::translator_pid, 1);
   answer.set_int(trace::accepts_context, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())

@@ -71,6 +71,7 @@ struct Session final : Slot {
   std::string process_name, version;
   std::int64_t op_version = 0;
   bool is_trusted = false;
+  bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool is_lost = false;
   /// Calls that a limit has delayed, and the connection does not count.
   std::size_t throttled = 0;

@@ -1,7 +1,9 @@
 // lookup by name or by gfid, which also repairs missing gfids and handles.
+#include <fcntl.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "protocol/cluster/shard_directory.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -85,14 +87,44 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
   return Void{};
 }
 
-/// The same for a directory, whose rename may have been interrupted too.
-Result<Void> heal_directory_handle(const NamedLookup& lookup, const Found& found) {
+/// An earlier release could create a second shard directory through a subdirectory mount, which
+/// hid the shards of the first. Moves the entries of the one that was looked up into `current`, to
+/// which the handle leads. Both have one gfid, so the entries keep their parent. The emptied
+/// directory stays, because heal would restore it.
+Result<Void> join_shard_directories(const NamedLookup& lookup, int dirfd, int current) {
+  const int fd = ::openat(dirfd, lookup.op.loc.name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return fail(last_errno());
+  const OpenDir hidden(::fdopendir(fd));
+  if (!hidden) {
+    ::close(fd);
+    return fail(Errno::nomem);
+  }
+  for (;;) {
+    errno = 0;
+    const dirent* entry = ::readdir(hidden.get());
+    if (!entry && errno != 0) return fail(last_errno());
+    if (!entry) return Void{};
+    const std::string_view name = entry->d_name;
+    if (name == "." || name == "..") continue;
+    if (::renameat2(fd, entry->d_name, current, entry->d_name, RENAME_NOREPLACE) == 0) continue;
+    const Errno code = last_errno();
+    if (code == Errno::noent) continue;  // another lookup has moved it
+    if (code != Errno::exist) return fail(code, "cannot move a hidden shard into place");
+    lookup.log.error("{}/{} is an older version of a shard, and is not used; check that file",
+                     describe(lookup.op.loc), name);
+  }
+}
+
+/// As heal_file_handle, for a directory, whose rename may have been interrupted too.
+Result<Void> heal_directory_handle(const NamedLookup& lookup, int dirfd, const Found& found) {
   const Brick& brick = lookup.brick;
   Result<EntryLocation> place = brick.directory_location(found.gfid);
   if (!place && is_storage_error(place.error().code)) return std::unexpected(place.error());
   if (place && place->parent == lookup.parent() && place->name == lookup.name()) return Void{};
   const Result<SharedFd> other = place ? brick.open_directory(found.gfid) : fail(Errno::noent);
   if (!other && is_storage_error(other.error().code)) return std::unexpected(other.error());
+  if (other && found.gfid == shard::directory_gfid)
+    return join_shard_directories(lookup, dirfd, (*other)->get());
   if (other) {
     lookup.log.error("directories {}/{} and {} carry gfid {}; remove trusted.gfid of the copy",
                      place->parent.text(), place->name, describe(lookup.op.loc), found.gfid.text());
@@ -146,7 +178,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     if (!gfid) return std::unexpected(gfid.error());
     found.gfid = *gfid;
     if (found.gfid.is_null()) return Void{};
-    if (S_ISDIR(found.st.st_mode)) TRY_VOID(heal_directory_handle(lookup, found));
+    if (S_ISDIR(found.st.st_mode)) TRY_VOID(heal_directory_handle(lookup, dirfd, found));
     if (lookup.settings.options.update_link_count_parent && !S_ISDIR(found.st.st_mode)) {
       constexpr char one[] = {0, 0, 0, 1};
       const std::string key = pgfid_key(lookup.parent());

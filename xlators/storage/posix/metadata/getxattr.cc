@@ -107,7 +107,7 @@ Result<Dict> read_one(const XattrQuery& query) {
   Dict dict;
   const bool is_hidden = (is_georep(query.name) && query.pid != pids::gsyncd) ||
                          is_gfid2path(query.name) || is_identity(query.name) ||
-                         (query.name == names::mdata && query.pid >= 0);
+                         (query.name == names::mdata && !Call{.pid = query.pid}.is_internal());
   if (is_hidden) return fail(Errno::nodata);
   if (auto answer = read_virtual(query)) {
     if (!*answer) return std::unexpected(answer->error());

@@ -168,7 +168,8 @@ bool is_georep(std::string_view name) {
 
 bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
   return is_identity(name) || is_gfid2path(name) || is_georep(name) || is_of_bitrot(name) ||
-         name == disperse_keys::sync_mark.text || (name == names::mdata && pid >= 0);
+         name == disperse_keys::sync_mark.text ||
+         (name == names::mdata && !Call{.pid = pid}.is_internal());
 }
 
 bool is_creation_key(std::string_view name) {

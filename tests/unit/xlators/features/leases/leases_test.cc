@@ -263,6 +263,18 @@ TEST_F(LeasesTest, FopsWithoutAnIdAreTheirClients) {
       {{"lease-lock-recall-timeout", "1"}});
 }
 
+TEST_F(LeasesTest, AnApplicationOnANoRootSquashMountRecallsALease) {
+  with_leases(
+      [&] {
+        const FdPtr fd = *open('a', O_RDWR);
+        ASSERT_EQ(lease('a', set, rw), Answer(rw));
+        Call user{.pid = pids::no_root_squash, .client = b};
+        EXPECT_EQ(time_of([&] { EXPECT_TRUE(send(user, Truncate{.loc = Loc::of(file())})); }), 1s);
+        EXPECT_FALSE(recalled().empty());
+      },
+      {{"lease-lock-recall-timeout", "1"}});
+}
+
 TEST_F(LeasesTest, InternalCallersDoNotWait) {
   with_leases([&] {
     const FdPtr fd = *open('a', O_RDWR);
