@@ -67,6 +67,7 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
   auto remote = std::make_shared<RemoteFd>();
   remote->gfid = inode->gfid();
   remote->is_dir = is_dir;
+  remote->pid = pid;
   remote->flags = flags & ~flags_of_first_open;
   // The connection may have been lost between the reply and now.
   if (connection == session_ && connection->is_open()) remote->number = number;
@@ -129,7 +130,7 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
     return raise(Errno::badfd);
   }
   const Loc loc = Loc::of(inodes().intern(fd->gfid));
-  const Call own = caller_flags::for_housekeeping();  // the first open was checked
+  const Call own = caller_flags::for_housekeeping({.pid = fd->pid});  // the open was checked
   NoNumbers numbers;
   std::int64_t number = glfs4::no_fd;
   Result<Void> opened = Void{};

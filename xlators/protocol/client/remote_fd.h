@@ -52,6 +52,7 @@ struct RemoteFd {
   Gfid gfid;
   bool is_dir = false;
   std::int32_t flags = 0;  ///< As opened, without those that create or truncate.
+  std::int32_t pid = 0;    ///< Of the caller that opened it.
   /// The brick's number on the present connection; glfs4::no_fd when it is not open there.
   std::int64_t number = glfs4::no_fd;
   bool is_bad = false;  ///< Never usable again: EBADFD.
