@@ -77,7 +77,7 @@ Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
   if (!open) return raise(Errno::badf, "the fd was not opened through this graph");
   if (open->fds[child]) return open->fds[child];
   const FdPtr keep = fd;
-  Call own = caller_flags::for_housekeeping();
+  Call own = caller_flags::for_housekeeping({.pid = fd->pid()});
   const Loc loc = Loc::of(fd->inode());
   if (fd->inode()->is_dir()) {
     Opendir op{.loc = loc};

@@ -41,7 +41,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
 
 /// For a read that failed after its caller had got enough other fragments. Suspends.
 void Disperse::report_unreadable(std::size_t child, const InodePtr& file) {
-  Call own;
+  Call own{.pid = pids::self_heal};  // any reader may report it, also on a read-only volume
   Result<HeldLockPtr> acquired = locks_.acquire(file, Fd::anonymous(file, O_RDWR), own, false);
   if (!acquired) return;  // the next read that fails tries again
   const LockRef held(locks_, std::move(*acquired));

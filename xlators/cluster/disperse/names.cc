@@ -145,7 +145,7 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
       // A brick would otherwise link the name to its anonymous inode of the file, whose data is on
       // another subvolume by now.
       return group_.ask_all<F>(targets, [&](std::size_t child) -> Result<typename F::Reply> {
-        Call own = caller_flags::for_housekeeping();
+        Call own = caller_flags::for_housekeeping({.pid = call.pid});
         TRY_VOID(AnonymousInodes(group_).drop(own, child, *recreated_gfid(op)));
         return group_.wind(child, call, op);
       });

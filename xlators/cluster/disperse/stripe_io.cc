@@ -115,8 +115,7 @@ Result<IoBuf> StripeIo::stripe(Call& call, HeldLock& held, const FdPtr& fd, std:
     std::memcpy(copy.data(), known->data.data(), there);
     return copy;
   }
-  Call own;  // the caller may be allowed to write only
-  own.priority = call.priority;
+  Call own{.pid = call.pid, .priority = call.priority};  // the caller may be allowed to write only
   TRY(const ReadResult got, read(own, held, fd, offset, offset + bytes));
   std::memcpy(copy.data(), got.data.data(), there);
   return copy;
@@ -266,8 +265,7 @@ Result<PrePostReply> StripeIo::cut(Call& call, HeldLock& held, const FdPtr& fd,
 
 Result<Void> StripeIo::truncate_stale_tail(Call& call, HeldLock& held, const FdPtr& fd) {
   if (!held.has_stale_tail()) return Void{};
-  Call own;
-  own.priority = call.priority;
+  Call own{.pid = call.pid, .priority = call.priority};
   TRY_VOID(cut(own, held, fd, held.size()));
   held.clear_stale_tail();
   return Void{};

@@ -80,7 +80,7 @@ Result<Void> MandatoryLocks::under_guard(const FdPtr& fd, Flock::Type type, bool
                                          const Attempt& attempt) {
   constexpr Nanos pause_max = std::chrono::milliseconds(100);
   const IsEnough is_enough = std::bind_front(&MandatoryLocks::is_quorum, this);
-  Call own = caller_flags::for_housekeeping();
+  Call own = caller_flags::for_housekeeping({.pid = fd->pid()});
   own.lk_owner = LkOwner::from_number(group_.lane().random());
   Finodelk guard{.fd = fd,
                  .volume = group_.domain() + ":mandatory",

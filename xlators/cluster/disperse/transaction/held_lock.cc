@@ -205,7 +205,11 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
       admit(best, seen);
       return Void{};
     }
+    // The repairs are heal, which a reader may start also on a read-only volume.
+    const std::int32_t pid = lock_.call.pid;
+    if (!lock_.call.is_internal()) lock_.call.pid = pids::self_heal;
     repair = std::find_if(repair, repairs.end(), [&](const auto& one) { return one(seen); });
+    lock_.call.pid = pid;
     if (repair == repairs.end())
       return group_.raise(
           Errno::io,
@@ -329,7 +333,11 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   leaves_records_ = true;
   // Bricks that are being healed receive data, but no changes of attributes.
   const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
-  const ChildSet updated = succeeded(xattrop(counting, counters, xdata));
+  const auto answers = xattrop(counting, counters, xdata);
+  // The bricks of a read-only volume have refused the caller, and have not failed.
+  if (!counting.empty() && failed_with(answers, Errno::rofs) == counting)
+    return group_.raise(Errno::rofs);
+  const ChildSet updated = succeeded(answers);
   exclude(targets - updated);
   for (const std::size_t child : updated) {
     seen_[child].version.data += step.data;

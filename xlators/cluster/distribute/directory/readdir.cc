@@ -152,7 +152,7 @@ Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& o
   Batch batch{.entries = std::move(read->entries), .at_end = read->at_end};
   batch.at_end |= batch.entries.empty();
   batch.next_offset = batch.entries.empty() ? offset : batch.entries.back().d_off;
-  filter(op.fd, child, batch.entries);
+  filter(call, op.fd, child, batch.entries);
   return batch;
 }
 
@@ -170,17 +170,18 @@ Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Ch
 }
 
 /// Removes the entries that applications must not see, and caches where the others are.
-void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
+void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
+                         std::vector<DirEntry>& entries) {
   const InodePtr directory = fd->inode();
   FdState& state = fd->slots().get_or_make<FdState>(index());
   const bool is_known = state.was_up.size() == is_up_.size();
   const std::vector<bool> is_up = is_known ? state.was_up : is_up_;
   const LayoutPtr layout = is_known ? state.listed_by : state_of(*directory).layout;
   std::erase_if(entries, [&](DirEntry& entry) {
-    const Result<bool> is_linkto = is_listed_linkto(directory, child, entry);
+    const Result<bool> is_linkto = is_listed_linkto(call, directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
     if (!is_linkto || *is_linkto) return true;
-    const Result<bool> is_left = is_pending_link(directory, child, entry);
+    const Result<bool> is_left = is_pending_link(call, directory, child, entry);
     if (!is_left) state.missed = is_left.error();
     if (!is_left || *is_left) return true;
     const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
@@ -224,11 +225,11 @@ void ReaddirFops::filter(const FdPtr& fd, Child child, std::vector<DirEntry>& en
 /// errors  notconn, io: the entry may be a linkto file or a migrating file
 /// cost  1 round trip if the entry has the linkto xattr but no attributes (replicate omits
 ///       attributes that may be stale), and 1 for a linkto file that holds data
-Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child child,
+Result<bool> ReaddirFops::is_listed_linkto(const Call& call, const InodePtr& directory, Child child,
                                            DirEntry& entry) {
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   if (!listed.has_linkto_xattr) return false;
-  Call own = caller_flags::for_housekeeping();
+  Call own = caller_flags::for_housekeeping({.pid = call.pid});
   Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
@@ -244,12 +245,12 @@ Result<bool> ReaddirFops::is_listed_linkto(const InodePtr& directory, Child chil
 
 /// Whether a rename by this client left the entry here while the name leads elsewhere. Suspends;
 /// cost 0, or that of finding the name
-Result<bool> ReaddirFops::is_pending_link(const InodePtr& directory, Child child,
+Result<bool> ReaddirFops::is_pending_link(const Call& call, const InodePtr& directory, Child child,
                                           const DirEntry& entry) {
   if (context_.pending_links.empty() ||
       !context_.pending_links.contains({directory->gfid(), entry.name}))
     return false;
-  Call own = caller_flags::for_housekeeping();
+  Call own = caller_flags::for_housekeeping({.pid = call.pid});
   TRY(const Place place, lookup_.find(own, Loc::of(directory, entry.name), {}));
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }

@@ -45,9 +45,11 @@ class ReaddirFops : Component {
                            ReadAhead& ahead, std::size_t room);
   Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
                                    std::uint64_t offset);
-  Result<bool> is_listed_linkto(const InodePtr& directory, Child child, DirEntry& entry);
-  Result<bool> is_pending_link(const InodePtr& directory, Child child, const DirEntry& entry);
-  void filter(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
+  Result<bool> is_listed_linkto(const Call& call, const InodePtr& directory, Child child,
+                                DirEntry& entry);
+  Result<bool> is_pending_link(const Call& call, const InodePtr& directory, Child child,
+                               const DirEntry& entry);
+  void filter(const Call& call, const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                        std::string_view entry_name, Child child) const;
 

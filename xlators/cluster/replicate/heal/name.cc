@@ -347,7 +347,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   Dict counters;
   if (!is_there || stat.is_dir()) {
     counters = first_counters(child, found, having);
-    const ChildSet recorded = blame_for_new(group_, stat, having, ChildSet::of(child));
+    const ChildSet recorded = blame_for_new(group_, call, stat, having, ChildSet::of(child));
     if (recorded != having) return group_.raise(Errno::notconn);
   }
   replicas_.forget(*inode);

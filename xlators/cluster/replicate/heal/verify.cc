@@ -27,7 +27,7 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
                             BlameSync::with_next_checkpoint));
   // Such a brick may have lost only the gfid handle. The next lookup by name restores the handle,
   // and the old content would then pass for good.
-  if (!lost.empty() && blame_for_new(group_, stat, having, lost) != having)
+  if (!lost.empty() && blame_for_new(group_, call, stat, having, lost) != having)
     return group_.raise(Errno::again, "a brick did not record the blame");
   replicas_.forget(*inode);
   return Void{};

@@ -22,13 +22,14 @@ Dict keeping_name_index(const Inode& object, Dict xdata) {
   return xdata;
 }
 
-ChildSet blame_for_new(Group& group, const Iatt& made, ChildSet having, ChildSet lacking) {
+ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, ChildSet having,
+                       ChildSet lacking) {
   const Counter counter = counter_for_new(group, made.type());
   Xattrop op{.loc = Loc::of(group.inodes().intern(made)), .dict = group.names().zeros()};
   for (const std::size_t child : lacking) group.names().set_pending(op.dict, child, counter);
   // The blame on the parent directory is durable, and heal blames again when it creates the object.
   op.xdata.set_int(recovery_keys::skip_sync, 1);
-  Call own;
+  Call own{.pid = caller.pid};
   return succeeded(group.wind_all(having, own, op));
 }
 

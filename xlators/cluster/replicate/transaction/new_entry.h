@@ -16,6 +16,7 @@ Dict keeping_name_index(const Inode& object, Dict xdata = {});
 /// Blames `lacking` on `having` for everything that a new object needs. Returns the children that
 /// recorded the blame.
 /// cost  1 round trip. Suspends.
-ChildSet blame_for_new(Group& group, const Iatt& made, ChildSet having, ChildSet lacking);
+ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, ChildSet having,
+                       ChildSet lacking);
 
 }  // namespace ashlar::replicate

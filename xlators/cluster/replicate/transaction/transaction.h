@@ -584,7 +584,7 @@ class Transaction {
       if (lacking.empty()) return Void{};
       const Iatt& stat = (*answers[having.front()])->stat;
       if (!is_new_object(op_, stat)) return Void{};
-      const ChildSet recorded = blame_for_new(group_, stat, having, lacking);
+      const ChildSet recorded = blame_for_new(group_, call_, stat, having, lacking);
       for (auto& ref : refs_) ref.held->exclude(having - recorded);
     }
     return Void{};
