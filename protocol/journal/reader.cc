@@ -110,6 +110,9 @@ void Reader::find_bricks(Xlator& xlator, std::uint64_t width) {
     const std::size_t arbiters = count_option(xlator, "arbiter-count");
     for (std::size_t i = 0; i + arbiters < children.size(); ++i) add_brick(*children[i], width);
     set.spare = arbiters > 0 ? 0 : write_quorum(xlator) - 1;
+    set.has_all_on_first = children.size() == 2 && option_of(xlator, "quorum-type") == "auto";
+    if (options_.reads_arbiters && arbiters == 1 && write_quorum(xlator) > 1)
+      set.arbiter = children.back();
   } else if (xlator.type() == "cluster/disperse") {
     set.spare = count_option(xlator, "redundancy");
     for (Xlator* child : children) add_brick(*child, width * (children.size() - set.spare));
@@ -140,8 +143,11 @@ void Reader::place_bricks() {
   const auto is_known = [&](const Brick& brick) {
     return position_.bricks.contains(brick.xlator->name());
   };
+  const auto arbiters = std::ranges::count_if(sets_, [&](const Set& set) {
+    return set.arbiter != nullptr && position_.bricks.contains(set.arbiter->name());
+  });
   // A brick that has left has taken its records along, and perhaps files.
-  if (std::ranges::count_if(bricks_, is_known) < std::ssize(position_.bricks)) {
+  if (std::ranges::count_if(bricks_, is_known) + arbiters < std::ssize(position_.bricks)) {
     position_.bricks.clear();
     since_s = 0;
   }
@@ -162,7 +168,41 @@ Batch Reader::read() {
   for (const Set& set : sets_) resolve_gaps(set, batch);
   batch.at_end =
       std::ranges::all_of(bricks_, [](const Brick& brick) { return brick.error || brick.at_end; });
+  for (Set& set : sets_)
+    if (set.arbiter != nullptr) read_arbiter(set, batch);
   return batch;
+}
+
+/// A change that the working data brick lacks is on the arbiter. The position includes the arbiter
+/// only while it stands in.
+void Reader::read_arbiter(Set& set, Batch& batch) {
+  const std::string& name = set.arbiter->name();
+  std::vector<const Brick*> failed;
+  for (std::size_t i = set.first; i < set.end; ++i)
+    if (bricks_[i].error) failed.push_back(&bricks_[i]);
+  if (failed.size() != 1) {
+    set.stand_in.reset();
+    position_.bricks.erase(name);
+    return;
+  }
+  if (!set.stand_in) {
+    const std::int64_t since_s = complete_until(*failed.front()->position) - clock_margin_s;
+    Position start{.since_s = std::max<std::int64_t>(since_s, 0), .bricks = {}};
+    if (const auto stored = position_.bricks.find(name); stored != position_.bricks.end())
+      start.bricks.insert(*stored);
+    set.stand_in = std::make_shared<Reader>(*set.arbiter, std::move(start), options_);
+  }
+  // The time lags by one batch. If the data brick has returned while the owner worked on that
+  // batch, the owner could read files without knowing their changed ranges.
+  set.stand_in_until_s = set.stand_in->complete_until_s();
+  Batch part = set.stand_in->read();
+  position_.bricks[name] = set.stand_in->position().bricks.at(name);
+  batch.names.insert(batch.names.end(), part.names.begin(), part.names.end());
+  for (const auto& [gfid, change] : part.objects)
+    batch.objects[gfid].merge({.data = {}, .is_migration = change.is_migration});
+  batch.directories.merge(part.directories);
+  batch.gaps.insert(batch.gaps.end(), part.gaps.begin(), part.gaps.end());
+  batch.at_end = batch.at_end && part.at_end;
 }
 
 void Reader::read_records(Brick& brick, Batch& batch) {
@@ -274,8 +314,12 @@ std::int64_t Reader::complete_until_s() const {
   std::int64_t until_s = Cursor::latest_s;
   for (const Set& set : sets_) {
     std::vector<std::int64_t> times;
-    for (std::size_t i = set.first; i < set.end; ++i)
+    for (std::size_t i = set.first; i < set.end; ++i) {
       times.push_back(complete_until(*bricks_[i].position));
+      if (set.stand_in && bricks_[i].error)
+        times.back() = std::max(times.back(), set.stand_in_until_s);
+    }
+    if (set.has_all_on_first) times.resize(1);
     std::ranges::sort(times);
     until_s = std::min(until_s, times.at(set.spare));
   }
@@ -290,6 +334,12 @@ std::optional<double> Reader::scan_progress() const {
   return static_cast<double>(step) / scan_steps;
 }
 
+/// For a set that has no spare brick.
+bool Reader::can_do_without_failed(const Set& set) const {
+  if (set.has_all_on_first) return !bricks_[set.first].error;
+  return set.stand_in && set.stand_in->failures().empty();
+}
+
 std::vector<Reader::Failure> Reader::failures() const {
   std::vector<Failure> failures;
   for (const Set& set : sets_) {
@@ -298,7 +348,7 @@ std::vector<Reader::Failure> Reader::failures() const {
       if (const std::optional<Error>& error = bricks_[i].error)
         failures.push_back({.brick = bricks_[i].label, .error = *error});
     for (std::size_t i = before; i < failures.size(); ++i)
-      failures[i].is_needed = failures.size() - before > set.spare;
+      failures[i].is_needed = failures.size() - before > set.spare && !can_do_without_failed(set);
   }
   return failures;
 }

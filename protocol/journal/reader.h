@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -66,6 +67,9 @@ class Reader {
   struct Options {
     bool scans = true;                        ///< If false, a gap is only reported.
     std::int64_t until_s = Cursor::latest_s;  ///< Later records are not wanted.
+    /// An arbiter stands in for a data brick of its set that fails. It cannot tell which data has
+    /// changed, so the owner must treat a file that it reports as unfinished until it can be read.
+    bool reads_arbiters = false;
   };
   struct Failure {
     std::string brick;  ///< HOST:PATH
@@ -115,6 +119,11 @@ class Reader {
   /// `spare` of them.
   struct Set {
     std::size_t first = 0, end = 0, spare = 0;
+    bool has_all_on_first = false;  ///< No change is acknowledged without the first brick.
+    Xlator* arbiter = nullptr;
+    /// Reads the arbiter while one data brick fails.
+    std::shared_ptr<Reader> stand_in = {};
+    std::int64_t stand_in_until_s = 0;
   };
 
   void find_bricks(Xlator& xlator, std::uint64_t width);
@@ -122,6 +131,8 @@ class Reader {
   void place_bricks();
   void read_records(Brick& brick, Batch& batch);
   void scan(Batch& batch);
+  void read_arbiter(Set& set, Batch& batch);
+  bool can_do_without_failed(const Set& set) const;
   void resolve_gaps(const Set& set, Batch& batch);
 
   Position position_;
