@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "protocol/entry_keys.h"
+#include "protocol/georep.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -35,7 +36,8 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     Child target = hashed;
     if constexpr (!std::same_as<F, Symlink>) {
-      TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, hashed));
+      const Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
+      TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, preferred));
     }
     F copy = op;
     Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
@@ -78,6 +80,19 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
   return raise(Errno::io, fmt::format("{}: the name or the layout of its directory changed during "
                                       "each of {} attempts to create it",
                                       describe(op.loc), retry_limits::create));
+}
+
+/// The hashed subvolume of the name that the caller is going to give the new file, if it is known.
+/// Suspends; cost 0, or 1 round trip for the layout of that directory
+std::optional<Child> CreateFops::future_child(Call& call, const Dict& xdata,
+                                              const Layout& current) {
+  const std::optional<Gfid> parent = xdata.get_gfid(georep::keys::future_parent);
+  const std::optional<std::string_view> entry = xdata.get_bytes(georep::keys::future_name);
+  if (!parent || !entry) return std::nullopt;
+  const Result<LayoutPtr> layout = directories_.layout_of(call, inodes().intern(*parent, S_IFDIR));
+  if (!layout) return std::nullopt;  // any subvolume is correct, and this one only saves a linkto
+  const std::optional<Child> child = (*layout)->child_at(rules_.hash(*entry));
+  return child && current[*child].presence == Presence::present ? child : std::nullopt;
 }
 
 /// Makes the brick create the name only if the parent still has this range.

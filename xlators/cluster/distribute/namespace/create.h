@@ -51,6 +51,7 @@ class CreateFops : Component {
  private:
   /// Changes a name in the recycle bin so that it hashes to `child`. False if no salt does that.
   bool choose_salt(std::string& name, const Layout& layout, Child child) const;
+  std::optional<Child> future_child(Call& call, const Dict& xdata, const Layout& current);
   void demand_range(Dict& xdata, const Range& range) const;
   void place_anew(Call& call, const Loc& loc);
   template <class F>
