@@ -2,10 +2,12 @@
 // ordinary files, and no caches.
 #include "volfiles/georep_graph.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "volfiles/georep_links.h"
 #include "volfiles/graph_builder.h"
 
 namespace ashlar {
@@ -26,6 +28,19 @@ void add_georep_link(GraphBuilder& graph, const GeorepTarget& target) {
   link.set("ashlar.near-links", "off");
   link.set("ashlar.near-reads", "off");
   if (!target.id.is_null()) link.set("volume-id", target.id.text());
+}
+
+/// A worker keeps a connection to each of these hosts, so a large pool names only some.
+std::string georep_receiver_hosts(const Volume& secondary) {
+  constexpr std::size_t hosts_max = 8;
+  std::vector<Gfid> nodes;
+  std::string hosts;
+  for (const Brick& brick : secondary.bricks) {
+    if (nodes.size() == hosts_max || std::ranges::find(nodes, brick.node) != nodes.end()) continue;
+    nodes.push_back(brick.node);
+    hosts += (hosts.empty() ? "" : ",") + brick.host;
+  }
+  return hosts;
 }
 
 }  // namespace
@@ -51,6 +66,20 @@ Volfile georep_worker_volfile(const Volume& primary, const GeorepTarget& target,
   return graph.take_finished();
 }
 
+void add_georep_links(Volfile& worker, const std::vector<std::string>& hosts) {
+  VolumeBlock top = std::move(worker.volumes.back());
+  worker.volumes.pop_back();
+  const VolumeBlock first = worker.volumes.back();
+  for (const std::string& host : hosts) {
+    if (host == *first.option("remote-host")) continue;
+    VolumeBlock& link = worker.volumes.emplace_back(first);
+    link.name += '-' + std::to_string(top.subvolumes.size());
+    link.set("remote-host", host);
+    top.subvolumes.push_back(link.name);
+  }
+  worker.volumes.push_back(std::move(top));
+}
+
 Volfile georep_receiver_volfile(const Volume& secondary, const GeorepAcceptance& acceptance) {
   GraphBuilder graph(secondary, GraphSide::client);
   add_georep_cluster(graph);
@@ -61,6 +90,7 @@ Volfile georep_receiver_volfile(const Volume& secondary, const GeorepAcceptance&
   VolumeBlock& receiver = graph.add(name, "features/georep-receiver", std::move(children));
   receiver.set("volume-name", secondary.name);
   receiver.set("volume-id", secondary.id.text());
+  receiver.set("hosts", georep_receiver_hosts(secondary));
   receiver.set("acceptance", acceptance.id.text());
   receiver.set("force", acceptance.is_forced ? "on" : "off");
   receiver.set("sharded", graph.is_on("features.shard") ? "on" : "off");

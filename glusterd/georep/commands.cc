@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <string>
 #include <string_view>
@@ -18,13 +17,6 @@ namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-
-/// The names become parts of file names and volfiles.
-bool consists_of_word_characters(std::string_view text, std::string_view others) {
-  return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.contains(c);
-  });
-}
 
 Outcome<GeorepTarget> georep_target_of(const Fields& fields) {
   GeorepTarget target;
@@ -50,29 +42,28 @@ Outcome<std::string> accept_georep(Services& services, const Fields& fields, Cha
                      command.value);
 }
 
-/// The first close_secondary() stops the workers before the volume is writable. The second moves
-/// what they have parked meanwhile.
+/// close_secondary() stops the workers before the volume is writable.
 Outcome<std::string> promote_georep(Services& services, const VolumeRecord& record,
                                     const ChangeGeorep& command) {
   TRY_VOID(services.cluster.preview(command));
-  const Outcome<std::int64_t> before = record.volume.status == VolumeStatus::started
-                                           ? close_secondary(services.settings, record)
-                                           : refuse("it is not started");
-  if (!before && !command.force)
+  const Outcome<Void> closed = record.volume.status == VolumeStatus::started
+                                   ? close_secondary(services.settings, record)
+                                   : refuse("it is not started");
+  if (!closed && !command.force)
     return refuse(fmt::format(
         "cannot write to volume {}: {}. Start it and its bricks, or use 'promote force'",
-        command.volume, before.error().text));
+        command.volume, closed.error().text));
   TRY_VOID(services.cluster.commit(command));
   services.georep.reconcile();
-  const Outcome<std::int64_t> after = before ? close_secondary(services.settings, record) : before;
-  std::string message =
-      fmt::format("Volume {} is writable, and no longer a secondary", command.volume);
-  if (!after)
-    message += "\nFiles that were being renamed may be left in /.georep/parked";
-  else if (const std::int64_t count = before.value_or(0) + *after; count > 0)
-    message += fmt::format(
-        "\nObjects that were being renamed or removed are in /georep-lost+found: {}", count);
-  return message;
+  const Outcome<std::string> found =
+      closed ? salvage_secondary(services.settings, record) : std::unexpected(closed.error());
+  return fmt::format(
+      "Volume {} is writable, and no longer a secondary{}", command.volume,
+      found
+          ? *found
+          : fmt::format("\nFiles that were being renamed or copied may be left in /.georep/parked, "
+                        "and those that /.georep/flags names may be partly updated: {}",
+                        found.error().text));
 }
 
 Outcome<std::string> configure_georep(Services& services, const Fields& fields,
@@ -99,17 +90,22 @@ Outcome<std::string> change_georep_session(Services& services, const Fields& fie
                                            const Volume& volume, ChangeGeorep command) {
   TRY(command.secondary, georep_target_of(fields));
   if (command.verb == "config") return configure_georep(services, fields, std::move(command));
+  const std::string url = GeorepSession{.secondary = command.secondary}.url();
   TRY(const ClusterState next, services.cluster.preview(command));
   if (command.verb == "start" && volume.status != VolumeStatus::started)
     return refuse(
         fmt::format("Volume {} needs to be started before geo-replication start", volume.name));
+  ProbedSecondary probed;
   if (command.verb == "create") {
     TRY_VOID(services.graph_check.check_change(volume, next.find(volume.name)->volume));
     if (!fields.boolean("no_verify").value_or(false)) {
-      TRY(command.secondary.id, probe_secondary(services.settings, volume, command.secondary));
+      TRY(probed, probe_secondary(services.settings, volume, command.secondary));
+      command.secondary.id = probed.id;
     }
   }
   TRY_VOID(services.cluster.commit(command));
+  if (command.verb == "create")
+    store_secondary_hosts(services.cluster, volume.name, url, probed.hosts);
   services.georep.reconcile();
   return std::string();
 }

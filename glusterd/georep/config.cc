@@ -2,13 +2,17 @@
 #include "glusterd/georep/config.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <ctime>
+#include <sstream>
 #include <string_view>
 
+#include "core/log.h"
+#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -24,6 +28,18 @@ constexpr std::string_view ignored_georep_settings =
     "secondary_gluster_command_dir secondary_gluster_log_level secondary_gluster_params "
     "secondary_log_level secondary_timeout special_sync_mode ssh_command ssh_options "
     "ssh_options_tar ssh_port sync_jobs sync_method tar_command use_meta_volume use_rsync_xattrs ";
+
+/// glusterd keeps this among the settings, which nodes of every version store. Users do not see it.
+constexpr const char* secondary_hosts_key = "secondary_hosts";
+
+/// The other site sends the text, so this omits what cannot be a host.
+std::vector<std::string> georep_hosts_in(const std::string& text) {
+  std::vector<std::string> hosts;
+  std::istringstream in(text);
+  for (std::string host; std::getline(in, host, ',');)
+    if (consists_of_word_characters(host, ".-_:")) hosts.push_back(host);
+  return hosts;
+}
 
 /// Another value would make the secondary differ from the primary.
 constexpr std::array<std::pair<std::string_view, bool>, 3> fixed_georep_settings = {
@@ -58,6 +74,7 @@ bool is_ignored_georep_config(const std::string& name) {
 
 std::map<std::string, std::string> georep_config(const GeorepSession& session) {
   std::map<std::string, std::string> all = session.config;
+  all.erase(secondary_hosts_key);
   all.try_emplace("log_level", "INFO");
   all["checkpoint"] = std::to_string(session.checkpoint_s);
   for (const auto& [name, value] : fixed_georep_settings)
@@ -87,6 +104,34 @@ Outcome<std::string> georep_config_value(const std::string& name, std::string ty
           "{} is always {}: the secondary is an exact copy. Take snapshots of it to keep old files",
           name, value));
   return typed;
+}
+
+bool consists_of_word_characters(std::string_view text, std::string_view others) {
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.contains(c);
+  });
+}
+
+std::vector<std::string> secondary_hosts(const GeorepSession& session) {
+  const auto stored = session.config.find(secondary_hosts_key);
+  return georep_hosts_in(stored == session.config.end() ? "" : stored->second);
+}
+
+void store_secondary_hosts(Cluster& cluster, const std::string& volume, const std::string& url,
+                           const std::string& reported) {
+  const VolumeRecord* const record = cluster.state().find(volume);
+  if (record == nullptr) return;
+  const auto session = std::ranges::find(record->georep.sessions, url, &GeorepSession::url);
+  const std::vector<std::string> hosts = georep_hosts_in(reported);
+  if (session == record->georep.sessions.end() || hosts == secondary_hosts(*session)) return;
+  const ChangeGeorep command{.volume = volume,
+                             .verb = "config",
+                             .secondary = session->secondary,
+                             .key = secondary_hosts_key,
+                             .value = fmt::format("{}", fmt::join(hosts, ","))};
+  if (!check_pool_version(cluster.state(), command)) return;  // until all nodes are upgraded
+  if (const Outcome<Change> stored = cluster.commit(command); !stored)
+    Log("management").warning("cannot store the hosts of {}: {}", url, stored.error().text);
 }
 
 }  // namespace ashlar::glusterd

@@ -4,9 +4,12 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "glusterd/state/command_error.h"
 #include "glusterd/state/georep.h"
+#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 
@@ -25,5 +28,16 @@ bool is_ignored_georep_config(const std::string& name);
 
 /// "2026-03-01 10:15:02" in the local time zone.
 std::string local_time_text(std::int64_t time_s);
+
+/// Whether the text has only letters, digits and `others`, and is not empty. Names with these
+/// characters can become parts of file names and volfiles.
+bool consists_of_word_characters(std::string_view text, std::string_view others);
+
+/// The hosts that run receivers of the session's secondary, as one of them has last reported.
+std::vector<std::string> secondary_hosts(const GeorepSession& session);
+/// Commits the hosts that a receiver has reported, separated by commas, if they are new to the
+/// session. A failure is only logged, because the worker reports the hosts again. Suspends.
+void store_secondary_hosts(Cluster& cluster, const std::string& volume, const std::string& url,
+                           const std::string& reported);
 
 }  // namespace ashlar::glusterd

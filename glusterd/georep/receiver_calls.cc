@@ -43,6 +43,15 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
   return std::move(answer.xdata);
 }
 
+/// Sends the request to a receiver that runs in this process.
+Outcome<Dict> call_own_receiver(const Settings& settings, const VolumeRecord& secondary,
+                                std::uint32_t request) {
+  Volfile volfile = georep_receiver_volfile(with_effective_options(secondary.volume),
+                                            secondary.georep.acceptance);
+  volfile.volumes.pop_back();  // protocol/server
+  return or_refuse(call_graph(settings, volfile, {.op = request}));
+}
+
 }  // namespace
 
 std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
@@ -55,8 +64,8 @@ std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
       target.host, target.volume);
 }
 
-Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
-                              const GeorepTarget& target) {
+Outcome<ProbedSecondary> probe_secondary(const Settings& settings, const Volume& primary,
+                                         const GeorepTarget& target) {
   Ipc request{.op = georep::ipc::probe};
   request.xdata.set_gfid(georep::keys::primary, primary.id);
   if (is_enabled(primary, "features.shard")) request.xdata.set_int(georep::keys::sharded, 1);
@@ -82,15 +91,29 @@ Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
     return refuse(std::string(*refusal));
   const std::optional<Gfid> id = Gfid::parse(reply->get_text(georep::keys::secondary).value_or(""));
   if (!id) return refuse("Unable to get remote volume uuid.");
-  return *id;
+  return ProbedSecondary{*id, std::string(reply->get_text(georep::keys::hosts).value_or(""))};
 }
 
-Outcome<std::int64_t> close_secondary(const Settings& settings, const VolumeRecord& secondary) {
-  Volfile volfile = georep_receiver_volfile(with_effective_options(secondary.volume),
-                                            secondary.georep.acceptance);
-  volfile.volumes.pop_back();  // protocol/server
-  TRY(const Dict reply, or_refuse(call_graph(settings, volfile, {.op = georep::ipc::promote})));
-  return reply.get_int(georep::keys::salvaged).value_or(0);
+Outcome<Void> close_secondary(const Settings& settings, const VolumeRecord& secondary) {
+  TRY_VOID(call_own_receiver(settings, secondary, georep::ipc::promote));
+  return Void{};
+}
+
+Outcome<std::string> salvage_secondary(const Settings& settings, const VolumeRecord& secondary) {
+  namespace keys = georep::keys;
+  TRY(const Dict reply, call_own_receiver(settings, secondary, georep::ipc::salvage));
+  const std::string_view directory = reply.get_text(keys::lost_and_found).value_or("");
+  const std::string list = fmt::format("{}/{}", directory, reply.get_text(keys::list).value_or(""));
+  std::string lines;
+  const auto add = [&](KeyName key, std::string_view text, std::string_view place) {
+    if (const std::int64_t count = reply.get_int(key).value_or(0); count > 0)
+      lines += fmt::format("\n{} {}: {}", text, place, count);
+  };
+  add(keys::salvaged, "Objects that were being renamed or removed are in", directory);
+  add(keys::incomplete, "New files and shards that may be incomplete are in", directory);
+  add(keys::changing, "Files that may be partly updated are listed in", list);
+  add(keys::skipped, "Objects that were not replicated completely are listed in", list);
+  return lines;
 }
 
 }  // namespace ashlar::glusterd

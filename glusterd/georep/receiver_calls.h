@@ -1,7 +1,6 @@
 // Requests that glusterd sends to a receiver. Each runs a short-lived graph in glusterd's process.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,13 +15,21 @@ namespace ashlar::glusterd {
 std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
                                                     std::string_view error);
 
-/// Connects to the secondary as a worker would, and returns the id of its volume. Suspends.
-/// errors  it cannot be reached, or would refuse this primary
-Outcome<Gfid> probe_secondary(const Settings& settings, const Volume& primary,
-                              const GeorepTarget& target);
+struct ProbedSecondary {
+  Gfid id;
+  std::string hosts;  ///< Of its receivers, separated by commas.
+};
 
-/// Makes all receivers of the volume refuse their workers, and moves the parked objects to
-/// /georep-lost+found. Returns their number. Suspends.
-Outcome<std::int64_t> close_secondary(const Settings& settings, const VolumeRecord& secondary);
+/// Connects to the secondary as a worker would. Suspends.
+/// errors  it cannot be reached, or would refuse this primary
+Outcome<ProbedSecondary> probe_secondary(const Settings& settings, const Volume& primary,
+                                         const GeorepTarget& target);
+
+/// Makes all receivers of the volume refuse their workers. Suspends.
+Outcome<Void> close_secondary(const Settings& settings, const VolumeRecord& secondary);
+
+/// After close_secondary(), moves what the worker has left unfinished to /georep-lost+found.
+/// Returns a line for each kind of finding, each of which begins with a newline. Suspends.
+Outcome<std::string> salvage_secondary(const Settings& settings, const VolumeRecord& secondary);
 
 }  // namespace ashlar::glusterd

@@ -49,9 +49,9 @@ Json georep_row(const Volume& volume, const GeorepSession& session,
   const auto on_node = std::ranges::find(volume.bricks, text_in(row, "node_uuid"),
                                          [](const Brick& brick) { return brick.node.text(); });
   const Brick& brick = on_node == volume.bricks.end() ? volume.bricks.front() : *on_node;
+  if (text_in(row, "secondary_node").empty()) row["secondary_node"] = session.secondary.host;
   row.update({{"volume", volume.name},
               {"secondary", session.url()},
-              {"secondary_node", session.secondary.host},
               {"session", fmt::format("{}:ssh://{}:{}", brick.node.text(), session.url(),
                                       session.secondary.id.text())},
               {"user", "root"},

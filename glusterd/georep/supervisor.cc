@@ -8,8 +8,11 @@
 #include <utility>
 
 #include "core/options.h"
+#include "glusterd/georep/config.h"
 #include "glusterd/services/process.h"
+#include "glusterd/state/json_text.h"
 #include "volfiles/georep_graph.h"
+#include "volfiles/georep_links.h"
 #include "volfiles/option_support.h"
 
 namespace ashlar::glusterd {
@@ -44,10 +47,12 @@ std::map<std::string, GeorepSupervisor::Wanted> GeorepSupervisor::wanted() const
       const auto level = session.config.find("log_level");
       std::string text = fmt::format("{}{}\n", log_level_comment,
                                      level == session.config.end() ? "INFO" : level->second);
-      text += print_volfile(georep_worker_volfile(
+      Volfile volfile = georep_worker_volfile(
           volume, session.secondary,
           generation == georep.generations.end() ? Gfid() : generation->second,
-          session.checkpoint_s));
+          session.checkpoint_s);
+      add_georep_links(volfile, secondary_hosts(session));
+      text += print_volfile(volfile);
       all[fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume)] =
           {std::move(text), name, session.url()};
     }
@@ -173,6 +178,10 @@ void GeorepSupervisor::supervise() {
   while (!is_closing_) {
     is_woken_ = false;
     reconcile();
+    for (const nlohmann::json& worker : workers())
+      if (const std::string hosts = text_in(worker, "secondary_hosts"); !hosts.empty())
+        store_secondary_hosts(cluster_, text_in(worker, "volume"), text_in(worker, "secondary"),
+                              hosts);
     // Nothing announces that the pool has elected a leader, so a node with sessions polls.
     const bool is_idle = std::ranges::all_of(cluster_.state().volumes, [](const auto& entry) {
       return entry.second.georep.sessions.empty() && !entry.second.georep.is_secondary();

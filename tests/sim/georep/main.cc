@@ -2,7 +2,9 @@
 //
 // Applications change the primary while the worker, the receiver and bricks are killed, disks lose
 // power, and the link is cut. Then the worker must catch up by itself, and what it reports as synced
-// must survive a power loss of the whole secondary. Half of the histories go on with a fail-back.
+// must survive a power loss of the whole secondary. It must also catch up while one brick of a
+// redundant site stays down. Half of the histories go on with a fail-back. In the end the secondary
+// is promoted at arbitrary moments, and must have whole files.
 // With ASHLAR_VERBOSE set, the faults and the logs go to the standard error output.
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -17,6 +19,7 @@
 #include "core/log.h"
 #include "protocol/georep.h"
 #include "tests/lib/places.h"
+#include "tests/sim/georep/publisher.h"
 #include "tests/sim/georep/simulated_site.h"
 #include "tests/sim/georep/tree.h"
 #include "tests/sim/streams.h"
@@ -32,8 +35,8 @@ class GeorepHistory {
       : lane_(lane), streams_(streams), network_(lane, streams.network) {
     const bool is_sharded = streams.options.one_in(4);
     for (const char* name : {"a", "b"}) {
-      const char* kinds[] = {"distribute", "2x3", "replica3", "disperse3"};
-      Shape shape = *std::ranges::find(shapes(), kinds[streams.options.below(4)], &Shape::name);
+      const char* kinds[] = {"distribute", "2x3", "replica3", "disperse3", "arbiter"};
+      Shape shape = *std::ranges::find(shapes(), kinds[streams.options.below(5)], &Shape::name);
       shape.is_sharded = is_sharded;
       primary_.swap(secondary_);
       secondary_ = std::make_unique<SimulatedSite>(name, shape, lane, network_, loader,
@@ -56,6 +59,7 @@ class GeorepHistory {
       work(15);
       outcome = replicate();
     }
+    if (outcome) outcome = with_session([this] { return check_promotions(); });
     if (!outcome)
       outcome.error().detail.insert(
           0, fmt::format("{} to {}{}: ", primary_->shape().name, secondary_->shape().name,
@@ -66,10 +70,13 @@ class GeorepHistory {
   }
 
  private:
-  Result<Void> replicate() {
+  /// Runs `body` while the secondary is read-only, and glusterd renews the worker's lease.
+  template <class Body>
+  Result<Void> with_session(Body body) {
+    secondary_->set_read_only(true);
     restart_receiver();
     restart_worker();
-    Nursery glusterd, faults;
+    Nursery glusterd;
     glusterd.spawn([this] {
       do {
         status();
@@ -78,18 +85,105 @@ class GeorepHistory {
         check(false, "the history goes on; the primary's locks are listed above");
       } while (this_fiber::sleep_for(1s) != Wake::canceled);
     });
-    for (int fault = 0; fault < 8; ++fault) {
-      faults.spawn([this] { strike(streams_.faults); });
-      work(15);
-      faults.join();
-    }
-    this_fiber::sleep_for(30s);  // for self-heal
-    Result<Void> outcome = converge();
-    if (outcome) outcome = check_durability();
+    Result<Void> outcome = body();
     glusterd.close();
-    if (worker_) primary_->kill(worker_name_, worker_);
+    stop_worker();
     if (receiver_) secondary_->kill(receiver_name_, receiver_);
+    secondary_->set_read_only(false);
     return outcome;
+  }
+
+  Result<Void> replicate() {
+    return with_session([this]() -> Result<Void> {
+      Nursery faults;
+      for (int fault = 0; fault < 8; ++fault) {
+        faults.spawn([this] { strike(streams_.faults); });
+        work(15);
+        faults.join();
+      }
+      this_fiber::sleep_for(30s);  // for self-heal
+      TRY_VOID(converge());
+      TRY_VOID(check_progress_without_a_brick(*secondary_));
+      TRY_VOID(check_progress_without_a_brick(*primary_));
+      return check_durability();
+    });
+  }
+
+  Result<Void> check_progress_without_a_brick(SimulatedSite& site) {
+    if (!site.shape().has_redundancy()) return Void{};
+    const std::size_t brick = streams_.faults.below(site.brick_count());
+    log_.info("brick {} of site {} stays down", brick, site.name());
+    Nursery fault;
+    fault.spawn([&] {
+      wait_for_an_arbitrary_moment(false);
+      site.kill_brick(brick);
+      if (&site == secondary_.get()) restart_receiver();  // it ran on the same node
+    });
+    work(25);
+    fault.join();
+    if (streams_.faults.one_in(2)) restart_worker();
+    Result<Void> outcome = converge();
+    if (!outcome)
+      outcome.error().detail.insert(0,
+                                    fmt::format("without brick {} of the {}, ", brick,
+                                                &site == primary_.get() ? "primary" : "secondary"));
+    site.start_brick(brick);
+    work(10);
+    this_fiber::sleep_for(30s);  // for self-heal
+    return outcome;
+  }
+
+  Result<Void> check_promotions() {
+    Publisher publisher(streams_.workload);
+    for (int promotion = 0; promotion <= 4; ++promotion) {
+      last_change_ = lane_.now();
+      Graph& client = primary_->client();
+      stop_worker();
+      TRY_VOID(publisher.publish_directory(client));
+      TRY_VOID(publisher.edit(client));
+      const bool is_slow = streams_.workload.one_in(2);
+      Result<Void> published = is_slow ? Void{} : publisher.publish_files(client, false);
+      restart_worker();
+      Nursery application;
+      if (is_slow) application.spawn([&] { published = publisher.publish_files(client, true); });
+      if (promotion > 0) wait_for_an_arbitrary_moment(is_slow);
+      const Result<Void> checked = promotion > 0 ? check_promotion(publisher) : Void{};
+      application.join();
+      TRY_VOID(published);
+      TRY_VOID(checked);
+      TRY_VOID(converge());
+    }
+    return Void{};
+  }
+
+  void wait_for_an_arbitrary_moment(bool may_skip_rounds) {
+    RandomStream& random = streams_.faults;
+    if (may_skip_rounds) this_fiber::sleep_for(Nanos(random.below(4'000'000'000)));
+    for (int i = 0; i < 5000 && status().get_int("entry") == 0 && status().get_int("data") == 0;
+         ++i)
+      this_fiber::sleep_for(1ms);
+    this_fiber::sleep_for(Nanos(random.below(std::uint64_t{1} << (23 + random.below(6)))));
+  }
+
+  /// The primary falls silent. Afterwards the secondary accepts it again, as with `accept force`.
+  Result<Void> check_promotion(const Publisher& publisher) {
+    log_.info("promotion");
+    stop_worker();
+    Xlator& receiver = *receiver_->find("receiver");
+    Call call{.pid = pids::gsyncd};
+    Ipc promote{.op = georep::ipc::promote}, salvage{.op = georep::ipc::salvage};
+    TRY_VOID(receiver.fop(call, promote));
+    TRY(const Ipc::Reply found, receiver.fop(call, salvage));
+    secondary_->renew_client();
+    Graph& client = secondary_->client();
+    Result<Void> outcome = publisher.check(client, found.xdata.get_int(georep::keys::salvaged) > 0);
+    if (outcome && found.xdata.get_int(georep::keys::changing) == 0)
+      outcome = Publisher::check_edited(client);
+    if (!outcome) return fail(Errno::io, {}, "after a promotion, " + describe(outcome.error()));
+    ++acceptance_;
+    restart_receiver();
+    restart_worker();
+    return Void{};
   }
 
   void work(int changes) {
@@ -192,10 +286,14 @@ class GeorepHistory {
     return Gfid::reserved(static_cast<std::uint8_t>(site.name()[0])).text();
   }
 
-  void restart_worker() {
+  void stop_worker() {
     network_.refuse("receiver@" + worker_name_, true);
     network_.cut("receiver@" + worker_name_);
     if (auto old = std::move(worker_)) primary_->kill(worker_name_, old);
+  }
+
+  void restart_worker() {
+    stop_worker();
     worker_name_ = "worker" + std::to_string(++processes_);
     GraphSpec spec = primary_->cluster_spec(worker_name_);
     spec.push_back({"link",
@@ -205,8 +303,11 @@ class GeorepHistory {
                      {"remote-subvolume", "receiver"},
                      {"ashlar.reconnect-wait", "0"}},
                     {}});
-    spec.push_back(
-        {"worker", "features/georep", {{"primary-id", id_of(*primary_)}}, {"vol-dht", "link"}});
+    spec.push_back({"worker",
+                    "features/georep",
+                    {{"primary-id", id_of(*primary_)},
+                     {"sharded", primary_->shape().is_sharded ? "on" : "off"}},
+                    {"vol-dht", "link"}});
     worker_ = primary_->start_graph(spec);
   }
 
@@ -217,7 +318,10 @@ class GeorepHistory {
     spec.push_back({"utime", "features/utime", {}, {"vol-dht"}});
     spec.push_back({"receiver",
                     "features/georep-receiver",
-                    {{"volume-id", id_of(*secondary_)}, {"acceptance", "1"}, {"force", "on"}},
+                    {{"volume-id", id_of(*secondary_)},
+                     {"acceptance", std::to_string(acceptance_)},
+                     {"force", "on"},
+                     {"sharded", secondary_->shape().is_sharded ? "on" : "off"}},
                     {"utime"}});
     for (std::size_t brick = 0; brick < secondary_->brick_count(); ++brick)
       spec.back().children.push_back(Volume::child(brick));
@@ -237,7 +341,7 @@ class GeorepHistory {
   std::unique_ptr<SimulatedSite> primary_, secondary_;
   std::unique_ptr<Graph> worker_, receiver_;
   std::string worker_name_, receiver_name_;
-  std::size_t processes_ = 0;
+  std::size_t processes_ = 0, acceptance_ = 1;
   Nanos last_change_{};
 };
 

@@ -1,5 +1,5 @@
 # Two volumes and a geo-replication session between them.
-georep_sim = executable('georep_sim', 'main.cc', 'simulated_site.cc', 'tree.cc',
+georep_sim = executable('georep_sim', 'main.cc', 'simulated_site.cc', 'tree.cc', 'publisher.cc',
   '../file_system.cc', '../tree_image.cc', '../volume.cc',
   cpp_args: is_optimized ? ['-O1'] : [], override_options: jumbo, link_whole: system_calls,
   dependencies: [rpc_dep, places_dep, gtest_dep, allocator_dep])

@@ -86,6 +86,13 @@ std::string SimulatedSite::dump_bricks() const {
   return dump.text();
 }
 
+void SimulatedSite::set_read_only(bool is_read_only) {
+  read_only_options_["read-only"] = is_read_only ? "on" : "off";
+  for (const auto& brick : bricks_)
+    check(brick->graph->find("read-only")->reconfigure(read_only_options_).has_value(),
+          "a brick accepts the option read-only");
+}
+
 void SimulatedSite::start_brick(std::size_t brick) {
   Brick& one = *bricks_[brick];
   if (one.graph) return;
@@ -98,6 +105,10 @@ void SimulatedSite::start_brick(std::size_t brick) {
                      {{"changelog", "on"}, {"changelog-brick", path}},
                      std::exchange(locks->children, {"journal"})};
   spec.insert(locks, std::move(journal));
+  const auto index = std::ranges::find(spec, "features/index", &XlatorSpec::type);
+  XlatorSpec read_only{"read-only", "features/read-only", read_only_options_,
+                       std::exchange(index->children, {"read-only"})};
+  spec.insert(index, std::move(read_only));
   OptionMap& server = spec.back().options;
   server["transport.sim.name"] = host(brick);
   server["auth.login./brick.allow"] = server["auth.login.trusted.password"] = "trusted";

@@ -36,6 +36,9 @@ class SimulatedSite {
   /// The statedumps of the running bricks, which list their locks.
   std::string dump_bricks() const;
 
+  /// As for a secondary, the bricks refuse the changes of all but internal callers.
+  void set_read_only(bool is_read_only);
+
   void start_brick(std::size_t brick);
   void kill_brick(std::size_t brick);
   /// Call it a while before cut_power().
@@ -65,6 +68,7 @@ class SimulatedSite {
   Volume volume_;
   std::vector<std::unique_ptr<Brick>> bricks_;
   std::unique_ptr<Graph> client_, healer_;
+  OptionMap read_only_options_;
 };
 
 }  // namespace ashlar::sim

@@ -8,17 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/georep/as_user.h"
+
 namespace ashlar::sim {
 namespace {
 
 constexpr std::uint32_t file_bytes_max = 300'000;
-
-template <class F>
-Result<typename F::Reply> send_as_user(Graph& client, F op) {
-  Call call{.pid = 100, .lk_owner = LkOwner::from_number(client.lane().random() | 1)};
-  if constexpr (NewEntry<F>) op.xdata.set_gfid(keys::gfid_req, client.lane().new_gfid());
-  return client.top().fop(call, op);
-}
 
 /// A name at a random depth, with its inode if it exists.
 Result<Loc> draw_name(Graph& client, RandomStream& random) {

@@ -1,4 +1,4 @@
-// Runs the items of the backlog: listings first, then names, then objects.
+// Runs the items of the backlog: listings first, then new names and objects, and removals last.
 #include "xlators/features/georep/backlog.h"
 
 #include <fmt/format.h>
@@ -6,6 +6,9 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+
+#include "xlators/features/georep/concurrently.h"
+#include "xlators/features/georep/shards.h"
 
 namespace ashlar::georep {
 namespace {
@@ -32,27 +35,36 @@ std::string_view failure_text(std::string_view error) {
   return error.empty() ? "the name keeps coming back on the secondary" : error;
 }
 
-/// Calls `work` for each key, with up to concurrent_items calls at a time. Suspends.
-template <class Key, class Work>
-void for_each_concurrently(const std::vector<Key>& keys, Work work) {
-  Nursery nursery;
-  std::size_t next = 0, running = std::min(concurrent_items, keys.size());
-  Condition ended;
-  for (std::size_t i = running; i > 0; --i)
-    nursery.spawn([&] {
-      while (next < keys.size() && !this_fiber::stopping()) work(keys[next++]);
-      --running;
-      ended.notify_all();
-    });
-  ended.wait_until([&] { return running == 0; });
-  nursery.close();  // passes on a cancellation
-}
-
 }  // namespace
+
+Backlog::Backlog(Site& primary, Site& secondary, bool is_sharded,
+                 std::function<Result<Void>()> may_proceed)
+    : primary_(primary),
+      secondary_(secondary),
+      may_proceed_(std::move(may_proceed)),
+      contents_(primary, secondary, names_, flags_, is_sharded, [this](const Gfid& gfid) {
+        const auto item = objects_.find(gfid);
+        return item != objects_.end() && !item->second.ranges.ends().empty();
+      }) {}
+
+Result<Void> Backlog::load(std::uint64_t round) {
+  TRY_VOID(names_.load());
+  TRY_VOID(flags_.load());
+  for (const Flag& flag : flags_.all()) {
+    if (flag.kind != Flag::Kind::skipped) continue;
+    TRY(const Site::Found object, secondary_.find(flag.object));
+    if (object && object->is_dir())
+      add_directory(flag.object, {.round = round});
+    else
+      add_object(flag.object, whole_file(), {.round = round});
+  }
+  return Void{};
+}
 
 template <class Key>
 Backlog::Item& Backlog::add(std::map<Key, Item>& items, const Key& key, Origin origin) {
   Item& item = items.try_emplace(key, Item{.origin = origin}).first->second;
+  if (std::exchange(item.is_skipped, false)) item.origin.round = origin.round;
   item.origin = {.round = std::min(item.origin.round, origin.round),
                  .is_scanned = item.origin.is_scanned && origin.is_scanned};
   item.has_news = true;
@@ -83,11 +95,11 @@ std::vector<Key> Backlog::due(const std::map<Key, Item>& items) {
 /// Returns whether any attempt has succeeded.
 template <class Key, class Work>
 bool Backlog::attempt(std::map<Key, Item>& items, const std::vector<Key>& keys, Work work) {
-  constexpr Nanos first = std::chrono::milliseconds(250), longest = std::chrono::seconds(16);
   const std::uint64_t before = finished_;
-  for_each_concurrently(keys, [&](const Key& key) {
+  for_each_concurrently(keys, concurrent_items, [&](const Key& key) {
     Item& item = items.at(key);
     item.has_news = false;
+    if (item.is_skipped) item.origin.round = round_.number;  // for the items that it leads to
     Result<Void> done = may_proceed_();
     if (done) done = work(key, item);
     if (done) {
@@ -98,40 +110,120 @@ bool Backlog::attempt(std::map<Key, Item>& items, const std::vector<Key>& keys, 
         items.erase(key);
       return;
     }
-    item.waits = done.error() == Errno::inprogress;
-    item.interval = std::clamp(2 * item.interval, first, longest);
-    item.due = Lane::current().now() + item.interval;
-    const std::string error = describe(done.error());
-    if (std::exchange(item.error, error) != error && !item.waits && done.error() != Errno::notconn)
-      log_.warning("cannot replicate {} yet: {}", label_of(key), error);
+    record_failure(item, done.error(), label_of(key));
   });
   return finished_ != before;
 }
 
-Result<bool> Backlog::work(std::int64_t unchanged_before_s) {
+void Backlog::record_failure(Item& item, const Error& error, const std::string& label) {
+  constexpr Nanos first = std::chrono::milliseconds(250), longest = std::chrono::seconds(16),
+                  longest_if_skipped = std::chrono::minutes(5);
+  item.waits = error == Errno::inprogress;
+  if (!item.waits) {
+    // One such error proves nothing: a file has too many links until its old name is removed.
+    item.is_skipped |= exceeds_limit(error) && item.exceeded_limit;
+    item.exceeded_limit = exceeds_limit(error);
+    item.interval =
+        std::clamp(2 * item.interval, first, item.is_skipped ? longest_if_skipped : longest);
+    item.due = Lane::current().now() + item.interval;
+  }
+  const std::string text = describe(error);
+  if (std::exchange(item.error, text) != text && !item.waits && error != Errno::notconn)
+    log_.warning("cannot replicate {} yet: {}", label, text);
+}
+
+Result<bool> Backlog::work(const Round& round) {
   const std::uint64_t before = finished_;
+  round_ = round;
+  names_.begin_round();
+  contents_.begin_round(round.is_caught_up);
   attempt(directories_, due(directories_), [this](const Gfid& gfid, const Item& item) {
     return compare_listings(gfid, item.origin);
   });
-  std::size_t displaced = 0;
-  const auto name_work = [&](const Name& name, const Item& item) {
-    return make_name_equal(name, item.origin, displaced);
-  };
-  for (std::vector<Name> names = due(dirty_names_); !names.empty();) {
-    const std::size_t displaced_before = displaced;
-    if (!attempt(dirty_names_, names, name_work) && displaced == displaced_before) break;
-    std::erase_if(names, [&](const Name& name) {
-      const auto item = dirty_names_.find(name);
-      return item == dirty_names_.end() || !item->second.waits;
-    });
+  // A sharded file works on the names of its shards, so their own items must not run meanwhile.
+  std::vector<Name> of_shards, others;
+  for (Name& name : due(dirty_names_)) {
+    const bool is_of_shard =
+        name.parent == shards::directory_gfid || name == Name{Gfid::root(), shards::directory_name};
+    (is_of_shard ? of_shards : others).push_back(std::move(name));
   }
-  attempt(objects_, due(objects_), [&](const Gfid& gfid, const Item& item) {
-    return make_object_equal(gfid, item, unchanged_before_s);
-  });
+  work_on_names(std::move(of_shards), Scope::additions);
+  work_on_names(std::move(others), Scope::additions);
+  work_on_objects();
+  if (!waiting_names(Scope::removals).empty()) {
+    for (const Scope scope : {Scope::directories, Scope::removals})
+      work_on_names(waiting_names(scope), scope);
+    work_on_objects();
+  }
+  TRY_VOID(update_flags());
   if (finished_ == before) return false;
   // This also commits the changes of symbolic links and special files, which have no fsync.
   TRY_VOID(secondary_.sync(directory_of(parking_gfid)));
   return true;
+}
+
+std::vector<Name> Backlog::waiting_names(Scope scope) const {
+  std::vector<Name> names;
+  for (const auto& [name, item] : dirty_names_)
+    if (item.waits && item.scope <= scope) names.push_back(name);
+  return names;
+}
+
+/// Repeats the names that wait for others, as long as that helps.
+void Backlog::work_on_names(std::vector<Name> names, Scope scope) {
+  std::size_t displaced = 0;
+  const auto work = [&](const Name& name, Item& item) {
+    return make_name_equal(name, item, scope, displaced);
+  };
+  while (!names.empty()) {
+    const std::size_t displaced_before = displaced;
+    if (!attempt(dirty_names_, names, work) && displaced == displaced_before) break;
+    std::erase_if(names, [&](const Name& name) {
+      const auto item = dirty_names_.find(name);
+      return item == dirty_names_.end() || !item->second.waits || item->second.scope > scope;
+    });
+  }
+}
+
+/// A sharded file gets its size and mtime after its shards have their data.
+void Backlog::work_on_objects() {
+  std::vector<Gfid> gfids = due(objects_);
+  for (const bool are_shards_done : {false, true}) {
+    attempt(objects_, gfids, [&](const Gfid& gfid, Item& item) {
+      return make_object_equal(gfid, item, are_shards_done);
+    });
+    std::erase_if(gfids, [&](const Gfid& gfid) {
+      const auto item = objects_.find(gfid);
+      return item == objects_.end() || !item->second.waits;
+    });
+  }
+}
+
+/// Flags the skipped items, and clears the flags of the objects that are equal again.
+Result<Void> Backlog::update_flags() {
+  std::set<Gfid> skipped;
+  for (const auto& [name, item] : dirty_names_)
+    if (item.is_skipped) skipped.insert(name.parent);
+  for (const auto& [gfid, item] : objects_)
+    if (item.is_skipped) skipped.insert(gfid);
+  for (const Gfid& gfid : skipped) TRY_VOID(flags_.set({gfid, Flag::Kind::skipped}));
+  if (!round_.is_caught_up) return Void{};
+  std::vector<Flag> obsolete;
+  for (const Flag& flag : flags_.all()) {
+    const auto name = dirty_names_.lower_bound({flag.object, ""});
+    const auto object = objects_.find(flag.object);
+    const bool has_items = object != objects_.end() || directories_.contains(flag.object) ||
+                           (name != dirty_names_.end() && name->first.parent == flag.object);
+    const bool has_current_data = object != objects_.end() && object->second.is_skipped &&
+                                  object->second.ranges.ends().empty();
+    if (!has_items || (flag.kind == Flag::Kind::changing && has_current_data))
+      obsolete.push_back(flag);
+  }
+  Result<Void> outcome = Void{};
+  for_each_concurrently(obsolete, concurrent_items, [&](const Flag& flag) {
+    if (Result<Void> cleared = flags_.clear(flag); !cleared) outcome = std::move(cleared);
+  });
+  return outcome;
 }
 
 Result<Void> Backlog::compare_listings(const Gfid& directory, Origin origin) {
@@ -148,37 +240,38 @@ Result<Void> Backlog::compare_listings(const Gfid& directory, Origin origin) {
   return Void{};
 }
 
-Result<Void> Backlog::make_name_equal(const Name& name, Origin origin, std::size_t& displaced) {
+Result<Void> Backlog::make_name_equal(const Name& name, Item& item, Scope scope,
+                                      std::size_t& displaced) {
+  const Origin origin = item.origin;
   Names::Effects effects;
-  Result<Void> done = names_.make_equal(name, effects);
+  Result<Void> done = contents_.make_name_equal(name, scope, effects);
+  item.scope = effects.scope;
+  for (const Gfid& gfid : effects.created) add_object(gfid, {}, origin);
+  if (effects.scope > scope) return done;
   add_object(name.parent, {}, origin);  // for its times and its sync
-  for (const Gfid& gfid : effects.created) add_object(gfid, whole_file(), {.round = origin.round});
   // An earlier worker may have died after it created the object.
-  if (!effects.object.is_null() && !origin.is_scanned) add_object(effects.object, {}, origin);
+  if (effects.wanted && (!origin.is_scanned || !effects.was_equal()))
+    add_object(effects.wanted->gfid, {}, origin);
   if (effects.has_displaced) ++displaced;
   // A lookup can miss a name while its directory is being renamed, so the next round looks again.
-  if (effects.has_displaced && effects.object.is_null()) add_name(name, origin);
+  if (effects.has_displaced && !effects.wanted) add_name(name, origin);
   return done;
 }
 
-Result<Void> Backlog::make_object_equal(const Gfid& gfid, Item item,
-                                        std::int64_t unchanged_before_s) {
-  TRY(const Site::Found source, primary_.find(gfid));
-  if (!source) return Void{};
-  TRY(Site::Found target, secondary_.find(gfid));
-  if (!target && source->is_dir()) return Void{};  // it gets its attributes with its name
-  if (!target) {
-    std::vector<Gfid> created;  // all its data is copied, because the target is empty
-    TRY(target, names_.provide(*source, created));
-  }
-  if (item.origin.is_scanned && source->size == target->size && source->mtime == target->mtime &&
-      std::max(source->ctime.sec, target->ctime.sec) < unchanged_before_s)
-    item.ranges = {};
-  return copier_.copy(*source, *target, std::move(item.ranges));
+Result<Void> Backlog::make_object_equal(const Gfid& gfid, Item& item, bool are_shards_done) {
+  TRY(const Copied copied,
+      contents_.make_equal(
+          {.gfid = gfid,
+           .ranges = item.ranges,
+           .unchanged_before_s = item.origin.is_scanned ? round_.unchanged_before_s : 0,
+           .are_shards_done = are_shards_done}));
+  if (!copied.omission) return Void{};
+  item.ranges = {};
+  return std::unexpected(*copied.omission);
 }
 
 void Backlog::clean_parking(std::uint64_t round) {
-  for_each_concurrently(names_.due(Lane::current().now()), [&](const Gfid& gfid) {
+  for_each_concurrently(names_.due(Lane::current().now()), concurrent_items, [&](const Gfid& gfid) {
     if (!may_proceed_()) return;
     const Result<std::vector<Name>> inside = names_.discard_if_obsolete(gfid);
     parking_errors_.erase(gfid);
@@ -205,9 +298,13 @@ void Backlog::count_caught_up_round() {
 
 std::set<std::uint64_t> Backlog::open_rounds() const {
   std::set<std::uint64_t> rounds;
-  for (const auto& entry : dirty_names_) rounds.insert(entry.second.origin.round);
-  for (const auto* items : {&objects_, &directories_})
-    for (const auto& entry : *items) rounds.insert(entry.second.origin.round);
+  const auto add_rounds = [&](const auto& items) {
+    for (const auto& [key, item] : items)
+      if (!item.is_skipped) rounds.insert(item.origin.round);
+  };
+  add_rounds(directories_);
+  add_rounds(dirty_names_);
+  add_rounds(objects_);
   return rounds;
 }
 
@@ -221,16 +318,20 @@ Backlog::Summary Backlog::summary() const {
   Summary out{.names = dirty_names_.size() + directories_.size(),
               .parked = names_.parked_count(),
               .finished = finished_,
-              .bytes_sent = copier_.bytes_sent(),
+              .bytes_sent = contents_.bytes_sent(),
               .errors = {}};
   const auto add_failure = [&](const auto& key, std::string_view error) {
     if (++out.failures <= listed_errors_max)
       out.errors.push_back(fmt::format("{}: {}", label_of(key), error));
   };
   const auto count_failures = [&](const auto& items) {
-    for (const auto& [key, item] : items)
-      if (item.is_stuck() || (!item.error.empty() && !item.waits))
+    for (const auto& [key, item] : items) {
+      out.skipped += item.is_skipped ? 1 : 0;
+      if (item.is_skipped)
+        add_failure(key, "skipped: " + item.error);
+      else if (item.is_stuck() || (!item.error.empty() && !item.waits))
         add_failure(key, failure_text(item.error));
+    }
   };
   count_failures(directories_);
   count_failures(dirty_names_);

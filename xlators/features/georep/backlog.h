@@ -9,8 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "xlators/features/georep/copier.h"
+#include "xlators/features/georep/flags.h"
 #include "xlators/features/georep/names.h"
+#include "xlators/features/georep/objects.h"
 #include "xlators/features/georep/site.h"
 
 namespace ashlar::georep {
@@ -24,11 +25,12 @@ struct Origin {
 class Backlog {
  public:
   /// may_proceed  is asked before each item; an error leaves the remaining items in the backlog
-  Backlog(Site& primary, Site& secondary, std::function<Result<Void>()> may_proceed)
-      : primary_(primary), secondary_(secondary), may_proceed_(std::move(may_proceed)) {}
+  Backlog(Site& primary, Site& secondary, bool is_sharded,
+          std::function<Result<Void>()> may_proceed);
 
-  /// Suspends.
-  Result<Void> load() { return names_.load(); }
+  /// Reads what earlier workers have left on the secondary. The items that they have skipped become
+  /// items of `round`. Suspends.
+  Result<Void> load(std::uint64_t round);
 
   void add_name(const Name& name, Origin origin);
   /// The attributes and xattrs of the object, and its data in `ranges`.
@@ -36,24 +38,30 @@ class Backlog {
   /// All names that the directory has on either site.
   void add_directory(const Gfid& gfid, Origin origin);
 
+  struct Round {
+    std::uint64_t number = 0;
+    bool is_caught_up = false;  ///< It has read all journals to their ends.
+    /// The data of a scanned file is taken to be equal if size and mtime are, and both ctimes are
+    /// earlier than this.
+    std::int64_t unchanged_before_s = 0;
+  };
   /// Works on all items that are due, and syncs what it changes. Returns whether it has finished
   /// any. Suspends.
-  /// unchanged_before_s  the data of a scanned file is taken to be equal if size and mtime are, and
-  ///                     both ctimes are earlier than this
   /// errors  the secondary could not sync, so finished items may be lost
-  Result<bool> work(std::int64_t unchanged_before_s);
+  Result<bool> work(const Round& round);
   /// Removes obsolete parked objects. That can add names of `round`. Suspends.
   void clean_parking(std::uint64_t round);
   /// Called after a round that has read all journals to their ends. A name that outlasts several
   /// such rounds counts as failed, because no record can be expected that lets it finish.
   void count_caught_up_round();
 
-  /// The rounds that have unfinished items.
+  /// The rounds that have unfinished items, other than skipped ones.
   std::set<std::uint64_t> open_rounds() const;
   /// Whether there are items that work() has not tried yet.
   bool has_new_items() const;
   struct Summary {
     std::uint64_t names = 0, data = 0, attributes = 0, failures = 0, parked = 0;
+    std::uint64_t skipped = 0;  ///< Among the failures.
     std::uint64_t finished = 0, bytes_sent = 0;
     std::vector<std::string> errors;  ///< Of the first few failures.
   };
@@ -63,8 +71,12 @@ class Backlog {
   struct Item {
     Origin origin;
     Ranges ranges = {};
-    bool has_news = true;  ///< It was added again since the last attempt began.
-    bool waits = false;    ///< For another name, which is no failure.
+    bool has_news = true;            ///< It was added again since the last attempt began.
+    bool waits = false;              ///< For another name, which is no failure.
+    Scope scope = Scope::additions;  ///< What the last attempt on a name has needed.
+    bool exceeded_limit = false;     ///< In the last attempt.
+    /// It has exceeded a limit twice in a row. A flag keeps it instead of the stored position.
+    bool is_skipped = false;
     std::string error = {};
     Nanos due{}, interval{};
     int caught_up_rounds = 0;
@@ -78,15 +90,22 @@ class Backlog {
   template <class Key>
   static std::vector<Key> due(const std::map<Key, Item>& items);
   Result<Void> compare_listings(const Gfid& directory, Origin origin);
-  Result<Void> make_name_equal(const Name& name, Origin origin, std::size_t& displaced);
-  Result<Void> make_object_equal(const Gfid& gfid, Item item, std::int64_t unchanged_before_s);
+  void record_failure(Item& item, const Error& error, const std::string& label);
+  void work_on_names(std::vector<Name> names, Scope scope);
+  std::vector<Name> waiting_names(Scope scope) const;
+  Result<Void> make_name_equal(const Name& name, Item& item, Scope scope, std::size_t& displaced);
+  void work_on_objects();
+  Result<Void> make_object_equal(const Gfid& gfid, Item& item, bool are_shards_done);
+  Result<Void> update_flags();
 
   Site& primary_;
   Site& secondary_;
   const std::function<Result<Void>()> may_proceed_;
   const Log log_{"georep"};
   Names names_{primary_, secondary_};
-  Copier copier_{primary_, secondary_};
+  Flags flags_{secondary_};
+  Objects contents_;
+  Round round_;
   std::map<Name, Item> dirty_names_;
   std::map<Gfid, Item> objects_, directories_;
   std::map<Gfid, std::string> parking_errors_;

@@ -2,6 +2,7 @@
 #include "xlators/features/georep/copier.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <string>
@@ -49,43 +50,41 @@ bool has_same_attributes(const Iatt& a, const Iatt& b) {
 
 }  // namespace
 
-bool is_copied_xattr(std::string_view name) {
-  if (name.starts_with("user.") || name.starts_with("system.posix_acl_") ||
-      name.starts_with("trusted.glusterfs.shard.") || name == "trusted.glusterfs.selinux")
-    return true;
-  if (name.starts_with("security.")) return name != "security.selinux";  // the brick's own label
-  constexpr std::string_view internal[] = {
-      "trusted.glusterfs.", "trusted.afr",     "trusted.ec.",      "trusted.gfid",
-      "trusted.pgfid.",     "trusted.ashlar.", "trusted.bit-rot.", "trusted.SGI_"};
-  return name.starts_with("trusted.") && !name.contains(".stripe-") &&
-         std::ranges::none_of(internal,
-                              [&](std::string_view one) { return name.starts_with(one); });
+bool exceeds_limit(const Error& error) {
+  return error == Errno::toobig || error == Errno::range || error == Errno::fbig ||
+         error == Errno::mlink || error == Errno::nametoolong;
 }
 
-Result<Void> Copier::copy(const Iatt& source, const Iatt& target, Ranges ranges) {
-  if (source.type() != target.type())
+Result<Copied> Copier::copy(const Source& source, const Iatt& target, Ranges ranges,
+                            const BeforeWrite& before_write) {
+  const Iatt& stat = source.stat;
+  if (stat.type() != target.type())
     return fail(Errno::inval, "georep",
                 "the secondary has an object of another type with this gfid");
-  bool is_changed = !has_same_attributes(source, target);
-  if (source.is_regular()) {
-    if (target.size < source.size) ranges.add(target.size, source.size);
-    is_changed = is_changed || !ranges.ends().empty() || source.size != target.size;
-    TRY_VOID(copy_data(source, target, ranges));
+  bool is_changed = !has_same_attributes(stat, target);
+  if (stat.is_regular()) {
+    if (target.size < stat.size) ranges.add(target.size, stat.size);
+    is_changed = is_changed || !ranges.ends().empty() || stat.size != target.size;
+    const Files files{.source = source.file,
+                      .target = secondary_.fd(target, O_RDWR),
+                      .target_bytes = std::min(target.size, stat.size),
+                      .before_write = before_write};
+    TRY_VOID(copy_data(files, stat, target, ranges));
   }
   using namespace setattr_valid;
   if (is_changed)
-    TRY_VOID(secondary_.send(Setattr{.loc = secondary_.loc(target),
-                                     .stbuf = source,
-                                     .valid = mode | uid | gid | atime | mtime}));
-  TRY_VOID(copy_xattrs(source));  // last, because a write or a chown removes file capabilities
+    TRY_VOID(secondary_.send(Setattr{
+        .loc = secondary_.loc(target), .stbuf = stat, .valid = mode | uid | gid | atime | mtime}));
+  // The xattrs come last, because a write or a chown removes file capabilities.
+  TRY(Copied copied, copy_xattrs(source));
   // An object that looks equal may have been changed by a worker that died before its sync.
-  return source.is_regular() || source.is_dir() ? secondary_.sync(target) : Void{};
+  if (stat.is_regular() || stat.is_dir()) TRY_VOID(secondary_.sync(target));
+  return copied;
 }
 
-Result<Void> Copier::copy_data(const Iatt& source, const Iatt& target, const Ranges& ranges) {
-  const Files files{.source = primary_.fd(source, O_RDONLY),
-                    .target = secondary_.fd(target, O_RDWR),
-                    .target_bytes = std::min(target.size, source.size)};
+Result<Void> Copier::copy_data(const Files& files, const Iatt& source, const Iatt& target,
+                               const Ranges& ranges) {
+  if (target.size != source.size) TRY_VOID(files.before_write());
   const Ftruncate resize{.fd = files.target, .offset = source.size};
   if (target.size > source.size) TRY_VOID(secondary_.send(resize));
   bool ends_with_data = false;
@@ -127,6 +126,7 @@ Result<bool> Copier::copy_window(const Files& files, std::uint64_t offset, std::
     digests = *found;
   }
   const std::vector<Extent> extents = differing_extents(data, digests);
+  if (!extents.empty()) TRY_VOID(files.before_write());
   const auto send = [&](const Extent& extent) -> Result<Void> {
     const std::size_t bytes = extent.end - extent.begin;
     if (extent.is_hole) {
@@ -155,27 +155,43 @@ std::uint64_t Copier::skip_holes(const Files& files, std::uint64_t offset) {
   return std::min(ours, next_data(secondary_, files.target));
 }
 
-Result<Void> Copier::copy_xattrs(const Iatt& object) {
-  const auto list = [&](Site& site) -> Result<Dict> {
-    Result<Getxattr::Reply> reply = site.send(Getxattr{.loc = site.loc(object)});
-    if (reply) return std::move(reply->dict);
-    if (reply.error() == Errno::nodata) return Dict();
-    return std::unexpected(std::move(reply).error());
-  };
-  TRY(const Dict wanted, list(primary_));
-  TRY(const Dict present, list(secondary_));
-  for (const auto& [key, value] : present)
-    if (is_copied_xattr(key.text()) && !wanted.contains(key.text()))
-      TRY_VOID(secondary_.send(
-          Removexattr{.loc = secondary_.loc(object), .name_ = std::string(key.text())}));
-  Setxattr set{.loc = secondary_.loc(object)};
-  for (const auto& [key, value] : wanted) {
-    const DictValue* theirs = present.find(key.text());
+Result<Copied> Copier::copy_xattrs(const Source& source) {
+  const Xattrs& wanted = source.xattrs;
+  const Loc loc = secondary_.loc(source.stat);
+  TRY(const Xattrs present, Xattrs::read(secondary_, source.stat));
+  for (const auto& [key, value] : present.values)
+    if (is_copied_xattr(key.text()) && !wanted.values.contains(key.text()) &&
+        (wanted.is_complete || is_essential_xattr(key.text())))
+      TRY_VOID(secondary_.send(Removexattr{.loc = loc, .name_ = std::string(key.text())}));
+  Dict essential, others;
+  for (const auto& [key, value] : wanted.values) {
+    const DictValue* theirs = present.values.find(key.text());
     if (is_copied_xattr(key.text()) && (!theirs || on_disk(*theirs) != on_disk(value)))
-      set.dict.set(key, value);
+      (is_essential_xattr(key.text()) ? essential : others).set(key, value);
   }
-  if (!set.dict.empty()) TRY_VOID(secondary_.send(std::move(set)));
-  return Void{};
+  TRY_VOID(set_xattrs(loc, essential));
+  const Result<Void> set = set_xattrs(loc, others);
+  if (!set && !exceeds_limit(set.error())) return std::unexpected(set.error());
+  if (!set) return Copied{.omission = set.error()};
+  if (wanted.is_complete && present.is_complete) return Copied{};
+  return Copied{
+      .omission = Error(Errno::toobig, "georep",
+                        fmt::format("its xattrs are not copied, because it has more of them on the "
+                                    "{} than can be listed; remove some, or copy the file",
+                                    wanted.is_complete ? "secondary" : "primary"))};
+}
+
+/// File systems report the limit on the xattrs of one object with various errors.
+/// errors  toobig: they do not fit
+Result<Void> Copier::set_xattrs(const Loc& loc, const Dict& xattrs) {
+  if (xattrs.empty()) return Void{};
+  const Result<Setxattr::Reply> set = secondary_.send(Setxattr{.loc = loc, .dict = xattrs});
+  if (set) return Void{};
+  const Error& error = set.error();
+  if (!exceeds_limit(error) && error != Errno::nospc && error != Errno::opnotsupp &&
+      error != Errno::inval)
+    return std::unexpected(error);
+  return fail(Errno::toobig, "georep", "the secondary cannot store its xattrs: " + describe(error));
 }
 
 }  // namespace ashlar::georep

@@ -2,23 +2,33 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
+#include <functional>
+#include <optional>
 
 #include "xlators/features/georep/site.h"
+#include "xlators/features/georep/source.h"
 
 namespace ashlar::georep {
 
-/// False for the xattrs that describe how one volume stores the object.
-bool is_copied_xattr(std::string_view name);
+/// Whether the object or the name itself is too large for a volume, so that waiting does not help.
+bool exceeds_limit(const Error& error);
+
+struct Copied {
+  std::optional<Error> omission = {};  ///< Why some xattrs are missing. All else is copied.
+};
 
 class Copier {
  public:
+  using BeforeWrite = std::function<Result<Void>()>;
+
   Copier(Site& primary, Site& secondary) : primary_(primary), secondary_(secondary) {}
 
   /// Copies the chunks in `ranges` that differ, then the size, attributes and xattrs, and syncs the
   /// object. Suspends.
-  /// source, target  the attributes on both sites, which were read after the changes in `ranges`
-  Result<Void> copy(const Iatt& source, const Iatt& target, Ranges ranges);
+  /// source, target  the object on both sites, as it was after the changes in `ranges`
+  /// before_write    is called before each change of the data or the size
+  Result<Copied> copy(const Source& source, const Iatt& target, Ranges ranges,
+                      const BeforeWrite& before_write);
 
   std::uint64_t bytes_sent() const { return bytes_sent_; }
 
@@ -26,11 +36,14 @@ class Copier {
   struct Files {
     FdPtr source, target;
     std::uint64_t target_bytes = 0;
+    const BeforeWrite& before_write;
   };
-  Result<Void> copy_data(const Iatt& source, const Iatt& target, const Ranges& ranges);
+  Result<Void> copy_data(const Files& files, const Iatt& source, const Iatt& target,
+                         const Ranges& ranges);
   Result<bool> copy_window(const Files& files, std::uint64_t offset, std::size_t size);
   std::uint64_t skip_holes(const Files& files, std::uint64_t offset);
-  Result<Void> copy_xattrs(const Iatt& object);
+  Result<Copied> copy_xattrs(const Source& source);
+  Result<Void> set_xattrs(const Loc& loc, const Dict& xattrs);
 
   Site& primary_;
   Site& secondary_;

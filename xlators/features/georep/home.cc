@@ -10,11 +10,7 @@ namespace ashlar::georep {
 namespace {
 
 constexpr std::size_t state_bytes_max = std::size_t{1} << 20;
-
-/// The bit keeps it apart from the fixed gfids.
-Iatt new_own_file() {
-  return {.gfid = own_gfid(Lane::current().random() | std::uint64_t{1} << 63), .mode = S_IFREG};
-}
+constexpr const char* token_name = "receiver";
 
 Name promotion_marker(const std::string& acceptance) {
   return {home_gfid, "promoted-" + acceptance};
@@ -52,39 +48,40 @@ Result<std::optional<Home::State>> Home::load() {
                .progress = text.substr(end + 1)};
 }
 
-Result<Void> Home::store(const State& state) {
-  const Name temporary{home_gfid, "state.new"};
+Result<Gfid> Home::replace(const std::string& name, std::string_view text) {
+  const Name temporary{home_gfid, name + ".new"};
   TRY(const Site::Found left, site_.find(temporary));
   if (left) TRY_VOID(site_.remove(*left, temporary));
-  const Iatt file = new_own_file();
-  TRY_VOID(site_.create(temporary, file));
-  TRY_VOID(site_.write(
-      site_.fd(file, O_RDWR), 0,
-      fmt::format("{} {}\n{}", state.primary.text(), state.acceptance, state.progress)));
+  TRY(const Iatt file, site_.create(temporary, new_own_file()));
+  TRY_VOID(site_.write(site_.fd(file, O_RDWR), 0, text));
   TRY_VOID(site_.sync(file));
-  return site_.rename(file, temporary, {home_gfid, "state"});
+  TRY_VOID(site_.rename(file, temporary, {home_gfid, name}));
+  return file.gfid;
 }
+
+Result<Void> Home::store(const State& state) {
+  TRY_VOID(replace(
+      "state", fmt::format("{} {}\n{}", state.primary.text(), state.acceptance, state.progress)));
+  return Void{};
+}
+
+Result<Gfid> Home::receiver_token() {
+  TRY(const Site::Found file, site_.find(Name{home_gfid, token_name}));
+  return file ? file->gfid : Gfid::null();
+}
+
+Result<Gfid> Home::replace_receiver_token() { return replace(token_name, ""); }
 
 Result<bool> Home::is_promoted(const std::string& acceptance) {
   TRY(const Site::Found marker, site_.find(promotion_marker(acceptance)));
   return marker.has_value();
 }
 
-Result<std::uint64_t> Home::promote(const std::string& acceptance) {
+Result<Void> Home::promote(const std::string& acceptance) {
   TRY_VOID(site_.find(Gfid::root()));
   TRY_VOID(create());
   TRY_VOID(provide(promotion_marker(acceptance), new_own_file()));
-  TRY(const Site::Listing parked, site_.list(parking_gfid));
-  if (parked.empty()) return 0;
-  TRY(const Iatt found,
-      provide({Gfid::root(), "georep-lost+found"}, directory_of(Lane::current().new_gfid())));
-  for (const auto& entry : parked) {
-    TRY(const Site::Found object, site_.find(Name{parking_gfid, entry.first}));
-    if (object)
-      TRY_VOID(site_.rename(*object, {parking_gfid, entry.first}, {found.gfid, entry.first}));
-  }
-  TRY_VOID(site_.sync(found));
-  return parked.size();
+  return Void{};
 }
 
 }  // namespace ashlar::georep

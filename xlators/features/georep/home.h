@@ -1,9 +1,9 @@
 // Home: the directory /.georep of a secondary, with the session's state and the parked objects.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "xlators/features/georep/site.h"
 
@@ -27,13 +27,18 @@ class Home {
   /// Replaces the state atomically. After a power loss, an earlier state may be back.
   Result<Void> store(const State& state);
 
-  /// Ends the acceptance for all receivers, and moves the parked objects to /georep-lost+found.
-  /// Returns their number.
-  Result<std::uint64_t> promote(const std::string& acceptance);
+  /// Identifies the one receiver that may serve a worker; null if none has yet.
+  Result<Gfid> receiver_token();
+  /// Returns a new token, which makes that of any other receiver invalid.
+  Result<Gfid> replace_receiver_token();
+
+  /// Ends the acceptance for all receivers.
+  Result<Void> promote(const std::string& acceptance);
   Result<bool> is_promoted(const std::string& acceptance);
 
  private:
   Result<Iatt> provide(const Name& name, const Iatt& like);
+  Result<Gfid> replace(const std::string& name, std::string_view text);
 
   Site& site_;
 };

@@ -2,18 +2,29 @@
 #include "xlators/features/georep/names.h"
 
 #include <algorithm>
-#include <climits>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 namespace ashlar::georep {
 namespace {
 
-Name parking_name(const Gfid& gfid) { return {parking_gfid, gfid.text()}; }
+std::unexpected<Error> postponed(std::string reason) {
+  return fail(Errno::inprogress, "georep", std::move(reason));
+}
+
+Scope scope_of(const Site::Found& wanted, const Site::Found& present) {
+  if (!present) return Scope::additions;
+  if (!wanted) return Scope::removals;
+  return wanted->is_dir() || present->is_dir() ? Scope::directories : Scope::additions;
+}
 
 }  // namespace
 
-/// Serializes the changes to the names of one object. A fiber holds one such lock at a time.
+/// Serializes the changes to the names of one object. Only the holder of a sharded file's lock
+/// waits for further locks, namely those of the shards and their directory.
 class Names::ObjectLock {
  public:
   ObjectLock(Names& names, const Gfid& gfid) : names_(names), gfid_(gfid) {
@@ -34,18 +45,58 @@ class Names::ObjectLock {
 
 Result<Void> Names::load() {
   TRY(const Site::Listing listing, secondary_.list(parking_gfid));
-  for (const auto& entry : listing)
-    if (const std::optional<Gfid> gfid = Gfid::parse(entry.first)) parked_[*gfid] = {};
+  for (const auto& entry : listing) {
+    const std::string_view name = entry.first;
+    if (const std::optional<Gfid> gfid = Gfid::parse(name.substr(0, Gfid::text_length)))
+      parked_[*gfid] = {.is_incomplete = name.ends_with(incomplete_suffix)};
+  }
   return Void{};
 }
 
-Result<Void> Names::make_equal(const Name& name, Effects& effects) {
-  TRY(const Site::Found wanted, primary_.find(name));
-  TRY(const Site::Found present, secondary_.find(name));
-  if (wanted) effects.object = wanted->gfid;
-  if (wanted && present && wanted->gfid == present->gfid) return Void{};
-  if (present) TRY_VOID(take_away(name, present->gfid, effects));
-  return wanted ? give(name, *wanted, effects) : Void{};
+bool Names::is_incomplete(const Gfid& gfid) const {
+  const auto found = parked_.find(gfid);
+  return found != parked_.end() && found->second.is_incomplete;
+}
+
+Name Names::parking_name(const Gfid& gfid) const {
+  return {parking_gfid, gfid.text().append(is_incomplete(gfid) ? incomplete_suffix : "")};
+}
+
+Result<Site::Found> Names::find_parked(const Gfid& gfid) {
+  if (!is_parked(gfid)) return std::nullopt;
+  return secondary_.find(parking_name(gfid));
+}
+
+Result<Void> Names::make_equal(const Name& name, Scope scope, const Fill& fill, Effects& effects) {
+  // The primary is asked last, so that its file is opened right after the lookup.
+  TRY(effects.present, secondary_.find(name));
+  TRY(effects.wanted, effects.present ? primary_.find_for_certain(name) : primary_.find(name));
+  const Site::Found &wanted = effects.wanted, &present = effects.present;
+  if (effects.was_equal()) return Void{};
+  if (!wanted && !present) return confirm_absence(name);
+  if (present && present->is_dir()) leaving_[present->gfid] = name;
+  effects.scope = scope_of(wanted, present);
+  if (effects.scope > scope) return postponed("it waits for the other names of its round");
+  std::optional<Source> source;
+  if (wanted && !wanted->is_dir()) {
+    TRY(source, Source::open(primary_, *wanted));
+    if (!source) return postponed("it keeps changing on the primary");
+  }
+  const bool is_replaced = source && present && !present->is_dir();
+  if (is_replaced) TRY_VOID(keep_if_needed(*present));
+  if (present && !is_replaced) TRY_VOID(take_away(name, present->gfid, effects));
+  if (source) return give_to_file(name, *source, is_replaced ? *present : Iatt(), fill, effects);
+  return wanted ? give_to_directory(name, *wanted, scope, effects) : Void{};
+}
+
+/// A receiver may have died with a brick while it removed the name. If that brick could bring the
+/// name back, a removal that ends properly records that the brick is behind.
+Result<Void> Names::confirm_absence(const Name& name) {
+  const Result<Site::Found> found = secondary_.find_for_certain(name);
+  if (found) return *found ? Result<Void>(fail(Errno::again, "georep")) : Void{};
+  if (found.error() != Errno::notconn) return std::unexpected(found.error());
+  TRY(const Iatt placeholder, secondary_.create(name, new_own_file()));
+  return secondary_.remove(placeholder, name);
 }
 
 /// A file loses its last name only if a second lookup, by gfid, confirms that it is gone.
@@ -55,69 +106,112 @@ Result<Void> Names::take_away(const Name& name, const Gfid& gfid, Effects& effec
   if (!present) return Void{};
   if (present->gfid != gfid) return fail(Errno::again, "georep");
   TRY(const Site::Found source, primary_.find(gfid));
-  const bool is_unlinked = !present->is_dir() && (present->nlink > 1 || !source);
-  if (!is_unlinked) parked_[gfid] = {};
-  TRY_VOID(is_unlinked ? secondary_.remove(*present, name)
-                       : move(*present, name, parking_name(gfid)));
+  if (!present->is_dir() && (present->nlink > 1 || !source)) {
+    TRY_VOID(secondary_.remove(*present, name));
+  } else {
+    parked_[gfid] = {};
+    TRY_VOID(present->is_dir() ? move_directory(*present, name, parking_name(gfid))
+                               : secondary_.rename(*present, name, parking_name(gfid)));
+  }
   effects.has_displaced = source || present->is_dir();
   return Void{};
 }
 
-Result<Void> Names::give(const Name& name, const Iatt& source, Effects& effects) {
-  Result<Void> given;
-  // The first attempt assumes that the parent exists, which saves a round trip.
-  for (const bool provides_parent : {false, true}) {
-    if (provides_parent) TRY_VOID(provide(directory_of(name.parent), effects.created));
-    const ObjectLock lock(*this, source.gfid);
-    TRY(const Site::Found parked,
-        parked_.contains(source.gfid) ? secondary_.find(parking_name(source.gfid)) : std::nullopt);
-    TRY(const Site::Found present, parked ? parked : secondary_.find(source.gfid));
-    if (parked) {
-      given = move(*parked, parking_name(source.gfid), name);
-      if (given) parked_.erase(source.gfid);
-      if (!given && given.error() == Errno::inval)
-        return fail(Errno::inprogress, "georep", "its new parent is still inside the directory");
-    } else if (!present) {
-      given = create(name, source, effects.created);
-    } else if (present->is_dir()) {
-      return fail(
-          Errno::inprogress, "georep",
-          "the directory has another name on the secondary; if that lasts, run 'start force'");
-    } else {
-      given = secondary_.link(*present, name);
-    }
-    if (given || (given.error() != Errno::noent && given.error() != Errno::stale)) break;
-  }
-  return given;
+/// Links a file that is about to be replaced into the parking directory, if the primary still has
+/// it. Its other names do not keep it, because they may be replaced at the same time.
+Result<Void> Names::keep_if_needed(const Iatt& file) {
+  const ObjectLock lock(*this, file.gfid);
+  TRY(const Site::Found source, primary_.find(file.gfid));
+  if (!source) return Void{};
+  TRY(const Site::Found parked, find_parked(file.gfid));
+  if (parked) return Void{};
+  parked_[file.gfid] = {};
+  const Result<Void> linked = secondary_.link(file, parking_name(file.gfid));
+  return linked || linked.error() == Errno::mlink ? Void{} : linked;
 }
 
-Result<Iatt> Names::provide(const Iatt& source, std::vector<Gfid>& created) {
+/// replaced  the file that has the name now, if there is one
+Result<Void> Names::give_to_file(const Name& name, const Source& source, const Iatt& replaced,
+                                 const Fill& fill, Effects& effects) {
+  const Gfid& gfid = source.stat.gfid;
+  if (!replaced.is_valid()) TRY_VOID(provide_directory(name.parent, effects));
+  const ObjectLock lock(*this, gfid);
+  TRY(const Site::Found parked, find_parked(gfid));
+  TRY(Site::Found file, parked ? parked : secondary_.find(gfid));
+  if (!parked) parked_.erase(gfid);
+  if (!file && !source.stat.is_regular() && !replaced.is_valid()) {
+    effects.created.push_back(gfid);
+    TRY_VOID(secondary_.create(name, source.stat, source.link_target));  // it has no data
+    return Void{};
+  }
+  if (!file) {
+    TRY(file, create_parked(source, &name));
+  }
+  TRY_VOID(fill(source, *file));
+  if (!is_parked(gfid)) {
+    if (!replaced.is_valid()) return secondary_.link(*file, name);
+    parked_[gfid] = {};
+    TRY_VOID(secondary_.link(*file, parking_name(gfid)));
+  }
+  TRY_VOID(secondary_.rename(*file, parking_name(gfid), name, replaced));
+  parked_.erase(gfid);
+  return Void{};
+}
+
+Result<Void> Names::give_to_directory(const Name& name, const Iatt& source, Scope scope,
+                                      Effects& effects) {
+  TRY_VOID(provide_directory(name.parent, effects));
   const ObjectLock lock(*this, source.gfid);
-  TRY(Site::Found present, secondary_.find(source.gfid));
-  if (present) return *present;
-  parked_[source.gfid] = {};
-  TRY_VOID(create(parking_name(source.gfid), source, created));
-  TRY(present, secondary_.find(source.gfid));
-  if (!present) return fail(Errno::io, "georep", "the secondary has lost a new object");
-  return *present;
+  TRY(const Site::Found parked, find_parked(source.gfid));
+  if (parked) {
+    TRY_VOID(move_directory(*parked, parking_name(source.gfid), name));
+    parked_.erase(source.gfid);
+    return Void{};
+  }
+  TRY(const Site::Found present, secondary_.find(source.gfid));
+  if (!present) {
+    effects.created.push_back(source.gfid);
+    TRY_VOID(secondary_.create(name, source));
+    return Void{};
+  }
+  effects.scope = Scope::directories;
+  if (scope >= effects.scope && leaving_.contains(source.gfid)) {
+    const Name old_name = leaving_.at(source.gfid);
+    TRY(const Site::Found there, secondary_.find(old_name));
+    if (there && there->gfid == source.gfid) return move_directory(*there, old_name, name);
+  }
+  return postponed(
+      "the directory has another name on the secondary; if that lasts, run 'start force'");
 }
 
-Result<Void> Names::create(const Name& name, const Iatt& source, std::vector<Gfid>& created) {
-  std::string target;
-  if (source.is_link()) {
-    TRY(Readlink::Reply link,
-        primary_.send(Readlink{.loc = primary_.loc(source), .size = PATH_MAX}));
-    target = std::move(link.path);
-  }
-  created.push_back(source.gfid);
-  return secondary_.create(name, source, target);
+Result<Void> Names::provide_directory(const Gfid& gfid, Effects& effects) {
+  // This lookup needs no lock, so that the names of one directory do not wait for each other.
+  TRY(const Site::Found present, secondary_.find(gfid));
+  if (!present) TRY_VOID(provide({.stat = directory_of(gfid)}, effects.created));
+  return Void{};
+}
+
+Result<Iatt> Names::provide(const Source& source, std::vector<Gfid>& created) {
+  const ObjectLock lock(*this, source.stat.gfid);
+  TRY(const Site::Found present, secondary_.find(source.stat.gfid));
+  if (present) return *present;
+  created.push_back(source.stat.gfid);
+  return create_parked(source, nullptr);
+}
+
+Result<Iatt> Names::create_parked(const Source& source, const Name* future_name) {
+  const Gfid& gfid = source.stat.gfid;
+  parked_[gfid] = {.is_incomplete = !source.stat.is_dir()};
+  return secondary_.create(parking_name(gfid), source.stat, source.link_target, future_name);
 }
 
 /// Directories move one at a time, so that two moves cannot form a cycle together.
-Result<Void> Names::move(const Iatt& object, const Name& from, const Name& to) {
-  if (!object.is_dir()) return secondary_.rename(object, from, to);
+Result<Void> Names::move_directory(const Iatt& directory, const Name& from, const Name& to) {
   const std::lock_guard lock(moving_directory_);
-  return secondary_.rename(object, from, to);
+  Result<Void> moved = secondary_.rename(directory, from, to);
+  if (!moved && moved.error() == Errno::inval)
+    return postponed("its new parent is still inside the directory");
+  return moved;
 }
 
 std::vector<Gfid> Names::due(Nanos now) {
@@ -135,7 +229,7 @@ std::vector<Gfid> Names::due(Nanos now) {
 Result<std::vector<Name>> Names::discard_if_obsolete(const Gfid& gfid) {
   const ObjectLock lock(*this, gfid);
   std::vector<Name> inside;
-  TRY(const Site::Found parked, secondary_.find(parking_name(gfid)));
+  TRY(const Site::Found parked, find_parked(gfid));
   if (parked && (parked->is_dir() || parked->nlink == 1)) {
     TRY(const Site::Found source, primary_.find(gfid));
     if (source) return inside;

@@ -1,37 +1,56 @@
 // Names: makes a name on the secondary lead to the object that it leads to on the primary.
 //
-// An object that loses its last name on the secondary, but still exists on the primary, is moved to
-// the parking directory. Its new name takes it from there, so a rename copies no data.
+// A new file is filled in the parking directory, and gets its name with one rename, which also
+// replaces the previous file. An object that loses its last name on the secondary, but still exists
+// on the primary, is parked too. Its new name takes it from there, so a rename copies no data.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <vector>
 
 #include "xlators/features/georep/site.h"
+#include "xlators/features/georep/source.h"
 
 namespace ashlar::georep {
+
+/// How much a change of a name may take away. A round allows more only when it has done all that
+/// it can with less, so that a fail-over finds either the old objects or the new ones.
+enum class Scope : std::uint8_t {
+  additions,    ///< It adds a name, or replaces a file with another.
+  directories,  ///< It moves or replaces a directory, or replaces a file with a directory.
+  removals,     ///< It removes a name.
+};
 
 /// All members that return a Result suspend, and may run concurrently.
 class Names {
  public:
+  /// Makes the contents of `target` equal to those of the source, before it gets a name.
+  using Fill = std::function<Result<Void>(const Source& source, const Iatt& target)>;
+
   Names(Site& primary, Site& secondary) : primary_(primary), secondary_(secondary) {}
 
   /// Reads which objects are parked.
   Result<Void> load();
 
-  /// What make_equal() has done. It may have done a part of its work when it fails.
+  /// What make_equal() has found and done. It may have done a part of its work when it fails.
   struct Effects {
-    Gfid object;                 ///< What the name leads to on the primary; null if nothing.
-    std::vector<Gfid> created;   ///< New, empty objects.
-    bool has_displaced = false;  ///< An object that may still be needed has lost the name.
-  };
-  /// errors  inprogress: another name must be made equal first
-  Result<Void> make_equal(const Name& name, Effects& effects);
+    Site::Found wanted, present;     ///< What the name led to on the primary and the secondary.
+    Scope scope = Scope::additions;  ///< What the change needs.
+    std::vector<Gfid> created;       ///< New objects that still lack their attributes.
+    bool has_displaced = false;      ///< An object that may still be needed has lost the name.
 
-  /// Returns the object on the secondary. If it is missing there, it is created as a parked object.
-  Result<Iatt> provide(const Iatt& source, std::vector<Gfid>& created);
+    bool was_equal() const { return wanted && present && wanted->gfid == present->gfid; }
+  };
+  /// errors  inprogress: the change needs a wider scope, or another name must be made equal first
+  Result<Void> make_equal(const Name& name, Scope scope, const Fill& fill, Effects& effects);
+  /// Forgets which directories have names that they must leave.
+  void begin_round() { leaving_.clear(); }
+
+  /// Creates the object as a parked one, unless the secondary has it already.
+  Result<Iatt> provide(const Source& source, std::vector<Gfid>& created);
 
   /// The parked objects that are due to be examined.
   std::vector<Gfid> due(Nanos now);
@@ -39,22 +58,34 @@ class Names {
   /// Returns the names that must leave a directory before it can be removed.
   Result<std::vector<Name>> discard_if_obsolete(const Gfid& gfid);
   bool is_parked(const Gfid& gfid) const { return parked_.contains(gfid); }
+  /// Whether the file is parked and has never had a name.
+  bool is_incomplete(const Gfid& gfid) const;
   std::size_t parked_count() const { return parked_.size(); }
 
  private:
   class ObjectLock;
-  struct Examination {
-    Nanos due{}, interval{};
+  struct Parked {
+    bool is_incomplete = false;
+    Nanos due{}, interval{};  ///< Of its next examination.
   };
+  Name parking_name(const Gfid& gfid) const;
+  Result<Site::Found> find_parked(const Gfid& gfid);
+  Result<Iatt> create_parked(const Source& source, const Name* future_name);
+  Result<Void> provide_directory(const Gfid& gfid, Effects& effects);
+  Result<Void> confirm_absence(const Name& name);
   Result<Void> take_away(const Name& name, const Gfid& gfid, Effects& effects);
-  Result<Void> give(const Name& name, const Iatt& source, Effects& effects);
-  Result<Void> create(const Name& name, const Iatt& source, std::vector<Gfid>& created);
-  Result<Void> move(const Iatt& object, const Name& from, const Name& to);
+  Result<Void> keep_if_needed(const Iatt& file);
+  Result<Void> give_to_file(const Name& name, const Source& source, const Iatt& replaced,
+                            const Fill& fill, Effects& effects);
+  Result<Void> give_to_directory(const Name& name, const Iatt& source, Scope scope,
+                                 Effects& effects);
+  Result<Void> move_directory(const Iatt& directory, const Name& from, const Name& to);
 
   Site& primary_;
   Site& secondary_;
   /// Includes every parked object, and those whose move has failed with an unknown outcome.
-  std::map<Gfid, Examination> parked_;
+  std::map<Gfid, Parked> parked_;
+  std::map<Gfid, Name> leaving_;  ///< Directories that have these names only on the secondary.
   std::set<Gfid> locked_;
   Condition unlocked_;
   Mutex moving_directory_;

@@ -2,8 +2,9 @@
 //
 // Place     below protocol/server. The first child is the volume's cluster graph; the others are
 //           its protocol/client translators, whose events it watches.
-// Promise   only the worker that sent the last `begin` is served. It is dismissed when a brick
-//           reconnects, because that brick may have lost changes that the worker has not synced.
+// Promise   only the worker that sent the last `begin` to any of the volume's receivers is served.
+//           It is dismissed when a brick reconnects, because that brick may have lost changes that
+//           the worker has not synced.
 // source    docs/internals/geo-replication.md
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -17,17 +18,32 @@
 #include "protocol/georep.h"
 #include "xlators/features/georep/digests.h"
 #include "xlators/features/georep/home.h"
+#include "xlators/features/georep/salvage.h"
 
 namespace ashlar::georep {
+namespace {
+
+/// A receiver admits requests for this long after it has confirmed that it may serve the volume.
+constexpr Nanos confirmation_time = std::chrono::seconds(1);
+
+/// Waits until the other receivers have noticed a new token or a promotion, and gives their last
+/// requests time to end. Suspends.
+Result<Void> wait_for_other_receivers() {
+  if (this_fiber::sleep_for(2 * confirmation_time) != Wake::canceled) return Void{};
+  return fail(Errno::canceled, "georep");
+}
+
+}  // namespace
 
 class Receiver final : public EveryFopXlator<Receiver> {
  public:
   struct Options {
-    std::string volume, volume_id, acceptance;
+    std::string volume, volume_id, hosts, acceptance;
     bool is_forced = false, is_sharded = false;
     static constexpr auto keys = std::tuple{
         key("volume-name", &Options::volume, "Name of the secondary volume, for messages"),
         key("volume-id", &Options::volume_id, "Its id"),
+        key("hosts", &Options::hosts, "The hosts that run its receivers, separated by commas"),
         key("acceptance", &Options::acceptance, "Changes when the stored progress becomes invalid"),
         key("force", &Options::is_forced, "Replace what the volume had before"),
         key("sharded", &Options::is_sharded, "The volume's clients use features/shard"),
@@ -52,7 +68,9 @@ class Receiver final : public EveryFopXlator<Receiver> {
     if constexpr (std::same_as<F, Ipc>) {
       if (op.op == ipc::probe || op.op == ipc::begin) return greet(call, op);
       if (op.op == ipc::promote && !call.client) return promote();
+      if (op.op == ipc::salvage && !call.client) return report_salvage();
     }
+    if (worker_ && call.client == worker_) TRY_VOID(confirm_authority());
     if (!worker_ || call.client != worker_) return dismissal<F>();
     Call own{.pid = pids::gsyncd, .lk_owner = call.lk_owner};
     ++running_;
@@ -72,6 +90,33 @@ class Receiver final : public EveryFopXlator<Receiver> {
   template <class F>
   std::unexpected<Error> dismissal() const {
     return raise(std::same_as<F, Getxattr> ? Errno::perm : Errno::notconn);
+  }
+
+  /// Dismisses the worker if the volume was promoted, or another receiver has taken over. Suspends.
+  Result<Void> confirm_authority() {
+    const Nanos arrived = lane().now();
+    if (arrived < confirmed_until_) return Void{};
+    const std::lock_guard lock(confirming_);
+    if (arrived < confirmed_until_ || !worker_) return Void{};
+    const Nanos asked = lane().now();
+    Home home(site_);
+    TRY(const bool is_promoted, home.is_promoted(options_.acceptance));
+    TRY(const Gfid token, home.receiver_token());
+    if (is_promoted || token != token_)
+      worker_ = {};
+    else
+      confirmed_until_ = asked + confirmation_time;
+    return Void{};
+  }
+
+  /// Suspends.
+  Result<Void> take_over(Home& home) {
+    TRY(const Gfid previous, home.receiver_token());
+    if (!previous.is_null() && previous == token_) return Void{};
+    TRY(const Gfid token, home.replace_receiver_token());
+    if (!previous.is_null()) TRY_VOID(wait_for_other_receivers());
+    token_ = token;
+    return Void{};
   }
 
   template <class F>
@@ -144,12 +189,14 @@ class Receiver final : public EveryFopXlator<Receiver> {
     TRY(const std::string refused, refusal(op.xdata, state));
     Ipc::Reply reply;
     reply.xdata.set_text(keys::secondary, options_.volume_id);
+    reply.xdata.set_text(keys::hosts, options_.hosts);
     if (!refused.empty()) reply.xdata.set_text(keys::refusal, refused);
     if (!refused.empty() || op.op == ipc::probe) return reply;
     worker_ = {};
     if (idle_.wait_until([this] { return running_ == 0; }) != Wake::signaled)
       return raise(Errno::canceled);
     TRY_VOID(home.create());
+    TRY_VOID(take_over(home));
     if (state) {
       reply.xdata.set_bytes(keys::progress, std::move(state->progress));
     } else {
@@ -162,19 +209,32 @@ class Receiver final : public EveryFopXlator<Receiver> {
   }
 
   Result<Ipc::Reply> promote() {
-    TRY(const std::uint64_t count, Home(site_).promote(options_.acceptance));
+    TRY_VOID(Home(site_).promote(options_.acceptance));
+    TRY_VOID(wait_for_other_receivers());
+    return Ipc::Reply{};
+  }
+
+  Result<Ipc::Reply> report_salvage() {
+    TRY_VOID(site_.find(Gfid::root()));
+    TRY(const Salvaged salvaged, salvage(site_));
     Ipc::Reply reply;
-    reply.xdata.set_uint(keys::salvaged, count);
+    reply.xdata.set_text(keys::lost_and_found, salvaged.directory);
+    reply.xdata.set_uint(keys::salvaged, salvaged.nameless);
+    reply.xdata.set_uint(keys::incomplete, salvaged.incomplete);
+    reply.xdata.set_text(keys::list, salvaged.list);
+    reply.xdata.set_uint(keys::changing, salvaged.changing);
+    reply.xdata.set_uint(keys::skipped, salvaged.skipped);
     return reply;
   }
 
   const Options options_;
   Site site_{*this, 0};
   ClientPtr worker_;
-  Gfid primary_;
+  Gfid primary_, token_;
+  Nanos confirmed_until_{};
   std::size_t running_ = 0;
   Condition idle_;
-  Mutex greeting_;
+  Mutex greeting_, confirming_;
 };
 
 }  // namespace ashlar::georep

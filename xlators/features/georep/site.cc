@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/georep.h"
 #include "protocol/lookup_keys.h"
 
 namespace ashlar::georep {
@@ -12,9 +13,14 @@ namespace {
 
 constexpr std::size_t transfer_bytes_max = std::size_t{1} << 20;
 
+}  // namespace
+
 bool means_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
-}  // namespace
+/// The bit keeps the gfid apart from the fixed ones.
+Iatt new_own_file() {
+  return {.gfid = own_gfid(Lane::current().random() | std::uint64_t{1} << 63), .mode = S_IFREG};
+}
 
 bool is_own(const Gfid& gfid) {
   return std::equal(gfid.bytes.begin(), gfid.bytes.begin() + 8, home_gfid.bytes.begin());
@@ -25,9 +31,7 @@ Loc Site::loc(const Name& name, const Iatt& object) const {
                  object.is_valid() ? owner_.inodes().intern(object) : InodePtr());
 }
 
-Result<Site::Found> Site::look_up(const Loc& loc) {
-  Lookup lookup{.loc = loc};
-  lookup.xdata.set_int(lookup_keys::for_certain, 1);
+Result<Site::Found> Site::look_up(Lookup lookup) {
   Result<Lookup::Reply> reply = send(std::move(lookup));
   if (reply) return reply->stat;
   if (means_gone(reply.error())) return std::nullopt;
@@ -35,10 +39,16 @@ Result<Site::Found> Site::look_up(const Loc& loc) {
 }
 
 Result<Site::Found> Site::find(const Gfid& gfid) {
-  return look_up(Loc::of(owner_.inodes().intern(gfid)));
+  return look_up({.loc = Loc::of(owner_.inodes().intern(gfid))});
 }
 
-Result<Site::Found> Site::find(const Name& name) { return look_up(loc(name)); }
+Result<Site::Found> Site::find(const Name& name) { return look_up({.loc = loc(name)}); }
+
+Result<Site::Found> Site::find_for_certain(const Name& name) {
+  Lookup lookup{.loc = loc(name)};
+  lookup.xdata.set_int(lookup_keys::for_certain, 1);
+  return look_up(std::move(lookup));
+}
 
 Result<Site::Listing> Site::list(const Gfid& directory) {
   Listing listing;
@@ -80,17 +90,22 @@ Result<Void> Site::write(const FdPtr& file, std::uint64_t offset, std::string_vi
   return Void{};
 }
 
-Result<Void> Site::create(const Name& name, const Iatt& like, const std::string& target) {
+Result<Iatt> Site::create(const Name& name, const Iatt& like, const std::string& target,
+                          const Name* future_name) {
   Dict xdata;
   xdata.set_gfid(ashlar::keys::gfid_req, like.gfid);
-  if (like.is_dir())
-    TRY_VOID(send(Mkdir{.loc = loc(name), .mode = 0700, .xdata = xdata}));
-  else if (like.is_link())
-    TRY_VOID(send(Symlink{.loc = loc(name), .linkname = target, .xdata = xdata}));
-  else
-    TRY_VOID(send(
-        Mknod{.loc = loc(name), .dev = like.device(), .mode = like.type() | 0600, .xdata = xdata}));
-  return Void{};
+  if (future_name != nullptr) {
+    xdata.set_gfid(keys::future_parent, future_name->parent);
+    xdata.set_bytes(keys::future_name, future_name->name);
+  }
+  const Loc place = loc(name);
+  TRY(const EntryReply made,
+      like.is_dir() ? send(Mkdir{.loc = place, .mode = 0700, .xdata = xdata})
+      : like.is_link()
+          ? send(Symlink{.loc = place, .linkname = target, .xdata = xdata})
+          : send(Mknod{
+                .loc = place, .dev = like.device(), .mode = like.type() | 0600, .xdata = xdata}));
+  return made.stat;
 }
 
 Result<Void> Site::link(const Iatt& object, const Name& name) {
@@ -98,8 +113,9 @@ Result<Void> Site::link(const Iatt& object, const Name& name) {
   return Void{};
 }
 
-Result<Void> Site::rename(const Iatt& object, const Name& from, const Name& to) {
-  TRY_VOID(send(Rename{.from = loc(from, object), .to = loc(to)}));
+Result<Void> Site::rename(const Iatt& object, const Name& from, const Name& to,
+                          const Iatt& replaced) {
+  TRY_VOID(send(Rename{.from = loc(from, object), .to = loc(to, replaced)}));
   return Void{};
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "core/xlator.h"
@@ -29,8 +30,15 @@ inline constexpr const char* home_name = ".georep";
 inline constexpr Gfid home_gfid = own_gfid(0x6765'6f72'6570'0001);
 /// /.georep/parked has the objects that have no other name at the moment, named by their gfids.
 inline constexpr Gfid parking_gfid = own_gfid(0x6765'6f72'6570'0002);
+/// Ends the name of a parked object that has never had another name, and may lack data.
+inline constexpr std::string_view incomplete_suffix = ".incomplete";
 
-/// All members suspend.
+/// Describes a new file for /.georep.
+Iatt new_own_file();
+/// Whether the error says that an object or a name does not exist.
+bool means_gone(const Error& error);
+
+/// All members that return a Result suspend.
 class Site {
  public:
   using Found = std::optional<Iatt>;
@@ -40,15 +48,21 @@ class Site {
   /// The volume is that child of `owner`.
   Site(Xlator& owner, std::size_t child) : owner_(owner), child_(child) {}
 
+  /// Sends further requests through another child. No request may be running.
+  void use_child(std::size_t child) { child_ = child; }
+
   template <class F>
   Result<typename F::Reply> send(F op) {
     Call call{.pid = pids::gsyncd, .lk_owner = LkOwner::from_number(++last_lock_owner_)};
     return owner_.children()[child_]->fop(call, op);
   }
 
-  /// Returns nothing only if the volume is certain that the object or the name does not exist.
+  /// Returns nothing only if a quorum of bricks agrees that the object or the name does not exist.
   Result<Found> find(const Gfid& gfid);
   Result<Found> find(const Name& name);
+  /// As find(), but fails with notconn if a brick that is down could bring the name back, because
+  /// a change in its directory was interrupted. That lasts until self-heal visits the directory.
+  Result<Found> find_for_certain(const Name& name);
   /// Returns all names or an error. A directory that is gone has none.
   Result<Listing> list(const Gfid& directory);
   /// Returns fewer bytes only at the end of the file.
@@ -56,10 +70,14 @@ class Site {
   Result<Void> write(const FdPtr& file, std::uint64_t offset, std::string_view bytes);
 
   /// Creates an empty object with the gfid and the type of `like`, which only root can access.
-  /// target  of a symbolic link
-  Result<Void> create(const Name& name, const Iatt& like, const std::string& target = {});
+  /// target       of a symbolic link
+  /// future_name  the name to which a file will be moved, which decides on its subvolume
+  Result<Iatt> create(const Name& name, const Iatt& like, const std::string& target = {},
+                      const Name* future_name = nullptr);
   Result<Void> link(const Iatt& object, const Name& name);
-  Result<Void> rename(const Iatt& object, const Name& from, const Name& to);
+  /// replaced  the object that has the new name, if there is one
+  Result<Void> rename(const Iatt& object, const Name& from, const Name& to,
+                      const Iatt& replaced = {});
   Result<Void> remove(const Iatt& object, const Name& name);
   /// Syncs a regular file or a directory.
   Result<Void> sync(const Iatt& object);
@@ -72,10 +90,10 @@ class Site {
   }
 
  private:
-  Result<Found> look_up(const Loc& loc);
+  Result<Found> look_up(Lookup lookup);
 
   Xlator& owner_;
-  const std::size_t child_;
+  std::size_t child_;
   std::uint64_t last_lock_owner_ = 0;
 };
 

@@ -2,7 +2,7 @@
 // rounds, and makes what they name equal on the secondary.
 //
 // Place     top of its process. The children are the primary's cluster graph, and a protocol/client
-//           of the secondary's receiver.
+//           for each receiver of the secondary, in the order of preference.
 // Promise   the stored position is never past a change that is not synced on the secondary.
 // source    docs/internals/geo-replication.md
 #include <fmt/format.h>
@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "core/graph.h"
@@ -54,8 +55,9 @@ class Worker final : public Xlator {
   Worker(Setup setup, Options options) : Xlator(std::move(setup)), options_(std::move(options)) {}
 
   Result<Void> init() override {
-    if (children().size() != 2 || !Gfid::parse(options_.primary_id))
-      return raise(Errno::inval, "the worker needs two subvolumes and the option primary-id");
+    if (children().size() < 2 || !Gfid::parse(options_.primary_id))
+      return raise(Errno::inval,
+                   "the worker needs at least two subvolumes and the option primary-id");
     nursery_.spawn([this] {
       do {
         const Result<Void> ended = run_session();
@@ -69,9 +71,14 @@ class Worker final : public Xlator {
     return Void{};
   }
   void notify(Xlator& from, const Event& event) override {
-    if (&from == children().back() &&
-        (std::holds_alternative<ChildUp>(event) || std::holds_alternative<ChildDown>(event)))
-      is_first_connection_pending_ = false;
+    const bool is_up = std::holds_alternative<ChildUp>(event);
+    if (&from == children().front() || (!is_up && !std::holds_alternative<ChildDown>(event)))
+      return;
+    reported_links_.insert(from.name());
+    // The preferred link gets a moment longer than the others.
+    const Nanos grace = &from == children()[1] ? Nanos(0) : poll_interval;
+    if (is_up) first_connection_due_ = std::min(first_connection_due_, lane().now() + grace);
+    if (reported_links_.size() == children().size() - 1) first_connection_due_ = {};
   }
 
   using Xlator::fop;
@@ -97,15 +104,15 @@ class Worker final : public Xlator {
   /// Returns only with an error. The next session begins at the stored position. Suspends.
   Result<Void> run_session() {
     const Nanos lease_wait = lane().now() + lease_time;
-    while ((!check_lease() || is_first_connection_pending_) && lane().now() < lease_wait)
+    while ((!check_lease() || lane().now() < first_connection_due_) && lane().now() < lease_wait)
       if (this_fiber::sleep_for(poll_interval / 10) == Wake::canceled) break;
-    is_first_connection_pending_ = false;
+    first_connection_due_ = {};
     TRY_VOID(check_lease());
     TRY_VOID(primary_.find(Gfid::root()));
     TRY_VOID(begin());
-    backlog_.emplace(primary_, secondary_, [this] { return check_lease(); });
-    TRY_VOID(backlog_->load());
-    journal::Reader reader(*children().front(), progress_.position);
+    backlog_.emplace(primary_, secondary_, options_.is_sharded, [this] { return check_lease(); });
+    TRY_VOID(backlog_->load(1));
+    journal::Reader reader(*children().front(), progress_.position, {.reads_arbiters = true});
     std::map<std::uint64_t, Mark> marks;
     for (std::uint64_t round = 1; !this_fiber::stopping(); ++round) {
       const Nanos began = lane().now();
@@ -113,14 +120,21 @@ class Worker final : public Xlator {
       marks[round] = {reader.position(), reader.complete_until_s()};
       ++unsaved_rounds_;
       const bool was_scanning = scan_progress_.has_value();
-      const bool is_busy = backlog_->summary().failures < failures_max && read(reader, round);
-      TRY(const bool has_worked, backlog_->work(progress_.unchanged_before_s));
+      const Backlog::Summary summary = backlog_->summary();
+      const bool may_read = summary.failures - summary.skipped < failures_max;
+      const bool is_busy = may_read && read(reader, round);
+      TRY(const bool has_worked,
+          backlog_->work({.number = round,
+                          .is_caught_up = may_read && !is_busy,
+                          .unchanged_before_s = progress_.unchanged_before_s}));
       if (!scan_progress_) backlog_->clean_parking(round);
       if (!scan_progress_ && !is_busy) backlog_->count_caught_up_round();
       const std::set<std::uint64_t> open = backlog_->open_rounds();
       std::erase_if(marks, [&](const auto& mark) { return !open.contains(mark.first); });
-      const Mark done = marks.empty() ? Mark{reader.position(), reader.complete_until_s()}
-                                      : marks.begin()->second;
+      Mark done = marks.empty() ? Mark{reader.position(), reader.complete_until_s()}
+                                : marks.begin()->second;
+      // The time of an arbiter no longer counts when the brick for which it stood in is back.
+      done.complete_until_s = std::min(done.complete_until_s, reader.complete_until_s());
       TRY_VOID(save(done, has_worked || was_scanning));
       unsaved_rounds_ = 0;
       if (!is_busy && !backlog_->has_new_items()) this_fiber::sleep_until(began + poll_interval);
@@ -128,17 +142,35 @@ class Worker final : public Xlator {
     return fail(Errno::canceled, "georep");
   }
 
+  /// Uses the first link whose receiver answers. Suspends.
+  /// errors  that of the preferred link
+  Result<Ipc::Reply> greet_receiver(const Ipc& request) {
+    std::optional<Error> first_error;
+    receiver_host_.clear();
+    for (std::size_t link = 1; link < children().size(); ++link) {
+      secondary_.use_child(link);
+      Result<Ipc::Reply> reply = secondary_.send(request);
+      if (!reply && !first_error) first_error = reply.error();
+      if (!reply) continue;
+      for (const XlatorSpec& spec : graph().spec())
+        if (spec.name == children()[link]->name() && spec.options.contains("remote-host"))
+          receiver_host_ = spec.options.find("remote-host")->second;
+      secondary_hosts_ = reply->xdata.get_text(keys::hosts).value_or("");
+      return reply;
+    }
+    return link_error(first_error.value_or(Errno::notconn));
+  }
+
   /// Suspends.
   Result<Void> begin() {
     Ipc request{.op = ipc::begin};
     request.xdata.set_gfid(keys::primary, Gfid::parse(options_.primary_id).value_or(Gfid::null()));
     if (options_.is_sharded) request.xdata.set_int(keys::sharded, 1);
-    Result<Ipc::Reply> reply = secondary_.send(std::move(request));
-    if (!reply) return link_error(reply.error());
-    if (const auto refusal = reply->xdata.get_text(keys::refusal))
+    TRY(const Ipc::Reply reply, greet_receiver(request));
+    if (const auto refusal = reply.xdata.get_text(keys::refusal))
       return fail(Errno::perm, {}, std::string(*refusal));
     const std::optional<Progress> stored =
-        Progress::decode(std::string(reply->xdata.get_bytes(keys::progress).value_or("")));
+        Progress::decode(std::string(reply.xdata.get_bytes(keys::progress).value_or("")));
     if (stored && stored->generation == options_.generation) {
       progress_ = *stored;
       return Void{};
@@ -146,7 +178,7 @@ class Worker final : public Xlator {
     progress_ = {.generation = options_.generation};
     if (!stored && options_.generation == Options().generation) {
       TRY(const std::int64_t synced_s,
-          inherited_sync_time(std::string(reply->xdata.get_text(keys::secondary).value_or(""))));
+          inherited_sync_time(std::string(reply.xdata.get_text(keys::secondary).value_or(""))));
       progress_.unchanged_before_s = std::max<std::int64_t>(synced_s - clock_margin_s, 0);
     }
     return Void{};
@@ -237,6 +269,8 @@ class Worker final : public Xlator {
                                    : backlog_      ? "Active"
                                                    : "Initializing...");
     out.set_text(DictKey("fault"), fault_);
+    out.set_text(DictKey("secondary_node"), receiver_host_);
+    out.set_text(DictKey("secondary_hosts"), secondary_hosts_);
     out.set_text(DictKey("errors"), fmt::format("{}", fmt::join(summary.errors, "\n")));
     out.set_int(DictKey("last_synced"), progress_.synced_s);
     out.set_int(DictKey("checkpoint_reached"), has_checkpoint ? progress_.checkpoint_reached_s : 0);
@@ -260,7 +294,9 @@ class Worker final : public Xlator {
   std::optional<double> scan_progress_;
   std::string fault_;
   /// The first connection takes seconds on a long link, which is not a fault.
-  bool is_first_connection_pending_ = true;
+  Nanos first_connection_due_ = never;
+  std::set<std::string> reported_links_;
+  std::string receiver_host_, secondary_hosts_;
   std::uint64_t unsaved_rounds_ = 0;  ///< Rounds that began since the last one that was saved.
   Nanos lease_end_{}, next_idle_save_{};
 };

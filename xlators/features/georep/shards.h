@@ -1,0 +1,45 @@
+// What geo-replication must know of sharded files (docs/internals/sharding.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "xlators/features/georep/site.h"
+
+namespace ashlar::georep::shards {
+
+inline constexpr std::string_view block_size_xattr = "trusted.glusterfs.shard.block-size",
+                                  size_xattr = "trusted.glusterfs.shard.file-size",
+                                  reach_xattr = "trusted.glusterfs.shard.reach";
+inline constexpr const char* directory_name = ".shard";
+inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
+                                               0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
+
+inline Name name_of(const Gfid& file, std::uint64_t block) {
+  return {directory_gfid, file.text() + '.' + std::to_string(block)};
+}
+
+/// The sharded file of which the name is a shard.
+inline std::optional<Gfid> file_of(const Name& name) {
+  if (name.parent != directory_gfid) return std::nullopt;
+  return Gfid::parse(std::string_view(name.name).substr(0, Gfid::text_length));
+}
+
+/// The big-endian number with which the xattr begins; 0 if it is missing.
+inline std::uint64_t number_in(const Dict& xattrs, std::string_view name) {
+  std::uint64_t number = 0;
+  for (const char byte : xattrs.get_bytes(name).value_or("").substr(0, sizeof number))
+    number = number << 8 | static_cast<unsigned char>(byte);
+  return number;
+}
+
+/// The last block of the file that has these xattrs; 0 if the file has no shards.
+inline std::uint64_t last_block(const Dict& xattrs) {
+  const std::uint64_t size = number_in(xattrs, size_xattr);
+  const std::uint64_t block_bytes = number_in(xattrs, block_size_xattr);
+  return size == 0 || block_bytes == 0 ? 0 : (size - 1) / block_bytes;
+}
+
+}  // namespace ashlar::georep::shards
