@@ -1,2 +1,4 @@
 test('local-file', executable('local_file_test', 'local_file_test.cc', dependencies: [rpc_dep, gtest_main_dep]))
 test('protocol-extensions', find_program('python3'), args: files('extensions_test.py'))
+test('recovery-record', executable('recovery_record_test', 'recovery_record_test.cc',
+  dependencies: [core_dep, gtest_main_dep]))

@@ -1,0 +1,75 @@
+// The format of a brick's file "recovery", which the brick and glusterd read. See
+// docs/internals/on-disk-format.md.
+#pragma once
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+namespace ashlar {
+
+/// The state that a brick process leaves for the next one.
+struct RecoveryRecord {
+  /// In the brick's index directory.
+  static constexpr const char* file_name = "recovery";
+  static constexpr std::size_t file_bytes = 512;
+  static constexpr int format_version = 1;
+
+  /// Every change before this time, in seconds since 1970, is on the disk.
+  std::int64_t checkpoint_s = 0;
+  /// Changes after the checkpoint may be lost, and have not been compared with the peers yet.
+  bool is_unverified = false;
+  /// Drawn anew, and never 0, whenever the brick finds that it may have lost changes.
+  std::int64_t token = 0;
+  /// The process synced the file system and stopped.
+  bool is_stopped = false;
+  std::string mount;  ///< See mount_identity().
+
+  std::string encode() const {
+    std::string text = fmt::format(
+        "version {}\ncheckpoint {}\nunverified {:d}\ntoken {}\nstopped {:d}\nmount {}\n",
+        format_version, checkpoint_s, is_unverified, token, is_stopped,
+        mount.empty() ? "-" : mount);
+    text.resize(file_bytes - 1, ' ');
+    return text + '\n';
+  }
+
+  static std::optional<RecoveryRecord> decode(const std::string& text) {
+    std::istringstream words(text);
+    const auto field = [&words](std::string_view name, auto& value) {
+      std::string key;
+      return (words >> key >> value) && key == name;
+    };
+    RecoveryRecord record;
+    int version = 0;
+    const bool is_valid = field("version", version) && version == format_version &&
+                          field("checkpoint", record.checkpoint_s) && record.checkpoint_s >= 0 &&
+                          field("unverified", record.is_unverified) &&
+                          field("token", record.token) && field("stopped", record.is_stopped) &&
+                          field("mount", record.mount);
+    return is_valid ? std::optional(record) : std::nullopt;
+  }
+};
+
+/// Reads the file at `path`, relative to `directory`. Returns nothing if it is absent. One that
+/// cannot be read or parsed gives an unverified record with the checkpoint 0, so that everything is
+/// compared. Blocks.
+inline std::optional<RecoveryRecord> read_recovery_record(int directory, const char* path) {
+  const RecoveryRecord damaged{.is_unverified = true};
+  const int fd = ::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+  if (fd < 0) return errno == ENOENT ? std::nullopt : std::optional(damaged);
+  std::string text(RecoveryRecord::file_bytes, '\0');
+  const bool is_whole = ::pread(fd, text.data(), text.size(), 0) == std::ssize(text);
+  ::close(fd);
+  return is_whole ? RecoveryRecord::decode(text).value_or(damaged) : damaged;
+}
+
+}  // namespace ashlar
