@@ -15,8 +15,8 @@ NAME = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
 OPTION = re.compile(r'\bkey\(\s*"[^"]*"')
 COMMENT = re.compile(r"^\s*//.*$", re.M)
 TABLE_OF_OPTIONS = (ROOT / "volfiles/volume_options.tsv").read_text(encoding="utf-8").split("\t")
-# An option of protocol/client that a process sets itself.
-TABLE_OF_OPTIONS.append("ashlar.reconnect-wait")
+# Options of protocol/client that a process sets itself.
+TABLE_OF_OPTIONS += ["ashlar.reconnect-wait", "ashlar.other-hosts"]
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 

@@ -50,6 +50,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op);
 
+  using EveryFopXlator<ProtocolClient>::fop;
+  /// Refuses a remote client's request for a LocalFile, and sends any other.
+  Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override;
+
   /// Decodes a callback and notifies the parents.
   void handle_callback(std::uint32_t procedure, XdrReader& body);
 
@@ -120,6 +124,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   TransportOptions transport_options() const;
   ConnectionOptions connection_options() const;
   Result<Endpoint> find_brick();
+  Result<Endpoint> ask_any_glusterd();
   Result<Endpoint> ask_glusterd(const Endpoint& glusterd);
   Result<Void> greet(Connection& connection);
   Result<Void> set_volume(Connection& connection);
@@ -154,6 +159,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.
   std::string checked_boot_id_, cache_epoch_;
   std::uint64_t setvolume_count_ = 0;
+  std::size_t searches_ = 0;  ///< For the brick's host, since the last connection.
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "the first attempt is under way";

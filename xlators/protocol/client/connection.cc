@@ -1,5 +1,6 @@
 // Finds the brick, performs the handshake, and reports the connection's state to the parents.
 #include <algorithm>
+#include <ranges>
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
@@ -166,10 +167,24 @@ Result<Endpoint> ProtocolClient::find_brick() {
   if (options_.transport_type == "sim") return Endpoint::sim(options_.remote_host);
   Endpoint brick = Endpoint::tcp(options_.remote_host, options_.remote_port);
   if (options_.remote_port == 0) {
-    TRY(brick, ask_glusterd(Endpoint::tcp(options_.remote_host, glusterd_port)));
+    TRY(brick, ask_any_glusterd());
   }
   if (options_.transport_type == "rdma") brick.kind = Endpoint::Kind::rdma;
   return brick;
+}
+
+/// Asks the hosts in turn. Each further search begins with another host, in case the process that
+/// was found last does not answer.
+Result<Endpoint> ProtocolClient::ask_any_glusterd() {
+  std::vector<std::string> hosts = {options_.remote_host};
+  for (const auto host : std::views::split(options_.other_hosts, ','))
+    hosts.emplace_back(host.begin(), host.end());
+  const std::size_t first = searches_++;
+  for (std::size_t tried = 1;; ++tried) {
+    Result<Endpoint> found =
+        ask_glusterd(Endpoint::tcp(hosts[(first + tried - 1) % hosts.size()], glusterd_port));
+    if (found || tried == hosts.size() || this_fiber::stopping()) return found;
+  }
 }
 
 /// Asks glusterd's portmapper for the brick's port, always over TCP. If the peer serves no
@@ -196,6 +211,7 @@ Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
   };
   TransportOptions options = transport_options();
   options.tls = management_credentials();
+  if (!options_.other_hosts.empty()) options.connect_timeout = std::chrono::seconds(5);
   TRY_VOID(with_connection(lane(), glusterd, options, {}, name() + "-portmap", ask));
   return brick;
 }
@@ -295,6 +311,7 @@ void ProtocolClient::went_up() {
   log_.info("connected to {}, brick {}", rpc_->connection()->peer().text,
             options_.remote_subvolume);
   was_ever_up_ = true;
+  searches_ = 0;
   reported_down_ = false;
   if (child_is_up_) notify_parents(ChildUp{});
 }

@@ -38,6 +38,14 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
   return {};
 }
 
+/// If a server exports this graph, its clients would take the brick's file for the graph's, of
+/// which it may be only a fragment or a shard.
+Result<Fgetxattr::Reply> ProtocolClient::fop(Call& call, Fgetxattr& op) {
+  if (call.client && asks_for_local_file(op))
+    return raise(Errno::opnotsupp, "the file is on another server");
+  return every(call, op);
+}
+
 /// Asks the brick for its descriptor of the file. Reads go through the brick meanwhile. Suspends.
 void ProtocolClient::open_local_reader(const FdPtr& fd, RemoteFd& remote) {
   Call call;

@@ -10,6 +10,7 @@ namespace ashlar::client {
 
 struct Options {
   std::string remote_host;
+  std::string other_hosts;
   std::string remote_subvolume;
   std::uint16_t remote_port = 0;
   std::string connect_path;
@@ -74,6 +75,8 @@ struct Options {
           "42, "
           "but 0 below replicate and disperse, which go on with the other bricks")
           .range(-1, 86400),
+      key("ashlar.other-hosts", &Options::other_hosts,
+          "Hosts with the same service, separated by commas, to try if remote-host lacks it"),
       key("ashlar.checksums", &Options::uses_checksums,
           "Protect the messages of new connections with checksums, if the brick can"),
       key("ashlar.near-links", &Options::uses_local_links,
