@@ -2,8 +2,11 @@
 #include "client/volfile_source.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 #include <unistd.h>
+
+#include <algorithm>
 
 #include "client/implicit_xlators.h"
 #include "client/report_sender.h"
@@ -43,6 +46,17 @@ bool is_client(const Arguments& arguments) {
   return id && !arguments.is_brick() &&
          (id->kind == VolfileKind::client || id->kind == VolfileKind::brick ||
           id->kind == VolfileKind::self_heal);
+}
+
+/// The nodes whose snapshot daemons a client may use: its volfile servers, and then the others.
+std::vector<std::string> snapd_hosts(const GraphSpec& spec, const Arguments& arguments) {
+  std::vector<std::string> hosts = arguments.volfile_servers;
+  if (hosts.empty() || arguments.volfile_server_transport == "unix") hosts = {"localhost"};
+  for (const XlatorSpec& one : spec)
+    if (const auto host = one.options.find("remote-host");
+        host != one.options.end() && std::ranges::count(hosts, host->second) == 0)
+      hosts.push_back(host->second);
+  return hosts;
 }
 
 bool has_pattern(std::string_view name) {
@@ -301,12 +315,14 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   for (XlatorSpec& one : spec) {
     if (one.type != "protocol/client") continue;
     if (leads_to_snapd(one)) {
-      const bool is_remote =
-          !arguments.volfile_servers.empty() && arguments.volfile_server_transport != "unix";
-      one.options.emplace("remote-host",
-                          is_remote ? arguments.volfile_servers.front() : "localhost");
+      const std::vector<std::string> hosts = snapd_hosts(spec, arguments);
+      if (one.options.emplace("remote-host", hosts.front()).second && hosts.size() > 1)
+        one.options["ashlar.other-hosts"] =
+            fmt::format("{}", fmt::join(hosts.begin() + 1, hosts.end(), ","));
       one.options["transport-type"] = "tcp";
-      one.options["ashlar.reconnect-wait"] = "0";  // lookups of stale handles come here too
+      one.options["ashlar.reconnect-wait"] = "15";
+      // An earlier release of the daemon would name the file of one brick.
+      one.options["ashlar.near-reads"] = "off";
     }
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;

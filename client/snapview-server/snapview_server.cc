@@ -18,6 +18,7 @@
 #include <memory>
 #include <ranges>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -66,6 +67,33 @@ Dict acl_requests(const Dict& xdata) {
   for (const KeyName key : {keys::acl_access, keys::acl_default})
     if (xdata.contains(key)) wanted.set_int(key, 0);
   return wanted;
+}
+
+/// Whether a client may read this xattr. Any other name is a request to one brick or translator,
+/// whose answer would not describe the file that the snapshot's graph presents.
+bool is_file_xattr(std::string_view name) {
+  constexpr std::string_view allowed[] = {"glusterfs.get_real_filename:",
+                                          "glusterfs.pathinfo",
+                                          "glusterfs.posix.",
+                                          "security.",
+                                          "system.",
+                                          "trusted.glusterfs.node-uuid",
+                                          "trusted.glusterfs.pathinfo",
+                                          "trusted.glusterfs.selinux",
+                                          "user."};
+  constexpr std::string_view internal[] = {"trusted.afr.",        "trusted.ashlar.",
+                                           "trusted.distribute.", "trusted.ec.",
+                                           "trusted.glusterfs.",  "trusted.io-stats-dump"};
+  const auto matches = [&](std::string_view prefix) { return name.starts_with(prefix); };
+  return std::ranges::any_of(allowed, matches) ||
+         (matches("trusted.") && std::ranges::none_of(internal, matches));
+}
+
+Dict file_xattrs(const Dict& xattrs) {
+  Dict kept;
+  for (const auto& [key, value] : xattrs)
+    if (is_file_xattr(key.text())) kept.set(key, value);
+  return kept;
 }
 
 bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
@@ -242,6 +270,7 @@ Result<typename F::Reply> SnapviewServer::send(const Call& caller, const Node& n
   Result<typename F::Reply> reply = use.graph().top().fop(call, own);
   if (!reply) return raise(reply.error().code, reply.error().detail);
   if constexpr (AnyOf<F, Open, Opendir>) node.snapshot->files[file] = std::move(reply->fd);
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>) reply->dict = file_xattrs(reply->dict);
   if constexpr (requires { reply->stat; }) show(reply->stat, node);
   reply->xdata = [&] {
     Dict acls;
@@ -293,6 +322,8 @@ Result<typename F::Reply> SnapviewServer::read(Call& call, F& op) {
   if (!node) return std::unexpected(node.error());
   if constexpr (std::same_as<F, Access>)
     if ((op.mask & W_OK) != 0) return raise(Errno::rofs);
+  if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
+    if (!op.name_.empty() && !is_file_xattr(op.name_)) return raise(Errno::nodata);
   if (node->snapshot) return send(call, *node, std::move(inner), file);
   if constexpr (AnyOf<F, Stat, Fstat>) return StatReply{.stat = virtual_directory(node->real)};
   if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
