@@ -2,6 +2,7 @@
 // the places of the copies. See docs/internals/snapshots.md.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -29,6 +30,22 @@ inline std::string clone_path(const std::string& brick, const Gfid& id) {
   return brick + "/.glusterfs/" + std::string(clones_directory) + '/' + id.text();
 }
 
+/// The xattrs that a copy keeps of an object whose xattrs cannot be listed. The request `prepare`
+/// adds the names that depend on the volume.
+// clang-format off
+inline constexpr auto essential_xattrs = std::to_array<const char*>({
+    "security.capability", "security.selinux", "system.posix_acl_access",
+    "system.posix_acl_default", "trusted.afr.dirty", "trusted.bit-rot.bad-file",
+    "trusted.ec.config", "trusted.ec.dirty", "trusted.ec.size", "trusted.ec.synced",
+    "trusted.ec.version", "trusted.gfid", "trusted.glusterfs.dht",
+    "trusted.glusterfs.dht.commithash", "trusted.glusterfs.dht.linkto", "trusted.glusterfs.dht.mds",
+    "trusted.glusterfs.dht.move", "trusted.glusterfs.enforce-mandatory-lock",
+    "trusted.glusterfs.mdata", "trusted.glusterfs.selinux", "trusted.glusterfs.shard.block-size",
+    "trusted.glusterfs.shard.file-size", "trusted.glusterfs.shard.reach",
+    "trusted.glusterfs.sums.stime", "trusted.glusterfs.volume-id", "trusted.reten_state",
+    "trusted.start_time", "trusted.worm_file"});
+// clang-format on
+
 // --- Requests of glusterd -----------------------------------------------------------------------
 
 /// The `action` of a brick_operation. Every question has `request` and `directory`, the path of the
@@ -48,12 +65,21 @@ inline std::string clone_path(const std::string& brick, const Gfid& id) {
 /// volumes, whose bricks refuse while they are unverified. Without `volume_id` the copy has the
 /// brick's. `abort` returns when nothing is added to the copy any more; a finished copy stays.
 ///
+/// `prepare` may also have `keep_free`, a percentage of the file system that the copy must leave
+/// free, and `volume_xattrs`, further essential_xattrs separated by blanks. A reply has `warning`
+/// if the copy lacks something.
+///
+/// On a dispersed volume, glusterd also sends `watch` twice before `pause`, whose reply then has
+/// the ids of the brick's recent `changes` and `late_changes`. `catch-up` lets the changes with the
+/// ids in its `changes` pass the pause, and its reply counts in `changes_owed` those that did not.
+///
 /// A clone is the capture of the bricks of an active snapshot, with a clone_path() as `directory`.
 inline constexpr const char* action = "snapshot";
 
 namespace requests {
 inline constexpr const char *prepare = "prepare", *pause = "pause", *resume = "resume",
-                            *status = "status", *abort = "abort";
+                            *status = "status", *abort = "abort", *watch = "watch",
+                            *catch_up = "catch-up";
 }
 /// A brick that has restarted answers `done` if the directory exists, and otherwise `failed`.
 namespace states {
@@ -63,6 +89,8 @@ inline constexpr const char *prepared = "prepared", *paused = "paused", *copying
 
 /// The capture fails, and changes continue, if the next request does not arrive in time.
 inline constexpr std::chrono::seconds prepared_max{60}, paused_max{5};
+/// How long `catch-up` waits for its changes.
+inline constexpr std::chrono::milliseconds catch_up_max{500};
 
 // --- Within a brick -----------------------------------------------------------------------------
 
@@ -71,7 +99,9 @@ inline constexpr std::uint32_t control_ipc = 0x41534e01;
 namespace fields {
 inline constexpr KeyName request{"request"}, directory{"directory"}, volume_id{"volume_id"},
     state{"state"}, error{"error"}, files{"files"}, bytes{"bytes"},
-    files_estimate{"files_estimate"};
+    files_estimate{"files_estimate"}, keep_free{"keep_free"}, volume_xattrs{"volume_xattrs"},
+    warning{"warning"}, changes{"changes"}, late_changes{"late_changes"},
+    changes_owed{"changes_owed"};
 }
 
 /// An IPC from features/locks to storage/posix while changes are paused. Its xdata describes an

@@ -130,6 +130,8 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
       case msg::xlator_op:
         if (question.at("action") == "georep") return answer_georep_question(*graph);
         if (question.at("action") == "lost-brick") return check_lost_brick(*graph, question);
+        if (question.at("action") == "remaining-bricks")
+          return check_remaining_bricks(*graph, question);
         return question.at("action") == "rebalance" ? answer_rebalance_question(*graph, question)
                                                     : answer_heal_question(*graph, question);
       case msg::node_bitrot:

@@ -24,9 +24,15 @@ namespace {
 /// The bricks that remain in a set.
 class Survivors {
  public:
-  Survivors(Graph& graph, const Xlator& set, const Xlator& lost)
-      : graph_(graph), is_dispersed_(set.type() == "cluster/disperse"), leaves_(set.children()) {
-    std::erase(leaves_, &lost);
+  enum class FaultMarks : std::uint8_t { count, ignore };
+
+  Survivors(Graph& graph, const Xlator& set, const std::vector<Xlator*>& lost, FaultMarks marks)
+      : graph_(graph),
+        is_dispersed_(set.type() == "cluster/disperse"),
+        marks_(marks),
+        leaves_(set.children()) {
+    for (Xlator* leaf : lost) std::erase(leaves_, leaf);
+    witnesses_ = leaves_;
     constexpr std::uint64_t counters_bytes = 12, versions_bytes = 16;
     if (is_dispersed_) {
       wanted_.set_uint(disperse_keys::version, versions_bytes);
@@ -34,6 +40,11 @@ class Survivors {
     }
     wanted_.set_uint(keys::afr_dirty, counters_bytes);
     for (const Xlator* leaf : leaves_) wanted_.set_uint(DictKey(blame_of(*leaf)), counters_bytes);
+  }
+
+  /// Also reads the changelogs of a replica that is not among the survivors.
+  void add_witness(Xlator& leaf) {
+    if (!is_dispersed_) witnesses_.push_back(&leaf);
   }
 
   /// Returns why one of them may lack an acknowledged change, or an empty string. Suspends.
@@ -45,6 +56,8 @@ class Survivors {
           get_xattr(*leaf, graph_.inodes().root(), recovery_keys::unverified_since.text);
       if (unverified) return std::string("another brick of the set has lost power recently");
       if (unverified.error() != Errno::nodata) return std::unexpected(unverified.error());
+    }
+    for (Xlator* leaf : witnesses_) {
       TRY(const std::vector<Gfid> indexed, indexed_objects(graph_, *leaf));
       gfids.insert(indexed.begin(), indexed.end());
     }
@@ -88,7 +101,7 @@ class Survivors {
 
   /// Returns the xattrs of each brick that has the object.
   Result<std::vector<Dict>> look_up(const Gfid& gfid) {
-    std::vector<Result<Lookup::Reply>> replies = parallel(leaves_, [&](Xlator* leaf) {
+    std::vector<Result<Lookup::Reply>> replies = parallel(witnesses_, [&](Xlator* leaf) {
       Call call = heal_tool_call();
       Lookup lookup{.loc = Loc::of(graph_.inodes().intern(gfid)), .xdata = wanted_};
       return leaf->fop(call, lookup);
@@ -107,7 +120,7 @@ class Survivors {
   bool shows_damage(const Dict& xattrs) const {
     const std::string_view dirty = xattrs.get_bytes(keys::afr_dirty).value_or("");
     for (std::size_t i = 0; i < dirty.size(); i += 4)
-      if (dirty[i] != '\0') return true;
+      if (dirty[i] != '\0' && marks_ == FaultMarks::count) return true;
     return std::ranges::any_of(leaves_, [&](const Xlator* leaf) {
       const std::string_view counters = xattrs.get_bytes(blame_of(*leaf)).value_or("");
       return counters.find_first_not_of('\0') != std::string_view::npos;
@@ -116,7 +129,8 @@ class Survivors {
 
   Graph& graph_;
   const bool is_dispersed_;
-  std::vector<Xlator*> leaves_;
+  const FaultMarks marks_;
+  std::vector<Xlator*> leaves_, witnesses_;
   Dict wanted_;
 };
 
@@ -138,12 +152,29 @@ Result<nlohmann::json> check_lost_brick(Graph& graph, const nlohmann::json& ques
   std::string obstacle;
   bool is_reachable = is_brick_reachable(graph, *lost);
   if (!is_reachable && inspects_files) {
-    Survivors survivors(graph, *lost->parents().front(), *lost);
+    Survivors survivors(graph, *lost->parents().front(), {lost}, Survivors::FaultMarks::count);
     TRY(obstacle, survivors.find_obstacle());
     is_reachable = is_brick_reachable(graph, *lost);
   }
   if (is_reachable) obstacle = "the brick still serves clients; start the glusterd of its node";
   return nlohmann::json{{"is_replaceable", obstacle.empty()}, {"obstacle", obstacle}};
+}
+
+Result<nlohmann::json> check_remaining_bricks(Graph& graph, const nlohmann::json& question) {
+  std::vector<Xlator*> absent;
+  for (const std::string& name : question.at("leaves").get<std::vector<std::string>>()) {
+    Xlator* leaf = graph.find(name);
+    if (leaf == nullptr || leaf->parents().size() != 1)
+      return fail(Errno::noent, "glustershd", fmt::format("the graph has no brick {}", name));
+    absent.push_back(leaf);
+  }
+  if (absent.empty()) return fail(Errno::inval, "glustershd", "the request names no brick");
+  Survivors survivors(graph, *absent.front()->parents().front(), absent,
+                      Survivors::FaultMarks::ignore);
+  for (Xlator* leaf : absent)
+    if (is_brick_reachable(graph, *leaf)) survivors.add_witness(*leaf);
+  TRY(const std::string obstacle, survivors.find_obstacle());
+  return nlohmann::json{{"obstacle", obstacle}};
 }
 
 }  // namespace ashlar

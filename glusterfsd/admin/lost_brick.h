@@ -15,4 +15,9 @@ namespace ashlar {
 /// cost    with `inspects_files`, 1 round trip for each object in the set's heal indices
 Result<nlohmann::json> check_lost_brick(Graph& graph, const nlohmann::json& question);
 
+/// Checks that no other brick of the set of `leaves` lacks a change, so that a snapshot can do
+/// without these. They may still serve clients. Returns {obstacle}, which is empty if none does.
+/// Errors and cost are those of check_lost_brick(). Suspends.
+Result<nlohmann::json> check_remaining_bricks(Graph& graph, const nlohmann::json& question);
+
 }  // namespace ashlar

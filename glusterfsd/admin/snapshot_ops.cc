@@ -29,7 +29,8 @@ Result<nlohmann::json> answer_snapshot_question(Graph& graph, const nlohmann::js
   if (question.at("request") == capture::requests::prepare && question.value("is_redundant", false))
     TRY_VOID(check_brick_verified(graph));
   Ipc op{.op = capture::control_ipc};
-  for (const KeyName key : {fields::request, fields::directory, fields::volume_id})
+  for (const KeyName key : {fields::request, fields::directory, fields::volume_id,
+                            fields::keep_free, fields::volume_xattrs, fields::changes})
     op.xdata.set_text(key, question.value(std::string(key.text), ""));
   // The request must not queue in performance/io-threads behind the changes that it has paused.
   Xlator* first = &brick_xlator(graph);
@@ -38,9 +39,11 @@ Result<nlohmann::json> answer_snapshot_question(Graph& graph, const nlohmann::js
   Call call;
   TRY(const Ipc::Reply reply, first->fop(call, op));
   nlohmann::json answer;
-  for (const KeyName key : {fields::state, fields::error})
+  for (const KeyName key :
+       {fields::state, fields::error, fields::warning, fields::changes, fields::late_changes})
     answer[std::string(key.text)] = reply.xdata.get_text(key).value_or("");
-  for (const KeyName key : {fields::files, fields::bytes, fields::files_estimate})
+  for (const KeyName key :
+       {fields::files, fields::bytes, fields::files_estimate, fields::changes_owed})
     answer[std::string(key.text)] = reply.xdata.get_int(key).value_or(0);
   return answer;
 }

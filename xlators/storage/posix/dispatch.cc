@@ -84,7 +84,9 @@ Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
   if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Put, Open>) {
     if constexpr (std::same_as<F, Open>)
       if ((op.flags & O_TRUNC) == 0) return serve(call, op);
-    const Gate::Pass pass(changes_);
+    const std::string id = capture_ ? capture_->id_of(call, op) : std::string();
+    const Gate::Pass pass(changes_, [&] { return capture_ && capture_->is_owed(id); });
+    if (!id.empty()) capture_->record_change(id);
     std::optional<BusyNames::Lock> names;
     if constexpr (std::same_as<F, Rename>)
       names.emplace(busy_names_, op.from, op.to);

@@ -2,6 +2,7 @@
 #include "xlators/storage/posix/snapshots/brick_copy.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -10,10 +11,12 @@
 #include <cstdio>
 #include <utility>
 
+#include "core/xfs_xattrs.h"
 #include "protocol/bitrot.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/snapshot.h"
 #include "protocol/sync_mark.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 
 namespace ashlar::posix {
@@ -56,8 +59,7 @@ Result<std::uint64_t> copy_data(ObjectCopy::Contents& file, std::uint64_t begin,
   return end;
 }
 
-Result<XattrList> read_all_xattrs(const Node& node) {
-  TRY(std::vector<std::string> all, node.list_xattrs());
+Result<XattrList> read_named_xattrs(const Node& node, std::vector<std::string> all) {
   XattrList xattrs;
   for (std::string& name : all) {
     Result<std::string> value = node.get_xattr(name.c_str());
@@ -116,7 +118,9 @@ std::string BrickCopy::unfinished_path() const {
   return directory() + std::string(capture::unfinished_suffix);
 }
 
-/// The copy stays clear of storage.reserve, at which the brick would refuse writes.
+/// The copy stays clear of storage.reserve, at which the brick would refuse writes, and of the
+/// limit at which the recycle bin would give up its entries. The margins cover the pieces that are
+/// being copied.
 Result<Void> BrickCopy::check_space() const {
   constexpr std::uint64_t free_percent_min = 5;
   struct statvfs st{};
@@ -125,9 +129,18 @@ Result<Void> BrickCopy::check_space() const {
   const double reserve =
       reserve_bytes_ > 0 ? static_cast<double>(reserve_bytes_) : reserve_percent_ * percent;
   const double floor = std::max(free_percent_min * percent, reserve + percent);
-  if (static_cast<double>(st.f_bavail * st.f_frsize) >= floor &&
-      st.f_favail >= st.f_files / 100 * free_percent_min)
-    return Void{};
+  const auto free_bytes = static_cast<double>(st.f_bavail * st.f_frsize);
+  const double kept = request_.keep_free_percent;
+  if (kept > 0 &&
+      (free_bytes < kept * percent + std::max(percent, 4.0 * piece_bytes) ||
+       static_cast<double>(st.f_favail) < static_cast<double>(st.f_files) * (kept + 1) / 100))
+    return fail(
+        Errno::nospc, {},
+        fmt::format("the recycle bin would lose entries if less than {} % of the file system "
+                    "were free; free some space, delete snapshots or lower "
+                    "features.recycle-min-free",
+                    kept));
+  if (free_bytes >= floor && st.f_favail >= st.f_files / 100 * free_percent_min) return Void{};
   return fail(Errno::nospc, {},
               "less than 5 % of the file system, or little more than storage.reserve, is free; "
               "free some space or delete snapshots");
@@ -207,7 +220,8 @@ Result<ObjectCopy> BrickCopy::begin(const Gfid& gfid, Node source,
                                                   O_RDONLY | O_NOFOLLOW | O_NOATIME | O_CLOEXEC)));
     source = Node::of_fd(object.data.source.get());
   }
-  TRY(object.xattrs, read_all_xattrs(source));
+  TRY(std::vector<std::string> listed, xattr_names(object, source));
+  TRY(object.xattrs, read_named_xattrs(source, std::move(listed)));
   if (times) replace_xattr(object.xattrs, names::mdata, times->encode());
   if (const auto& id = request_.volume_id; id && gfid.is_root())
     replace_xattr(object.xattrs, names::volume_id, std::string(id->bytes.begin(), id->bytes.end()));
@@ -219,6 +233,26 @@ Result<ObjectCopy> BrickCopy::begin(const Gfid& gfid, Node source,
   TRY_VOID(copy_change_record(gfid));
   if (!object.is_directory()) TRY_VOID(create_at_handle(object, source));
   return object;
+}
+
+/// An object can have more names than listxattr(2) returns. That must not fail the snapshot of a
+/// whole volume, because any user could arrange it.
+Result<std::vector<std::string>> BrickCopy::xattr_names(ObjectCopy& object, Node& source) const {
+  Result<std::vector<std::string>> listed = source.list_xattrs();
+  if (listed || listed.error() != Errno::toobig) return listed;
+  if (source.is_open() || (object.is_directory() && source.open_for_xattrs() == Errno::ok)) {
+    listed = list_xfs_xattrs(source.fd(), parent_.get());
+    if (listed || (listed.error() != Errno::opnotsupp && listed.error() != Errno::perm))
+      return listed;
+  }
+  log_.warning("<gfid:{}> has too many xattrs to list; its copy in {} lacks those of its users",
+               object.gfid.text(), directory());
+  object.lacks_xattrs = true;
+  std::vector<std::string> essential = request_.volume_xattrs;
+  essential.insert(essential.end(), capture::essential_xattrs.begin(),
+                   capture::essential_xattrs.end());
+  if (!object.is_directory()) std::erase(essential, names::acl_default);
+  return essential;
 }
 
 Result<Void> BrickCopy::copy_change_record(const Gfid& gfid) const {
@@ -293,11 +327,14 @@ Result<Void> BrickCopy::complete(ObjectCopy& object, int directory) const {
   return Void{};
 }
 
-Result<Void> BrickCopy::link(const ObjectCopy& object, int parent, const std::string& name) const {
+Result<Void> BrickCopy::link(const ObjectCopy& object, const Gfid& parent_gfid, int parent,
+                             const std::string& name) const {
   struct stat st{};
   if (object.is_directory() && Node::of_name(parent, name).stat(st) != Errno::ok)
     return fail(Errno::exist, {}, "two directories have this gfid; remove trusted.gfid of one");
   if (object.is_directory()) return Void{};
+  if (object.lacks_xattrs)
+    TRY_VOID(require(add_gfid2path(*copy_, copy_->handle(object.gfid), parent_gfid, name)));
   const int linked = ::linkat(copy_->first_level(object.gfid), HandleName(object.gfid).c_str(),
                               parent, name.c_str(), 0);
   return require(linked == 0 || errno == EEXIST ? Errno::ok : last_errno());

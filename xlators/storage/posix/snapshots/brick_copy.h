@@ -31,6 +31,7 @@ struct ObjectCopy {
   XattrList xattrs;
   Contents data, checksums;
   bool is_complete = false;
+  bool lacks_xattrs = false;  ///< They could not be listed, so it has only the essential ones.
 
   bool is_directory() const { return S_ISDIR(st.st_mode); }
   std::uint64_t data_bytes() const {
@@ -48,6 +49,8 @@ class BrickCopy {
     std::string directory;
     std::optional<Gfid> volume_id;  ///< Empty: that of the source.
     std::string boot_id;
+    double keep_free_percent = 0;  ///< Below this, a recycle bin on the file system would expire.
+    std::vector<std::string> volume_xattrs = {};  ///< In addition to capture::essential_xattrs.
   };
   /// `source` and `log` must outlive this object.
   BrickCopy(const Brick& source, const Settings& settings, Request request, const Log& log);
@@ -81,13 +84,15 @@ class BrickCopy {
   Result<Void> complete(ObjectCopy& object, int directory = -1) const;
 
   /// Gives a complete object a name, which it may have already.
-  Result<Void> link(const ObjectCopy& object, int parent, const std::string& name) const;
+  Result<Void> link(const ObjectCopy& object, const Gfid& parent_gfid, int parent,
+                    const std::string& name) const;
   /// Creates a directory and its handle, and opens it. The root only needs to be opened.
   Result<Descriptor> make_directory(const Gfid& gfid, const Gfid& parent_gfid, int parent,
                                     const std::string& name) const;
 
  private:
   std::string unfinished_path() const;
+  Result<std::vector<std::string>> xattr_names(ObjectCopy& object, Node& source) const;
   Result<Void> create_at_handle(ObjectCopy& object, const Node& source) const;
   Result<Void> open_checksums(ObjectCopy& object) const;
   Result<Void> copy_change_record(const Gfid& gfid) const;

@@ -3,10 +3,13 @@
 
 #include <fmt/format.h>
 #include <unistd.h>
+#include <xxhash.h>
 
+#include <charconv>
 #include <chrono>
 #include <climits>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "core/process.h"
@@ -35,6 +38,17 @@ Dict Capture::status() const {
   reply.set_uint(capture::fields::files, copier_.files());
   reply.set_uint(capture::fields::bytes, copier_.bytes());
   reply.set_uint(capture::fields::files_estimate, files_estimate_);
+  if (state_ == states::paused && recent_.is_watching()) {
+    reply.set_text(capture::fields::changes, recent_.all());
+    reply.set_text(capture::fields::late_changes, recent_.late());
+    reply.set_uint(capture::fields::changes_owed, still_owed_);
+  }
+  if (const std::set<Gfid>& partial = copier_.lacking_xattrs(); !partial.empty())
+    reply.set_text(capture::fields::warning,
+                   fmt::format("{} file(s) have too many xattrs to list, and were copied without "
+                               "those of their users; the first is <gfid:{}>, and the brick's log "
+                               "names all",
+                               partial.size(), partial.begin()->text()));
   return reply;
 }
 
@@ -74,6 +88,12 @@ Result<Void> Capture::prepare() {
   return outcome();
 }
 
+Result<Void> Capture::watch() {
+  TRY_VOID(expect(states::prepared, capture::requests::watch));
+  recent_.watch();
+  return Void{};
+}
+
 Result<Void> Capture::pause() {
   // prepare() sets the deadline when it is done.
   TRY_VOID(expect(deadline_ == never ? "" : states::prepared, capture::requests::pause));
@@ -82,6 +102,30 @@ Result<Void> Capture::pause() {
   changes_.close();
   is_drained_ = true;
   return outcome();
+}
+
+Result<Void> Capture::catch_up(std::string_view ids) {
+  TRY_VOID(expect(is_drained_ ? states::paused : "", capture::requests::catch_up));
+  for (const auto id : std::views::split(ids, ' ')) recent_.owed.emplace(id.begin(), id.end());
+  changes_.recheck();
+  changed_.wait_until([this] { return recent_.owed.empty() || state_ != states::paused; },
+                      Lane::current().now() + capture::catch_up_max);
+  still_owed_ = std::exchange(recent_.owed, {}).size();
+  changes_.close();  // waits for the changes that have passed
+  changes_.open();
+  return outcome();
+}
+
+std::string Capture::short_id(const std::optional<std::string>& description) {
+  return description ? fmt::format("{:x}", XXH64(description->data(), description->size(), 0)) : "";
+}
+
+void Capture::record_change(const std::string& id) {
+  recent_.add(id);
+  if (const auto owed = recent_.owed.find(id); owed != recent_.owed.end()) {
+    recent_.owed.erase(owed);
+    changed_.notify_all();
+  }
 }
 
 Result<Void> Capture::resume() {
@@ -189,6 +233,13 @@ Result<Void> Posix::begin_capture(const std::string& directory, const Dict& requ
   const std::string_view id = request.get_text(capture::fields::volume_id).value_or("");
   BrickCopy::Request wanted{directory, Gfid::parse(id), boot_id(lane())};
   if (!id.empty() && !wanted.volume_id) return raise(Errno::inval, "volume_id is not a UUID");
+  const std::string_view kept = request.get_text(capture::fields::keep_free).value_or("");
+  if (!kept.empty() &&
+      std::from_chars(kept.begin(), kept.end(), wanted.keep_free_percent).ptr != kept.end())
+    return raise(Errno::inval, "keep_free is not a number");
+  for (const auto xattr :
+       std::views::split(request.get_text(capture::fields::volume_xattrs).value_or(""), ' '))
+    wanted.volume_xattrs.emplace_back(xattr.begin(), xattr.end());
   if (capture_ && capture_->is_running())
     return raise(Errno::busy, "the brick " + brick_->path() + " is still being copied; try again");
   const auto cached = [this](const Gfid& gfid) -> Copier::Cached {
@@ -222,9 +273,14 @@ Result<Ipc::Reply> Posix::serve_capture(const Call& call, const Ipc& op) {
   if (request == requests::prepare) TRY_VOID(begin_capture(directory, op.xdata));
   const std::shared_ptr<Capture> capture =
       capture_ && capture_->directory() == directory ? capture_ : nullptr;
-  if (request == requests::pause || request == requests::resume) {
+  if (request == requests::watch || request == requests::pause || request == requests::catch_up ||
+      request == requests::resume) {
     if (!capture) return raise(Errno::noent, "the brick " + brick_->path() + " has restarted");
-    TRY_VOID(request == requests::pause ? capture->pause() : capture->resume());
+    if (request == requests::watch) TRY_VOID(capture->watch());
+    if (request == requests::pause) TRY_VOID(capture->pause());
+    if (request == requests::catch_up)
+      TRY_VOID(capture->catch_up(op.xdata.get_text(capture::fields::changes).value_or("")));
+    if (request == requests::resume) TRY_VOID(capture->resume());
   } else if (request == requests::abort) {
     if (capture) capture->abort();
   } else if (request != requests::prepare && request != requests::status) {

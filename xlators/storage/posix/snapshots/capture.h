@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,7 @@
 #include "protocol/disperse_keys.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/snapshots/copier.h"
+#include "xlators/storage/posix/snapshots/recent_changes.h"
 
 namespace ashlar::posix {
 
@@ -33,9 +35,11 @@ class Capture {
   bool is_short_of_space() const { return !copy_.check_space(); }
   Dict status() const;
 
-  /// The requests of glusterd. All but resume() suspend. Each error also fails the capture.
+  /// The requests of glusterd. All but watch() and resume() suspend. An error fails the capture.
   Result<Void> prepare();
+  Result<Void> watch();
   Result<Void> pause();
+  Result<Void> catch_up(std::string_view ids);
   Result<Void> resume();
   /// Returns when nothing is added to the copy any more.
   void abort();
@@ -46,6 +50,17 @@ class Capture {
   void run();
   /// Fails the capture, and returns when its space is free. Suspends.
   void yield_space();
+
+  /// The id of a change that is about to pass the gate, or an empty string if it needs none.
+  template <class F>
+  std::string id_of(const Call& call, const F& op) const {
+    const bool is_early = state_ == capture::states::prepared || state_ == capture::states::paused;
+    return is_early && recent_.is_watching() ? short_id(RecentChanges::describe(call, op)) : "";
+  }
+  /// Whether that change may pass although changes are paused.
+  bool is_owed(const std::string& id) const { return recent_.owed.contains(id); }
+  /// Call this when it has passed.
+  void record_change(const std::string& id);
 
   /// Copies what the fop is about to change. An error fails the capture, and never the fop. A
   /// request that names an object must have its inode. Suspends.
@@ -64,6 +79,7 @@ class Capture {
  private:
   template <class F>
   Result<Void> copy_before(const F& op);
+  static std::string short_id(const std::optional<std::string>& description);
   Result<Void> copy_name_before(const Loc& loc);
   Result<Void> expect(std::string_view state, std::string_view request);
   void enter(std::string_view state);
@@ -78,11 +94,12 @@ class Capture {
   BrickCopy copy_;
   Copier copier_;
   Gate preserving_;
+  RecentChanges recent_;
   std::string_view state_ = capture::states::prepared;
   Error error_;
   Nanos deadline_ = never;
   bool is_drained_ = false, is_crawled_ = false, is_writing_ = true, holds_space_ = true;
-  std::uint64_t files_estimate_ = 0;
+  std::uint64_t files_estimate_ = 0, still_owed_ = 0;
   Condition changed_;
 };
 

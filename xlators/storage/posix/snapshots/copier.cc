@@ -89,6 +89,7 @@ Result<Copier::ItemPtr> Copier::begin(const Gfid& gfid, const Node* named) {
   TRY(item->copy, begin_copy(gfid, named));
   if (!item->copy) return item;
   if (is_temporary(gfid)) temporary_gfids_.insert(gfid);
+  if (item->copy->lacks_xattrs) lacking_xattrs_.insert(gfid);
   if (const std::uint64_t size = item->copy->data_bytes(); size > 0) item->uncopied[0] = size;
   return item;
 }

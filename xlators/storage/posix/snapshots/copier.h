@@ -61,6 +61,8 @@ class Copier {
 
   std::uint64_t files() const { return files_; }
   std::uint64_t bytes() const { return bytes_; }
+  /// The objects whose copies have only the essential xattrs.
+  const std::set<Gfid>& lacking_xattrs() const { return lacking_xattrs_; }
 
  private:
   /// An object that a fop has preserved, or that the crawl is working on. For all others, a handle
@@ -103,7 +105,7 @@ class Copier {
   BrickCopy& copy_;
   const Cache cache_;
   std::unordered_map<Gfid, ItemPtr, GfidHash> items_;
-  std::set<Gfid> temporary_gfids_;
+  std::set<Gfid> temporary_gfids_, lacking_xattrs_;
   Gate moves_;
   bool is_canceled_ = false;
   std::uint64_t files_ = 0, bytes_ = 0;

@@ -98,7 +98,8 @@ Result<Void> Copier::copy_entry(std::vector<Level>& levels, const Entry& entry) 
     return Void{};
   }
   TRY_VOID(copy_data(*item, 0, to_end));
-  TRY_VOID(offload_brief([&] { return copy_.link(*item->copy, parent.copy.get(), entry.name); }));
+  TRY_VOID(offload_brief(
+      [&] { return copy_.link(*item->copy, parent.self.gfid, parent.copy.get(), entry.name); }));
   if (item->copy->is_complete) items_.erase(entry.gfid);
   ++files_;
   return Void{};

@@ -13,10 +13,13 @@ class Gate {
   /// Holds a place inside the gate. The constructor suspends while the gate is closed.
   class Pass {
    public:
-    explicit Pass(Gate& gate) : gate_(gate) {
+    explicit Pass(Gate& gate) : Pass(gate, [] { return false; }) {}
+    /// Also enters a closed gate once `is_exempt()` holds, which recheck() evaluates again.
+    template <class Predicate>
+    Pass(Gate& gate, Predicate is_exempt) : gate_(gate) {
       if (gate.closers_ > 0) {
         const Shield shield;
-        gate.changed_.wait_until([&gate] { return gate.closers_ == 0; });
+        gate.changed_.wait_until([&] { return gate.closers_ == 0 || is_exempt(); });
       }
       ++gate.inside_;
     }
@@ -36,6 +39,7 @@ class Gate {
     const Shield shield;
     changed_.wait_until([this] { return inside_ == 0 || closers_ == 0; });
   }
+  void recheck() { changed_.notify_all(); }
   /// Undoes one close().
   void open() {
     --closers_;
