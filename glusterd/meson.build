@@ -14,6 +14,7 @@ glusterd_sources = files(
   'store/volfile_set.cc', 'store/volume_text.cc',
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
   'pool/contact.cc', 'pool/state_machine.cc',
+  'state/snapshot_bricks.cc', 'state/snapshot_options.cc',
 )
 glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
@@ -70,6 +71,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'doctor/check_georep.cc', 'monitor/georep_metrics.cc',
   'rebalance/node_state.cc', 'rebalance/rebalance.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
+  'snapshots/alignment.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -20,16 +20,16 @@ bool is_among(const std::vector<Brick>& bricks, const Brick& brick) {
 
 }  // namespace
 
-Outcome<Void> blame_local(Services& services, const Volume& volume,
-                          const std::vector<Brick>& bricks, const Blame& blame) {
+Outcome<Void> blame_local(Bricks& processes, const Volume& volume, const std::vector<Brick>& bricks,
+                          const Blame& blame) {
   const Json question = {
       {"action", "blame"}, {"counters", blame.counters}, {"is_granular", blame.is_granular}};
   for (const Brick& brick : bricks) {
     bool has_recorded = false;
-    if (services.bricks.is_online(volume.name, brick)) {
+    if (processes.is_online(volume.name, brick)) {
       // A running brick updates these counters and the index itself, so the change must go through
       // it.
-      const auto answers = services.bricks.ask(volume, {brick}, msg::brick_operation, question);
+      const auto answers = processes.ask(volume, {brick}, msg::brick_operation, question);
       if (!answers.front()) return refuse(answers.front().error());
       has_recorded = flag_in(*answers.front(), "has_noted");
     }
@@ -42,22 +42,27 @@ Outcome<Void> blame_local(Services& services, const Volume& volume,
   return Void{};
 }
 
+Outcome<Void> blame_on(Bricks& processes, const Volume& volume, const std::vector<Brick>& bricks,
+                       const Blame& blame) {
+  std::vector<Brick> here = bricks;
+  std::erase_if(here, [&](const Brick& brick) { return !processes.is_local(brick); });
+  TRY_VOID(blame_local(processes, volume, here, blame));
+  TRY_VOID(
+      processes.run_on_peers(brick_action::blame, volume, bricks,
+                             {{"counters", blame.counters}, {"is_granular", blame.is_granular}}));
+  return Void{};
+}
+
 Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
                                  const std::vector<Brick>& fresh) {
   Blame blame{.is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
   for (const std::span<const Brick> group : brick_groups(volume)) {
     blame.counters.clear();
-    std::vector<Brick> here, all(group.begin(), group.end());
-    for (const Brick& brick : group) {
+    for (const Brick& brick : group)
       if (is_among(fresh, brick))
         blame.counters.push_back("trusted.afr." + leaf_name(volume, brick));
-      if (services.bricks.is_local(brick)) here.push_back(brick);
-    }
-    if (blame.counters.empty()) continue;
-    TRY_VOID(blame_local(services, volume, here, blame));
-    TRY_VOID(services.bricks.run_on_peers(
-        brick_action::blame, volume, all,
-        {{"counters", blame.counters}, {"is_granular", blame.is_granular}}));
+    if (!blame.counters.empty())
+      TRY_VOID(blame_on(services.bricks, volume, {group.begin(), group.end()}, blame));
   }
   return Void{};
 }

@@ -22,8 +22,11 @@ struct Blame {
   bool is_granular = false;  ///< Granular entry heal is on, so a full heal must be requested.
 };
 /// Records the blame on `bricks`, which are on this node. Suspends.
-Outcome<Void> blame_local(Services& services, const Volume& volume,
-                          const std::vector<Brick>& bricks, const Blame& blame);
+Outcome<Void> blame_local(Bricks& processes, const Volume& volume, const std::vector<Brick>& bricks,
+                          const Blame& blame);
+/// The same for bricks on any connected node. Suspends.
+Outcome<Void> blame_on(Bricks& processes, const Volume& volume, const std::vector<Brick>& bricks,
+                       const Blame& blame);
 
 /// Starts an index heal on this node's self-heal daemon. If that fails, the next periodic crawl
 /// heals the bricks. Suspends.

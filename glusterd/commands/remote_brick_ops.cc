@@ -85,7 +85,7 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
   } else if (remote_op.action == brick_action::blame) {
     Blame blame{.is_granular = flag_in(args, "is_granular")};
     TRY(blame.counters, Fields(args).texts("counters"));
-    TRY_VOID(blame_local(services, volume, remote_op.bricks, blame));
+    TRY_VOID(blame_local(services.bricks, volume, remote_op.bricks, blame));
   } else if (remote_op.action == brick_action::keep) {
     offload([&] { services.journal.keep(volume.id, remote_op.bricks); });
   } else if (remote_op.action == brick_action::undo) {

@@ -11,6 +11,7 @@
 #include "glusterd/commands/spares/safety.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -123,6 +124,14 @@ Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
 }
 
+// The administrator may erase the old brick next.
+Json warning_of_copies(const Services& services, Json done, const Brick& old) {
+  const std::string copies = stored_copies_warning(services.cluster.state(), {old});
+  if (copies.empty()) return done;
+  done["warning"] = done.contains("warning") ? text_in(done, "warning") + ". " + copies : copies;
+  return done;
+}
+
 // A brick that moves onto the root file system most likely lacks its disk.
 bool moves_to_root(Services& services, const Brick& old, const Brick& fresh) {
   if (old.mount_dir.empty() || old.mount_dir == old.real_path) return false;
@@ -142,7 +151,7 @@ Json replaced_with(Services& services, std::string_view operation, const Brick& 
         "{} is on the root file system, which self-heal may now fill. If its disk is not mounted, "
         "stop the brick with 'gluster volume reset-brick', and mount the disk",
         brick_name(fresh));
-  return done;
+  return warning_of_copies(services, std::move(done), old);
 }
 
 Outcome<Void> check_connected(Services& services, const std::optional<Pool::Node>& node) {
@@ -272,7 +281,7 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
         "<volname> <src-brick> <dst-brick> commit force");
   }
   services.bricks.stop(volume, {*found});
-  return done_with("reset-brick start");
+  return warning_of_copies(services, done_with("reset-brick start"), *found);
 }
 
 template <Handler handler>

@@ -5,6 +5,7 @@
 
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/operation.h"
+#include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -94,6 +95,14 @@ Outcome<Json> rebalance(Services& services, const Fields& fields) {
 }
 
 // --- remove-brick -------------------------------------------------------------------------------
+
+/// Those of the command's bricks that belong to the volume.
+std::vector<Brick> leaving_bricks(const Volume& volume, const RemoveBricks& command) {
+  std::vector<Brick> bricks;
+  for (const std::string& name : command.bricks)
+    if (const Brick* brick = find_brick(volume, name)) bricks.push_back(*brick);
+  return bricks;
+}
 
 /// Checks that the removal is valid and that the resulting graphs can be built.
 Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
@@ -187,6 +196,13 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
   if (task->counts.failures > 0 || task->counts.skipped > 0)
     return refuse(
         "use 'force' option as migration of some files might have been skipped or has failed");
+  const std::vector<std::string> clones =
+      clones_inside(services.cluster.state(), leaving_bricks(volume, command));
+  if (!clones.empty())
+    return refuse(
+        fmt::format("these bricks contain bricks of the clone {} in .glusterfs/clones. Delete the "
+                    "clone or move its bricks first, or use 'force' and keep the directories",
+                    clones.front()));
   TRY_VOID(take_out(services, command));
   services.rebalances.forget(volume.name);
   return Json::object();
@@ -228,11 +244,15 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
   if (!volume.thin_arbiters.empty() &&
       std::ranges::count(command.bricks, brick_name(volume.thin_arbiters.front())) > 0)
     return remove_thin_arbiter(services, volume, command, action);
-  if (action == "start") return start_removal(services, volume, command);
   if (action == "status" || action == "stop")
     return watch_removal(services, volume, command, action == "stop");
-  if (action == "commit") return commit_removal(services, volume, command);
-  return force_removal(services, command);
+  TRY(Json reply, action == "start"    ? start_removal(services, volume, command)
+                  : action == "commit" ? commit_removal(services, volume, command)
+                                       : force_removal(services, command));
+  const std::string copies =
+      stored_copies_warning(services.cluster.state(), leaving_bricks(volume, command));
+  if (!copies.empty()) reply["warning"] = copies;
+  return reply;
 }
 
 }  // namespace

@@ -2,10 +2,13 @@
 // delete or restore one.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "glusterd/doctor/checks.h"
+#include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -50,11 +53,31 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
   }
 }
 
+/// A brick of a clone stays behind when the brick around it is removed or replaced.
+void check_clone_places(Services& services, const Volume& clone, Findings& findings) {
+  for (const Brick& brick : services.bricks.local_bricks(clone)) {
+    const std::size_t end = brick.path.rfind("/.glusterfs/clones/");
+    const Volume inner{.name = "", .bricks = {brick}};
+    const auto contains_it = [&](const auto& one) {
+      return is_stored_in(inner, one.second.volume);
+    };
+    if (end == std::string::npos ||
+        std::ranges::any_of(services.cluster.state().volumes, contains_it))
+      continue;
+    findings.warning("snapshots",
+                     fmt::format("{}:{} is no longer a brick, but contains a brick of the clone {}",
+                                 brick.host, brick.path.substr(0, end), clone.name),
+                     "Move the clone's brick or delete the clone before you erase that directory");
+  }
+}
+
 }  // namespace
 
 void check_snapshots(Services& services, Findings& findings) {
   const ClusterState& state = services.cluster.state();
   const SnapshotCatalog& catalog = state.snapshot_catalog;
+  for (const auto& [name, record] : state.volumes)
+    check_clone_places(services, record.volume, findings);
   if (catalog.list.empty() && catalog.schedules.empty()) return;
   const SnapshotSettings settings(state.options);
   for (const auto& [name, record] : state.volumes) {
@@ -66,8 +89,9 @@ void check_snapshots(Services& services, Findings& findings) {
                        "Delete snapshots, or raise the limit with 'gluster snapshot config'");
   }
   for (const Snapshot& snapshot : catalog.list)
-    for (const Brick& brick : services.bricks.local_bricks(snapshot.origin))
-      check_snapshot_brick(services, snapshot, brick, findings);
+    for (const Brick& brick : involved_bricks(snapshot))
+      if (services.bricks.is_local(brick))
+        check_snapshot_brick(services, snapshot, brick, findings);
   findings.otherwise_good("snapshots", "no schedule is overdue, and no snapshot has failed here");
 }
 

@@ -31,6 +31,10 @@ bool has_recycle_bin(const Brick& brick) {
 
 }  // namespace
 
+bool uses_recycle_bin(const Volume& volume, const Brick& brick) {
+  return keeps_deletions(volume) || has_recycle_bin(brick);
+}
+
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
   const auto names = [&settings](const std::string& volume) -> ServiceNames {
     const std::string name(recycle::daemon_name);

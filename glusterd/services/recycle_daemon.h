@@ -10,4 +10,7 @@ namespace ashlar::glusterd {
 /// arguments must outlive the result.
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks);
 
+/// Whether the volume keeps deleted files, or its local brick still has a bin. Suspends.
+bool uses_recycle_bin(const Volume& volume, const Brick& brick);
+
 }  // namespace ashlar::glusterd

@@ -17,6 +17,7 @@
 #include <system_error>
 #include <vector>
 
+#include "core/xfs_xattrs.h"
 #include "protocol/snapshot.h"
 
 namespace ashlar::capture {
@@ -104,16 +105,35 @@ Result<Void> move_content(const std::string& from, const std::string& to, bool w
   return Void{};
 }
 
+/// If the names cannot be listed, returns those of the essential xattrs, which may be absent.
+Result<std::vector<std::string>> root_xattr_names(const std::string& root) {
+  std::string list(XATTR_LIST_MAX, '\0');
+  const ssize_t size = ::listxattr(root.c_str(), list.data(), list.size());
+  if (size < 0 && errno == E2BIG) {
+    const int fd = ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    TRY_VOID(check_call(fd, "open", root));
+    Result<std::vector<std::string>> all = list_xfs_xattrs(fd, fd);
+    ::close(fd);
+    if (all || (all.error() != Errno::opnotsupp && all.error() != Errno::perm)) return all;
+    return std::vector<std::string>(essential_xattrs.begin(), essential_xattrs.end());
+  }
+  TRY_VOID(check_call(size, "list the xattrs of", root));
+  std::vector<std::string> names;
+  for (std::size_t at = 0; at < static_cast<std::size_t>(size); at = list.find('\0', at) + 1)
+    names.emplace_back(&list[at]);
+  return names;
+}
+
 /// All but the volume ID.
 Result<std::map<std::string, std::string>> root_xattrs(const std::string& root) {
-  std::string names(XATTR_LIST_MAX, '\0'), value(XATTR_SIZE_MAX, '\0');
-  const ssize_t size = ::listxattr(root.c_str(), names.data(), names.size());
-  TRY_VOID(check_call(size, "list the xattrs of", root));
+  TRY(const std::vector<std::string> names, root_xattr_names(root));
+  std::string value(XATTR_SIZE_MAX, '\0');
   std::map<std::string, std::string> xattrs;
-  for (std::size_t at = 0; at < static_cast<std::size_t>(size); at = names.find('\0', at) + 1) {
-    const ssize_t length = ::getxattr(root.c_str(), &names[at], value.data(), value.size());
+  for (const std::string& name : names) {
+    const ssize_t length = ::getxattr(root.c_str(), name.c_str(), value.data(), value.size());
+    if (length < 0 && errno == ENODATA) continue;
     TRY_VOID(check_call(length, "read the xattrs of", root));
-    xattrs[&names[at]] = value.substr(0, static_cast<std::size_t>(length));
+    xattrs[name] = value.substr(0, static_cast<std::size_t>(length));
   }
   xattrs.erase("trusted.glusterfs.volume-id");
   return xattrs;
@@ -189,6 +209,22 @@ Result<Void> restore_brick(const std::string& brick, const Gfid& id) {
   TRY_VOID(sync_file_system(brick));
   TRY_VOID(check_call(::lsetxattr(state.c_str(), restored_xattr, text.data(), text.size(), 0),
                       "set an xattr of", state));
+  return sync_file_system(brick);
+}
+
+Result<Void> empty_brick(const std::string& brick, const Gfid& id) {
+  const std::string replaced = snapshot_path(brick, id) + std::string(replaced_suffix);
+  const std::string parent = replaced.substr(0, replaced.rfind('/'));
+  if (::mkdir(parent.c_str(), 0700) != 0 && errno != EEXIST)
+    return check_call(-1, "create", parent);
+  // The caller may have created a new heal index after an earlier attempt.
+  TRY_VOID(remove_recursively(replaced + "/.glusterfs/indices"));
+  TRY_VOID(move_content(brick, replaced, true));
+  TRY(const auto present, root_xattrs(brick));
+  // The security module of the host does not let its label be removed.
+  for (const auto& [name, value] : present)
+    if (name != "security.selinux")
+      TRY_VOID(check_call(::removexattr(brick.c_str(), name.c_str()), "remove an xattr of", brick));
   return sync_file_system(brick);
 }
 

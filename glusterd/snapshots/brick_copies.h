@@ -26,4 +26,8 @@ Result<Void> remove_replaced(const std::string& brick);
 /// errors  noent: the brick does not have the snapshot, and is unchanged
 Result<Void> restore_brick(const std::string& brick, const Gfid& id);
 
+/// Sets the content of a stopped brick aside, for the restore of a snapshot that the brick lacks.
+/// The brick keeps what it would keep in restore_brick(), and its root has no other xattrs.
+Result<Void> empty_brick(const std::string& brick, const Gfid& id);
+
 }  // namespace ashlar::capture

@@ -8,11 +8,15 @@
 #include <system_error>
 #include <utility>
 
+#include "glusterd/commands/new_replicas.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/snapshots/brick_copies.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/snapshot.h"
+#include "volfiles/graph_builder.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -21,16 +25,26 @@ constexpr Nanos brick_work_retry = std::chrono::seconds(5);
 
 /// The brick gets the volume's new id last, so that id marks a finished restore. `volume` is the
 /// current definition, whose id a brick also gets from reset-brick. Blocks.
-Outcome<Void> restore_directory(const Snapshot& snapshot, Volume volume, const Brick& brick) {
+/// errors  the directory is not the brick that the restore is meant for
+Outcome<bool> has_finished_restore(const Snapshot& snapshot, Volume volume, const Brick& brick) {
   volume.transport = VolumeTransport::tcp;  // only the directory is to be checked
   for (const Gfid& id : {Gfid(volume.id), snapshot.id_after_restore}) {
     volume.id = id;
-    if (check_brick_start(volume, brick, false)) return Void{};
+    if (check_brick_start(volume, brick, false)) return true;
   }
   volume.id = snapshot.id_before_restore;
   TRY_VOID(check_brick_start(volume, brick, false));
-  TRY_VOID(or_refuse(capture::restore_brick(brick.path, snapshot.id)));
-  return claim_brick_directory(brick, snapshot.id_after_restore, true);
+  return false;
+}
+
+/// Returns false if the brick has no copy, but its set may have. Blocks.
+Outcome<bool> restore_own_copy(const Snapshot& snapshot, const Brick& brick) {
+  if (!has_captured(snapshot, brick)) return false;
+  const Result<Void> restored = capture::restore_brick(brick.path, snapshot.id);
+  if (restored) return true;
+  if (restored.error() == Errno::noent && snapshot.origin.type != VolumeType::distribute)
+    return false;
+  return refuse(restored.error());
 }
 
 }  // namespace
@@ -38,10 +52,11 @@ Outcome<Void> restore_directory(const Snapshot& snapshot, Volume volume, const B
 void SnapshotBrickWork::reconcile() {
   const ClusterState& state = cluster_.state();
   for (const SnapshotPhase phase : {SnapshotPhase::restoring, SnapshotPhase::deleting})
-    for (const Snapshot& snapshot : state.snapshot_catalog.list)
-      for (const Brick& brick : snapshot.origin.bricks)
-        if (snapshot.phase == phase && snapshot.pending_bricks.contains(brick_name(brick)))
-          start_pending(snapshot, brick);
+    for (const Snapshot& snapshot : state.snapshot_catalog.list) {
+      if (snapshot.phase != phase) continue;
+      for (const Brick& brick : involved_bricks(snapshot))
+        if (snapshot.pending_bricks.contains(brick_name(brick))) start_pending(snapshot, brick);
+    }
   for (const auto& [name, record] : state.volumes) {
     const Gfid restored = record.volume.restored_from;
     if (restored.is_null()) continue;
@@ -101,15 +116,65 @@ Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& 
   processes_.stop(snapshot);
   // A node that missed `volume stop` still runs the brick and the self-heal daemon.
   bricks_.interrupt(volume, brick);
-  self_heal_.restart(volume.name);
-  const auto restored = offload([&]() -> Outcome<Void> {
-    TRY_VOID(restore_directory(snapshot, volume, brick));
-    return or_refuse(DiskOps().sync_directory(brick.path));
-  });
-  TRY_VOID(restored);
+  if (std::exchange(workers_[brick_name(brick)].begun, snapshot.id) != snapshot.id)
+    self_heal_.restart(volume.name);
+  TRY(const bool is_finished,
+      offload([&] { return has_finished_restore(snapshot, volume, brick); }));
+  if (!is_finished) {
+    TRY(const bool had_copy, offload([&] { return restore_own_copy(snapshot, brick); }));
+    if (!had_copy) TRY_VOID(prepare_refill(snapshot, volume, brick));
+    TRY_VOID(
+        offload([&] { return claim_brick_directory(brick, snapshot.id_after_restore, true); }));
+  }
+  TRY_VOID(or_refuse(offload([&] { return DiskOps().sync_directory(brick.path); })));
   Outcome<Void> done = remove(snapshot, brick);
   bricks_.follow({volume.name});
   return done;
+}
+
+/// Makes a brick without a copy an empty member of its set, as replace-brick does. Until then it
+/// has the volume's old id, so no client or self-heal daemon can see its newer files.
+Outcome<Void> SnapshotBrickWork::prepare_refill(const Snapshot& snapshot, const Volume& volume,
+                                                const Brick& brick) {
+  const auto supersedes = [&](const Snapshot& other) {
+    return other.id != snapshot.id && other.phase == SnapshotPhase::restoring &&
+           other.origin.name == volume.name && other.pending_bricks.contains(brick_name(brick));
+  };
+  // The brick stays stopped, and a later restore replaces its content.
+  if (std::ranges::any_of(cluster_.state().snapshot_catalog.list, supersedes)) return Void{};
+  TRY(const std::vector<Brick> sources, await_restored_peers(volume, brick));
+  const bool is_replicated = volume.type == VolumeType::replicate;
+  const Blame blame{.counters = {"trusted.afr." + leaf_name(volume, brick)},
+                    .is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
+  if (is_replicated) TRY_VOID(blame_on(bricks_, volume, sources, blame));
+  log_.warning("brick {} lacks snapshot {}, so it is emptied, and self-heal fills it",
+               brick_name(brick), snapshot.name);
+  return offload([&]() -> Outcome<Void> {
+    TRY_VOID(or_refuse(capture::empty_brick(brick.path, snapshot.id)));
+    if (!is_replicated) return Void{};
+    TRY_VOID(set_dirty_xattr(brick));
+    return add_pending_xattrs(brick, blame.counters, blame.is_granular);
+  });
+}
+
+/// Returns the reachable bricks of the set that have finished all restores, once they are enough.
+Outcome<std::vector<Brick>> SnapshotBrickWork::await_restored_peers(const Volume& volume,
+                                                                    const Brick& brick) {
+  const std::span<const Brick> set = set_containing(volume, brick);
+  const auto is_source = [&](const Brick& one) {
+    return !bricks_.reachable_bricks(volume, brick_name(one)).empty() &&
+           cluster_.state().snapshot_catalog.pending_restore(volume.name, one) == nullptr;
+  };
+  const Nanos deadline = lane_.now() + std::chrono::seconds(30);
+  while (!are_enough_bricks(volume, set, is_source))
+    if (lane_.now() >= deadline ||
+        this_fiber::sleep_for(std::chrono::milliseconds(20)) == Wake::canceled)
+      return refuse(
+          "it lacks the snapshot, and too few other bricks of its set have restored theirs; start "
+          "their nodes");
+  std::vector<Brick> sources(set.begin(), set.end());
+  std::erase_if(sources, std::not_fn(is_source));
+  return sources;
 }
 
 Outcome<Void> SnapshotBrickWork::remove(const Snapshot& snapshot, const Brick& brick) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "glusterd/services/self_heal.h"
 #include "glusterd/snapshots/nodes.h"
@@ -37,12 +38,15 @@ class SnapshotBrickWork {
     Nanos next = {};  // `never` while it works
     std::string failure;
     Gfid cleaned_up;  // the last restore whose old content has been removed
+    Gfid begun;       // the last restore for which the self-heal daemon was restarted
   };
 
   void start(const Brick& brick, std::function<Outcome<Void>()> work);
   void start_pending(const Snapshot& snapshot, const Brick& brick);
   bool is_in_volume(const Snapshot& snapshot, const Brick& brick) const;
   Outcome<Void> restore(const Snapshot& snapshot, const Brick& brick);
+  Outcome<Void> prepare_refill(const Snapshot& snapshot, const Volume& volume, const Brick& brick);
+  Outcome<std::vector<Brick>> await_restored_peers(const Volume& volume, const Brick& brick);
   Outcome<Void> remove(const Snapshot& snapshot, const Brick& brick);
   Outcome<Void> report_done(const Snapshot& snapshot, const Brick& brick);
 

@@ -3,11 +3,16 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <ctime>
 
+#include "glusterd/snapshots/alignment.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
+#include "glusterd/state/snapshot_bricks.h"
+#include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "protocol/snapshot.h"
 
@@ -31,9 +36,11 @@ std::string with_time_stamp(const std::string& name, std::int64_t time_s) {
 Outcome<Gfid> SnapshotCaptures::begin(Snapshot snapshot) {
   const Gfid id = snapshot.id = lane_.new_gfid();
   snapshot.coordinator = cluster_.state().node;
-  const BeginSnapshot command{std::move(snapshot)};
+  snapshot.has_options =
+      !snapshot.is_clone() && pool_version(cluster_.state()) >= snapshot_redundancy_version;
+  BeginSnapshot command{std::move(snapshot)};
   TRY(const ClusterState next, cluster_.preview(command));
-  TRY_VOID(nodes_.check_ready(*next.snapshot_catalog.find(id)));
+  TRY(command.snapshot.missing_bricks, nodes_.check_ready(*next.snapshot_catalog.find(id)));
   std::erase_if(jobs_,
                 [&](const auto& job) { return job.second.ended < lane_.now() - outcome_lifetime; });
   jobs_[id] = {};  // before the commit, or the capture would look orphaned
@@ -56,6 +63,9 @@ void SnapshotCaptures::run(const Snapshot& snapshot) {
   // If this commit fails, reconcile() repeats it.
   if (!finished || snapshot.is_clone()) (void)cluster_.commit(EndCapture{snapshot.id});
   Job& job = jobs_[snapshot.id];
+  if (finished)
+    for (const std::string& warning : job.progress.warnings)
+      log_.warning("{}: {}", snapshot.name, warning);
   job.progress.is_done = true;
   job.ended = lane_.now();
   if (!finished) job.failure = finished.error();
@@ -64,15 +74,27 @@ void SnapshotCaptures::run(const Snapshot& snapshot) {
 
 Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
   namespace requests = capture::requests;
-  for (const char* request : {requests::prepare, requests::pause, requests::resume})
-    TRY_VOID(nodes_.send(snapshot, request));
+  std::vector<std::string> warnings;
+  if (!snapshot.missing_bricks.empty())
+    warnings.push_back(fmt::format(
+        "the snapshot has less redundancy than the volume, because these bricks are down: {}",
+        fmt::join(snapshot.missing_bricks, ", ")));
+  TRY(const std::string doubt, nodes_.check_complete(snapshot));
+  if (!doubt.empty()) warnings.push_back(doubt);
+  const std::vector<Brick> bricks = capturing_bricks(snapshot);
+  TRY_VOID(nodes_.send(snapshot, requests::prepare));
+  TRY_VOID(pause_aligned(nodes_, snapshot));
+  TRY_VOID(nodes_.send(snapshot, requests::resume));
   for (Nanos pause = std::chrono::milliseconds(10);;
        pause = std::min<Nanos>(2 * pause, std::chrono::milliseconds(500))) {
     if (this_fiber::sleep_for(pause) == Wake::canceled) return refuse("glusterd is stopping");
     TRY(const std::vector<nlohmann::json> answers, nodes_.send(snapshot, requests::status));
-    Progress progress;
+    Progress progress{.warnings = warnings};
     bool is_copied = true;
-    for (const nlohmann::json& answer : answers) {
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      const nlohmann::json& answer = answers[i];
+      if (const std::string warning = text_in(answer, "warning"); !warning.empty())
+        progress.warnings.push_back(fmt::format("brick {}: {}", brick_name(bricks[i]), warning));
       is_copied = is_copied && text_in(answer, "state") == capture::states::done;
       progress.files += number_in(answer, "files");
       progress.files_estimate += number_in(answer, "files_estimate");
@@ -84,10 +106,20 @@ Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
 }
 
 Outcome<Change> SnapshotCaptures::finish(const Snapshot& snapshot) {
-  if (snapshot.is_clone())
+  if (snapshot.is_clone()) {
+    const Snapshot* source = cluster_.state().snapshot_catalog.find(snapshot.clone_of);
+    if (source == nullptr) return refuse("the snapshot was deleted in the meantime");
+    CloneSettings settings = clone_settings(cluster_.state(), *source);
+    if (!settings.dropped.empty())
+      jobs_[snapshot.id].progress.warnings.push_back(
+          fmt::format("the clone does not have these options of volume {}: {}",
+                      snapshot.origin.name, fmt::join(settings.dropped, ", ")));
     return cluster_.commit(FinishClone{.id = snapshot.id,
                                        .username = lane_.new_gfid().text(),
-                                       .password = lane_.new_gfid().text()});
+                                       .password = lane_.new_gfid().text(),
+                                       .options = std::move(settings.options),
+                                       .quota_limits = std::move(settings.quota_limits)});
+  }
   return cluster_.commit(
       FinishSnapshot{.id = snapshot.id, .expired = expired_snapshots(cluster_.state(), snapshot)});
 }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "glusterd/snapshots/nodes.h"
 
@@ -28,6 +29,7 @@ class SnapshotCaptures {
   struct Progress {
     bool is_done = false;
     std::uint64_t files = 0, files_estimate = 0, bytes = 0;  // sums over all bricks
+    std::vector<std::string> warnings;                       // what the copy lacks
   };
   /// Waits up to a second for the end of a capture that this node has begun. Suspends.
   /// errors  the capture has failed, or is unknown

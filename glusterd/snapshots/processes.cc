@@ -7,7 +7,11 @@
 
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/store/file_ops.h"
+#include "protocol/heal.h"
+#include "protocol/recovery/record.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -23,7 +27,21 @@ bool has_heal_work(const std::string& brick) {
     if (std::ranges::any_of(*names, [](const auto& name) { return Gfid::parse(name).has_value(); }))
       return true;
   }
-  return read_file(indices + "recovery").value_or("").contains("unverified 1");
+  const auto record = read_recovery_record(AT_FDCWD, (indices + RecoveryRecord::file_name).c_str());
+  return record && record->is_unverified;
+}
+
+/// Whether the daemon's last sweep of that brick's index has ended without healing anything.
+/// Suspends.
+bool has_swept_in_vain(ServiceProcess& healer, std::size_t set, std::size_t member) {
+  const Result<nlohmann::json> answer =
+      healer.ask(msg::xlator_op, {{"action", "heal"}, {"op", static_cast<int>(HealOp::statistics)}},
+                 std::chrono::seconds(2));
+  const std::vector<nlohmann::json> sets = list_in(answer.value_or(nullptr), "groups");
+  if (set >= sets.size() || !sets[set].is_array() || member >= sets[set].size()) return false;
+  const std::vector<nlohmann::json> crawls = list_in(sets[set][member], "crawls");
+  return !crawls.empty() && !flag_in(crawls.back(), "in_progress") &&
+         number_in(crawls.back(), "healed") == 0;
 }
 
 }  // namespace
@@ -35,10 +53,17 @@ SnapshotProcesses::Served& SnapshotProcesses::served_of(const Snapshot& snapshot
   served.healer_name = snapshot_volume_name(snapshot);
   served.healer =
       std::make_unique<ServiceProcess>(lane_, names_of_healer(settings_, served.healer_name));
-  for (const Brick& brick : bricks_.local_bricks(served.volume))
+  const auto has_copy = [&](const Brick& brick) { return has_captured(snapshot, brick); };
+  for (std::size_t i = 0; i < served.volume.bricks.size(); ++i) {
+    const Brick &own = snapshot.origin.bricks[i], &brick = served.volume.bricks[i];
+    if (!bricks_.is_local(own) || !has_copy(own)) continue;
     served.bricks[brick.path] = {
         .brick = brick,
-        .process = std::make_shared<BrickProcess>(lane_, settings_, served.volume, brick)};
+        .process = std::make_shared<BrickProcess>(lane_, settings_, served.volume, brick),
+        .place = i,
+        .copies = static_cast<std::size_t>(
+            std::ranges::count_if(set_containing(snapshot.origin, own), has_copy))};
+  }
   return served;
 }
 
@@ -83,10 +108,9 @@ void SnapshotProcesses::start_brick(Served& served, ServedBrick& brick) {
 // the daemon is not needed once those are healed.
 void SnapshotProcesses::tend_healer(Served& served) {
   if (served.is_healed) return;
-  const bool has_work = is_self_heal_compatible(served.volume) && offload([&] {
-                          return std::ranges::any_of(served.bricks, [](const auto& brick) {
-                            return has_heal_work(brick.first);
-                          });
+  const bool has_work = is_self_heal_compatible(served.volume) &&
+                        std::ranges::any_of(served.bricks, [&](const auto& brick) {
+                          return needs_healer(served, brick.second);
                         });
   if (!has_work) {
     served.healer->stop();
@@ -99,6 +123,17 @@ void SnapshotProcesses::tend_healer(Served& served) {
   const Result<Void> started = served.healer->run(self_heal_command_line(
       settings_, served.healer->service(), served.healer_name, cluster_.state().node));
   if (!started) log_.error("snapshot {}: {}", served.volume.snapshot, started.error().detail);
+}
+
+// In a set that lacks a copy, the index lists for ever what that brick has missed.
+bool SnapshotProcesses::needs_healer(const Served& served, const ServedBrick& brick) {
+  if (!offload([&] { return has_heal_work(brick.brick.path); })) return false;
+  const std::size_t size = set_size(served.volume);
+  if (brick.copies == size) return true;
+  const std::size_t sources =
+      served.volume.type == VolumeType::disperse ? size - served.volume.redundancy : 1;
+  return brick.copies > sources &&
+         !has_swept_in_vain(*served.healer, brick.place / size, brick.place % size);
 }
 
 void SnapshotProcesses::stop_all(Served& served) {

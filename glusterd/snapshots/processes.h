@@ -2,6 +2,7 @@
 // snapshot while those bricks have something to heal.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <string>
@@ -38,6 +39,8 @@ class SnapshotProcesses {
     std::shared_ptr<BrickProcess> process;
     std::string failure = {};
     Nanos next_start = {};
+    std::size_t place = 0;   // its index among the volume's bricks
+    std::size_t copies = 0;  // how many bricks of its set have one
   };
   struct Served {
     Volume volume;
@@ -52,6 +55,7 @@ class SnapshotProcesses {
   Served& served_of(const Snapshot& snapshot);
   void start_brick(Served& served, ServedBrick& brick);
   void tend_healer(Served& served);
+  static bool needs_healer(const Served& served, const ServedBrick& brick);
   static void stop_all(Served& served);
 
   Lane& lane_;

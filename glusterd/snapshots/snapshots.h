@@ -13,7 +13,7 @@ class Snapshots {
   Snapshots(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
             SelfHeal& self_heal, Rebalances& rebalances)
       : processes(lane, settings, cluster, bricks),
-        nodes(lane, cluster, pool, bricks, rebalances, processes),
+        nodes(lane, cluster, pool, bricks, self_heal, rebalances, processes),
         captures(lane, cluster, pool, bricks, nodes),
         brick_work(lane, settings, cluster, bricks, self_heal, processes, nodes),
         lane_(lane),

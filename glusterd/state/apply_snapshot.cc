@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "glusterd/state/apply.h"
+#include "glusterd/state/snapshot_bricks.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -30,7 +31,7 @@ Outcome<Snapshot*> snapshot_named(ClusterState& state, const std::string& name,
 
 void hand_to_bricks(Snapshot& snapshot, SnapshotPhase phase) {
   snapshot.phase = phase;
-  for (const Brick& brick : snapshot.origin.bricks)
+  for (const Brick& brick : capturing_bricks(snapshot))
     snapshot.pending_bricks.insert(brick_name(brick));
 }
 
@@ -45,12 +46,20 @@ Volume layout_of(Volume volume) {
   return volume;
 }
 
-bool has_same_bricks(const Volume& a, const Volume& b) {
-  const auto is_same = [](const Brick& x, const Brick& y) {
-    return x.node == y.node && x.id == y.id && brick_name(x) == brick_name(y);
-  };
+/// A brick that replaces another keeps its id.
+bool has_same_sets(const Volume& a, const Volume& b) {
   return a.replica == b.replica && a.arbiter == b.arbiter &&
-         std::ranges::equal(a.bricks, b.bricks, is_same);
+         std::ranges::equal(a.bricks, b.bricks, {}, &Brick::id, &Brick::id);
+}
+
+/// The bricks of `volume` that are not in the same place of `origin`, which has the same sets.
+std::vector<Brick> replacements_in(const Volume& volume, const Volume& origin) {
+  std::vector<Brick> bricks;
+  for (std::size_t i = 0; i < volume.bricks.size(); ++i)
+    if (volume.bricks[i].node != origin.bricks[i].node ||
+        brick_name(volume.bricks[i]) != brick_name(origin.bricks[i]))
+      bricks.push_back(volume.bricks[i]);
+  return bricks;
 }
 
 Outcome<Void> check_snapshot_name(const std::string& name) {
@@ -88,6 +97,15 @@ Outcome<Void> prepare_snapshot(const ClusterState& state, Snapshot& snapshot) {
     return refuse(fmt::format("no scheduled snapshot of volume {} is due", name));
   snapshot.origin = layout_of(record->volume);
   snapshot.is_sharded = is_enabled(record->volume, "features.shard");
+  if (snapshot.has_options) {
+    snapshot.options = record->volume.options;
+    snapshot.quota_limits = record->quota_limits;
+  }
+  const auto takes_part = [&](const Brick& brick) { return has_captured(snapshot, brick); };
+  if (const Brick* needed = indispensable_brick(snapshot.origin, takes_part))
+    return refuse(fmt::format("brick {} is not running; see 'gluster volume status {}'",
+                              brick_name(*needed), name),
+                  code::brick_down);
   return Void{};
 }
 
@@ -151,7 +169,7 @@ Outcome<Change> apply_command(ClusterState& state, const BeginSnapshot& command)
                                 "cancel it with 'gluster snapshot delete {}'",
                                 one.name, one.name),
                     code::another_transaction);
-  Volume served = snapshot_volume(state, snapshot);
+  Volume served = volume_of_copies(state, snapshot);
   if (snapshot.is_clone()) served.name = snapshot.name;
   TRY_VOID(check_lengths(served, served.bricks));
   state.snapshot_catalog.list.push_back(std::move(snapshot));
@@ -178,7 +196,7 @@ Outcome<Change> apply_command(ClusterState& state, const FinishClone& command) {
   if (state.find(clone->name) != nullptr)
     return refuse(fmt::format("Volume with name:{} already exists", clone->name),
                   code::volume_exists);
-  VolumeRecord record{.volume = snapshot_volume(state, *clone)};
+  VolumeRecord record{.volume = volume_of_copies(state, *clone)};
   Volume& volume = record.volume;
   if (volume.leaf_prefix.empty()) volume.leaf_prefix = volume.name;
   volume.name = clone->name;
@@ -195,6 +213,9 @@ Outcome<Change> apply_command(ClusterState& state, const FinishClone& command) {
   if (const auto own = origin->volume.options.find("performance.delegations");
       own != origin->volume.options.end())
     set_option(record, own->first, own->second);
+  for (const auto& [key, value] : command.options) set_option(record, key, value);
+  record.quota_limits = command.quota_limits;
+  record.has_quota_limits = is_enabled(volume, "features.quota");
   update_op_versions(record);
   state.volumes.emplace(clone->name, std::move(record));
   return Change{.volumes = {clone->name}};
@@ -242,7 +263,8 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
                               "restoring a snapshot.",
                               volume.name),
                   code::volume_running);
-  if (!has_same_bricks(volume, snapshot->origin))
+  if (!has_same_sets(volume, snapshot->origin) ||
+      (!command.refills_bricks && !replacements_in(volume, snapshot->origin).empty()))
     return refuse(
         fmt::format("the bricks of volume {} have changed since snapshot {} was taken. "
                     "Activate and mount the snapshot, and copy its files",
@@ -256,6 +278,8 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
     return refuse(fmt::format("{} is still being created; try again when it has ended", open->name),
                   code::another_transaction);
   hand_to_bricks(*snapshot, SnapshotPhase::restoring);
+  for (const Brick& brick : volume.bricks) snapshot->pending_bricks.insert(brick_name(brick));
+  snapshot->new_bricks = replacements_in(volume, snapshot->origin);
   snapshot->id_before_restore = volume.id;
   snapshot->id_after_restore = volume.id = command.volume_id;
   volume.restored_from = snapshot->id;

@@ -65,6 +65,17 @@ std::uint32_t required_pool_version(const Command& command) {
                 Decommission, ReplaceBrick, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                 ResetUuid>(command))
     return 1;
+  if (const auto* begin = std::get_if<BeginSnapshot>(&command))
+    return begin->snapshot.has_options || !begin->snapshot.missing_bricks.empty() ? 3 : 2;
+  if (const auto* clone = std::get_if<FinishClone>(&command)) return clone->options.empty() ? 2 : 3;
+  if (const auto* restore = std::get_if<RestoreSnapshot>(&command))
+    return restore->refills_bricks ? 3 : 2;
+  if (is_one_of<RemoveThinArbiter, DeleteSnapshot, FinishSnapshot, EndCapture, DropSnapshot,
+                ActivateSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
+                SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode, SetMaintenance,
+                ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp, ChangeWebhook, SetEventOption,
+                SetQosRule>(command))
+    return 2;
   return pool_version_max;
 }
 

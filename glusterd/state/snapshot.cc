@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/state.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volfile_names.h"
@@ -23,32 +24,6 @@ std::uint32_t limit_setting(const KeyValues& options, const char* key, std::uint
 bool switch_setting(const KeyValues& options, const char* key) {
   const std::string* text = find_value(options, key);
   return text != nullptr && parse_boolean(*text).value_or(false);
-}
-
-/// Whether a snapshot inherits the option. This lists what is safe, because many features change
-/// or expire files in the background.
-bool applies_to_snapshots(const std::string& key) {
-  constexpr std::string_view prefixes[] = {"auth.",
-                                           "client.",
-                                           "cluster.",
-                                           "diagnostics.",
-                                           "features.acl",
-                                           "features.ctime",
-                                           "features.selinux",
-                                           "network.",
-                                           "nfs.disable",
-                                           "performance.",
-                                           "server.",
-                                           "ssl.",
-                                           "storage.fips-mode-rchecksum",
-                                           "storage.gfid2path",
-                                           "transport."};
-  // A snapshot must heal itself, and may have another replica count than its volume has now.
-  constexpr std::string_view exceptions[] = {"cluster.disperse-self-heal-daemon",
-                                             "cluster.granular-entry-heal", "cluster.quorum-",
-                                             "cluster.self-heal-daemon"};
-  const auto matches = [&](std::string_view prefix) { return key.starts_with(prefix); };
-  return std::ranges::any_of(prefixes, matches) && std::ranges::none_of(exceptions, matches);
 }
 
 }  // namespace
@@ -138,7 +113,7 @@ std::string snapshot_directory(const Snapshot& snapshot, const Brick& brick) {
                      snapshot.id.text());
 }
 
-Volume snapshot_volume(const ClusterState& state, const Snapshot& snapshot) {
+Volume volume_of_copies(const ClusterState& state, const Snapshot& snapshot) {
   Volume volume = snapshot.origin;
   volume.snapshot = snapshot.name;
   volume.parent = volume.name;
@@ -149,9 +124,15 @@ Volume snapshot_volume(const ClusterState& state, const Snapshot& snapshot) {
     volume.password = origin->volume.password;
     volume.options = origin->volume.options;
   }
-  std::erase_if(volume.options, [](const auto& one) { return !applies_to_snapshots(one.first); });
+  std::erase_if(volume.options, [](const auto& one) { return !follows_origin(one.first); });
   volume.options["performance.delegations"] = "off";
   if (snapshot.is_sharded) volume.options["features.shard"] = "on";
+  return volume;
+}
+
+Volume snapshot_volume(const ClusterState& state, const Snapshot& snapshot) {
+  Volume volume = volume_of_copies(state, snapshot);
+  volume.options.merge(reading_options(state, snapshot));
   return volume;
 }
 

@@ -13,6 +13,7 @@
 
 #include "core/gfid.h"
 #include "glusterd/state/key_values.h"
+#include "glusterd/state/quota_limit.h"
 #include "volfiles/volume.h"
 
 namespace ashlar {
@@ -22,6 +23,9 @@ struct VolfileId;
 namespace ashlar::glusterd {
 
 struct ClusterState;
+
+/// The first pool version in which a snapshot records its volume's options, and may lack bricks.
+inline constexpr std::uint32_t snapshot_redundancy_version = 3;
 
 /// Users see only complete snapshots. In the last two phases, the record remains until the nodes
 /// have done the work on all of `pending_bricks`.
@@ -42,10 +46,18 @@ struct Snapshot {
   /// If set, the record stands for an unfinished clone of the snapshot with this id. `name` and
   /// `id` are then those of the new volume.
   Gfid clone_of = {};
-  std::set<std::string> pending_bricks = {};  // bricks of `origin`, as "HOST:/path"
+  std::set<std::string> pending_bricks = {};  // of `origin` and `new_bricks`, as "HOST:/path"
   /// The volume's id before and after the restore.
   Gfid id_before_restore = {};
   Gfid id_after_restore = {};
+  /// The bricks of `origin` that were down during the capture, and therefore have no copy.
+  std::set<std::string> missing_bricks = {};
+  /// During a restore: the bricks that have replaced bricks of `origin`.
+  std::vector<Brick> new_bricks = {};
+  /// Whether the next two members have the volume's settings at the time of the snapshot.
+  bool has_options = false;
+  std::map<std::string, std::string> options = {};
+  std::vector<QuotaLimit> quota_limits = {};
 
   bool is_clone() const { return !clone_of.is_null(); }
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
@@ -125,8 +137,12 @@ std::string snapshot_volume_name(const Snapshot& snapshot);
 /// The directory in which a brick of the origin keeps its part of the snapshot or clone.
 std::string snapshot_directory(const Snapshot& snapshot, const Brick& brick);
 
-/// The volume that serves the snapshot. It has the origin's name, so that its translators have the
-/// names that xattrs contain, and the origin's current credentials and access rules.
+/// The volume that consists of the copies of a snapshot or clone, without optional features. It has
+/// the origin's name, so that its translators have the names that xattrs contain, and the origin's
+/// current credentials and access rules. FinishClone depends on the result, so it must not change.
+Volume volume_of_copies(const ClusterState& state, const Snapshot& snapshot);
+
+/// The volume that serves the snapshot: volume_of_copies() with the features that reading needs.
 Volume snapshot_volume(const ClusterState& state, const Snapshot& snapshot);
 
 /// Whether one of the volume's bricks lies inside a brick of `origin`, as those of a clone do.
@@ -135,7 +151,7 @@ bool is_stored_in(const Volume& volume, const Volume& origin);
 // --- Commands ------------------------------------------------------------------------------------
 
 /// Records a snapshot, or with `clone_of` a clone, before its capture starts. Of `snapshot.origin`,
-/// only the name is used.
+/// only the name is used. With `has_options`, the volume's options and limits are filled in.
 struct BeginSnapshot {
   Snapshot snapshot;
 };
@@ -147,10 +163,13 @@ struct FinishSnapshot {
 };
 
 /// Creates the volume of a clone that all bricks have captured. EndCapture must follow.
+/// options  those that the clone gets in addition to the options of volume_of_copies()
 struct FinishClone {
   Gfid id;
   std::string username;
   std::string password;
+  std::map<std::string, std::string> options = {};
+  std::vector<QuotaLimit> quota_limits = {};
 };
 
 /// Deletes a snapshot or clone whose capture is over, unless it was finished.
@@ -168,10 +187,12 @@ struct ActivateSnapshot {
   bool is_on = false;
 };
 
-/// volume_id  the volume's new id
+/// volume_id       the volume's new id
+/// refills_bricks  bricks may have been replaced; self-heal fills those that lack the snapshot
 struct RestoreSnapshot {
   std::string name;
   Gfid volume_id;
+  bool refills_bricks = false;
 };
 
 /// Reports that bricks have deleted or restored the snapshot.

@@ -188,6 +188,7 @@ Result<Void> Store::load_snapshot_catalog(ClusterState& state) {
       continue;
     snapshot.phase = SnapshotPhase::complete;
     snapshot.pending_bricks.clear();
+    snapshot.new_bricks.clear();
   }
   std::ranges::stable_sort(state.snapshot_catalog.list, {}, [](const Snapshot& one) {
     return one.phase == SnapshotPhase::restoring ? INT64_MAX : one.created_s;

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shlex
+import signal
 from pathlib import Path
 
 from e2e.monitoring_test import metrics
@@ -141,15 +142,20 @@ def test_snapshots_outlive_changes_of_bricks(box):
     take(volume, "s")
     volume.kill_brick(index=1)
     wait_for("the loss", lambda: not volume.is_brick_up(1))
-    assert "is not running" in refusal(node, "snapshot", "create", "t", volume.name)
     fresh = f"{node.address}:{box.new_store()}/brick"
     node.gluster("volume", "replace-brick", volume.name, volume.brick_name(1), fresh, "commit", "force")
     volume.bricks[1].rename(volume.bricks[1].with_name("gone"))
-    assert "add 'force'" in refusal(node, "snapshot", "activate", "s")
-    assert "has not started" in snapshot(node, "activate", "s", "force").stderr
+    assert "has not started" in snapshot(node, "activate", "s").stderr
     assert_same(expected, manifest(mount_snapshot(volume, "s").path))
     assert "does not serve snapshot s" in node.gluster("doctor", check=False).stdout
+    snapshot(node, "deactivate", "s")
+    only_copy = volume.brick / ".glusterfs/snaps"
+    only_copy.rename(only_copy.with_name("hidden"))
+    assert "add 'force'" in refusal(node, "snapshot", "activate", "s")
     volume.stop()
+    assert "too few bricks that have it" in refusal(node, "snapshot", "restore", "s")
+    only_copy.with_name("hidden").rename(only_copy)
+    node.gluster("volume", "add-brick", volume.name, fresh + "2", fresh + "3", "force")
     assert "have changed" in refusal(node, "snapshot", "restore", "s")
     snapshot(node, "delete", "s")
     wait_for("the removal", lambda: copies(volume.brick) == [])
@@ -173,6 +179,8 @@ def test_three_nodes_take_one_scheduled_snapshot_per_interval(box):
     assert len(set(intervals)) == len(intervals), seen
 
     volume.kill_brick()
+    for pid in nodes[1].pids("glusterfsd"):
+        os.kill(pid, signal.SIGKILL)
     wait_for("the report", lambda: "is overdue: brick" in nodes[0].gluster("doctor", check=False).stdout, poll_s=1)
     snapshot(node, "schedule", "vol", "off")
     wait_for_copies(volume, 3)

@@ -24,9 +24,10 @@ def content(number):
 class Writer(threading.Thread):
     """Writes numbered files: each is synced under a temporary name, and then renamed."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, pause_s=0.02):
         super().__init__()
         self.folder, self.count, self.error, self.is_stopping = folder, 0, None, False
+        self.pause_s = pause_s
         folder.mkdir()
         self.start()
 
@@ -39,7 +40,7 @@ class Writer(threading.Thread):
                     os.fsync(file.fileno())
                 os.rename(self.folder / f"{self.count}.new", self.folder / str(self.count))
                 self.count += 1
-                time.sleep(0.02)
+                time.sleep(self.pause_s)
         except OSError as error:
             self.error = error
 
@@ -193,7 +194,8 @@ def test_a_node_that_was_off_catches_up_with_a_restore(box):
     mount.unmount()
     kill_host(absent)
     wait_for("the loss", lambda: connected(node) == 1)
-    assert "not connected" in snapshot(node, "create", "t", volume.name, check=False).stderr
+    assert f"{absent.address}:" in snapshot(node, "create", "t", volume.name, "no-timestamp").stderr
+    snapshot(node, "delete", "t")
     snapshot(node, "delete", "obsolete")
     volume.stop()
     assert f"{absent.address}:" in snapshot(node, "restore", "s").stderr

@@ -213,6 +213,11 @@ def test_a_spare_outlasts_a_restore_and_older_snapshots_stay_readable(box):
     wait_for("the heal", lambda: (spare / "file").exists(), poll_s=0.5)
     snapshot(node, "activate", "kept", "force")
     assert (node.mount(node, "snaps/kept/vol") / "file").read_text() == "in the snapshots"
+    (node.mount(node, "vol") / "file").write_text("newer")
+    volume.stop()
+    snapshot(node, "restore", "kept")
+    node.gluster("volume", "start", "vol")
+    wait_for("the heal", lambda: (spare / "file").read_text() == "in the snapshots", poll_s=0.5)
 
 
 def test_a_detached_node_takes_its_spares_and_labels_with_it(box):

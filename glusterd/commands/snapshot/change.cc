@@ -6,6 +6,10 @@
 #include <functional>
 
 #include "glusterd/commands/snapshot/selection.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
+#include "glusterd/state/snapshot_bricks.h"
+#include "glusterd/state/snapshot_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -24,7 +28,7 @@ bool poll_until(Services& services, std::chrono::seconds time,
   return true;
 }
 
-/// A reachable brick that has yet to delete or restore the snapshot.
+/// A reachable brick that has yet to delete the snapshot.
 std::optional<Brick> pending_brick(Services& services, const Gfid& id) {
   const Snapshot* snapshot = services.cluster.state().snapshot_catalog.find(id);
   if (snapshot == nullptr) return std::nullopt;
@@ -49,9 +53,17 @@ CommandError no_such_snapshot(const std::string& name, std::string_view full_sto
           .op_errno = cli_protocol::op_errno::no_such_snapshot};
 }
 
-/// Waits until the reachable bricks of an active snapshot run, and a little for their heal.
-/// errors  a brick has not started
-Outcome<Void> await_serving(Services& services, const Snapshot& snapshot) {
+/// Adds a sentence to the warning of a reply.
+void add_snapshot_warning(Json& reply, const std::string& text) {
+  if (text.empty()) return;
+  const std::string before = text_in(reply, "warning");
+  reply["warning"] = before.empty() ? text : before + "; " + text;
+}
+
+/// Waits until the reachable bricks of an active snapshot run, and a little for their heal. Returns
+/// a warning if the snapshot is served without a brick that should have it.
+/// errors  too few bricks of a set have started
+Outcome<std::string> await_serving(Services& services, const Snapshot& snapshot) {
   std::vector<SnapshotBrickStatus> status;
   const auto all = [&](const auto& holds) {
     status = services.snapshots.nodes.status(snapshot);
@@ -60,15 +72,22 @@ Outcome<Void> await_serving(Services& services, const Snapshot& snapshot) {
   poll_until(services, std::chrono::seconds(70), [&] {
     return all([](const auto& one) { return one.pid > 0 || !one.failure.empty(); });
   });
-  for (std::size_t i = 0; i < status.size(); ++i)
-    if (status[i].pid <= 0)
-      return refuse(
-          fmt::format("brick {} has not started: {}", brick_name(snapshot.origin.bricks[i]),
-                      status[i].failure.empty() ? "timed out" : status[i].failure),
-          cli_protocol::op_errno::brick_down);
+  const std::vector<Brick>& bricks = snapshot.origin.bricks;
+  const auto status_of = [&](const Brick& brick) { return status[&brick - bricks.data()]; };
+  const auto is_running = [&](const Brick& brick) { return status_of(brick).pid > 0; };
+  const auto failure_of = [&](const Brick& brick) {
+    const std::string cause = status_of(brick).failure;
+    return fmt::format("brick {} has not started: {}", brick_name(brick),
+                       cause.empty() ? "timed out" : cause);
+  };
+  if (const Brick* needed = indispensable_brick(snapshot.origin, is_running))
+    return refuse(failure_of(*needed), cli_protocol::op_errno::brick_down);
+  std::vector<std::string> failures;
+  for (const Brick& brick : bricks)
+    if (!is_running(brick) && has_captured(snapshot, brick)) failures.push_back(failure_of(brick));
   poll_until(services, std::chrono::seconds(20),
              [&] { return all([](const auto& one) { return !one.is_healing; }); });
-  return Void{};
+  return fmt::format("{}", fmt::join(failures, "; "));
 }
 
 // --- create, clone -------------------------------------------------------------------------------
@@ -99,6 +118,11 @@ Outcome<Json> clone_snapshot(Services& services, const Fields& fields) {
   TRY(const Snapshot source,
       own_snapshot(services, source_name,
                    {.text = fmt::format("Failed to find :{} snap", source_name)}));
+  if (!source.missing_bricks.empty())
+    return refuse(fmt::format("a clone needs all bricks, but snapshot {} was taken while {} was "
+                              "down. Clone another snapshot, or mount this one and copy its files",
+                              source.name, *source.missing_bricks.begin()),
+                  cli_protocol::op_errno::brick_down);
   TRY(const Gfid id,
       services.snapshots.captures.begin(
           {.name = name, .created_s = services.lane.wall_time().sec, .clone_of = source.id}));
@@ -114,9 +138,11 @@ Outcome<Json> capture_progress(Services& services, const Fields& fields) {
                 {"files_estimate", progress.files_estimate},
                 {"bytes", progress.bytes}};
   const Snapshot* snapshot = services.cluster.state().snapshot_catalog.find(id);
-  if (snapshot != nullptr && is_active(services.cluster.state(), *snapshot))
-    if (const Outcome<Void> serving = await_serving(services, Snapshot(*snapshot)); !serving)
-      reply["warning"] = serving.error().text;
+  for (const std::string& warning : progress.warnings) add_snapshot_warning(reply, warning);
+  if (snapshot != nullptr && is_active(services.cluster.state(), *snapshot)) {
+    const Outcome<std::string> serving = await_serving(services, Snapshot(*snapshot));
+    add_snapshot_warning(reply, serving ? *serving : serving.error().text);
+  }
   return reply;
 }
 
@@ -140,10 +166,9 @@ Outcome<Json> activate_snapshot(Services& services, const Fields& fields) {
     });
     return reply;
   }
-  const Outcome<Void> serving = await_serving(services, snapshot);
-  if (serving) return reply;
-  reply["warning"] = serving.error().text;
-  if (force) return reply;
+  const Outcome<std::string> serving = await_serving(services, snapshot);
+  add_snapshot_warning(reply, serving ? *serving : serving.error().text);
+  if (serving || force) return reply;
   command.is_on = false;
   TRY_VOID(services.cluster.commit(command));
   return refuse(
@@ -194,30 +219,78 @@ Outcome<Json> delete_snapshots(Services& services, const Fields& fields) {
   return Json{{"snapshots", std::move(snapshots)}};
 }
 
+/// The bricks of the volume that are known to lack the snapshot.
+/// status  of the bricks of the snapshot, whose sets are those of `volume`
+/// errors  too few other bricks of a set have the snapshot and are reachable
+Outcome<std::vector<std::string>> bricks_to_refill(const Volume& volume, const Snapshot& snapshot,
+                                                   const std::vector<SnapshotBrickStatus>& status) {
+  const auto status_of = [&](const Brick& brick) { return status[&brick - volume.bricks.data()]; };
+  const auto is_source = [&](const Brick& brick) {
+    return has_captured(snapshot, brick) && status_of(brick).exists;
+  };
+  std::vector<std::string> names;
+  for (const Brick& brick : volume.bricks) {
+    if (is_source(brick) || (has_captured(snapshot, brick) && !status_of(brick).is_reachable))
+      continue;
+    if (!are_enough_bricks(volume, set_containing(volume, brick), is_source))
+      return refuse(fmt::format(
+          "brick {} does not have the snapshot, and too few bricks that have it are reachable to "
+          "fill it. Start their nodes and mount their disks, or activate the snapshot with "
+          "'force', mount it, and copy its files",
+          brick_name(brick)));
+    names.push_back(brick_name(brick));
+  }
+  return names;
+}
+
+/// Waits for the bricks that can restore the snapshot now, and returns all that have not done so.
+std::vector<std::string> await_restore(Services& services, const Volume& volume,
+                                       const Snapshot& snapshot,
+                                       const std::vector<SnapshotBrickStatus>& status) {
+  std::vector<std::string> pending;
+  poll_until(services, std::chrono::seconds(90), [&] {
+    const Snapshot* open = services.cluster.state().snapshot_catalog.find(snapshot.id);
+    pending.clear();
+    bool is_done = true;
+    for (std::size_t i = 0; open != nullptr && i < volume.bricks.size(); ++i) {
+      const std::string name = brick_name(volume.bricks[i]);
+      if (!open->pending_bricks.contains(name)) continue;
+      pending.push_back(name);
+      const bool is_lost = status[i].is_disk_lost && name == brick_name(snapshot.origin.bricks[i]);
+      is_done = is_done && (is_lost || services.bricks.reachable_bricks(volume, name).empty());
+    }
+    return is_done;
+  });
+  return pending;
+}
+
 Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   RestoreSnapshot command{.name = "", .volume_id = services.lane.new_gfid()};
   TRY(command.name, fields.text("name"));
   TRY(const Snapshot snapshot,
       own_snapshot(services, command.name, no_such_snapshot(command.name)));
-  TRY_VOID(services.cluster.preview(command));
+  command.refills_bricks = pool_version(services.cluster.state()) >= snapshot_redundancy_version;
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const Volume& volume = next.find(snapshot.origin.name)->volume;
   const std::vector<SnapshotBrickStatus> status = services.snapshots.nodes.status(snapshot);
-  for (std::size_t i = 0; i < status.size(); ++i)
-    if (status[i].is_reachable && !status[i].exists)
-      return refuse(
-          fmt::format("brick {} does not have the snapshot. If its disk was replaced, "
-                      "activate the snapshot with 'force', mount it, and copy its files",
-                      brick_name(snapshot.origin.bricks[i])));
+  TRY(const std::vector<std::string> refilled, bricks_to_refill(volume, snapshot, status));
+  // While a node is too old to refill a brick, the commit fails and names that node.
+  if (!refilled.empty()) command.refills_bricks = true;
   TRY_VOID(services.cluster.commit(command));
   Json reply = {{"name", snapshot.name},
                 {"uuid", snapshot.id.text()},
                 {"volume", snapshot.origin.name},
                 {"volume_id", command.volume_id.text()}};
-  poll_until(services, std::chrono::seconds(90),
-             [&] { return !pending_brick(services, snapshot.id); });
-  if (const Snapshot* open = services.cluster.state().snapshot_catalog.find(snapshot.id))
-    reply["warning"] = fmt::format(
-        "these bricks have yet to restore the snapshot, and do not start before they have: {}",
-        fmt::join(open->pending_bricks, ", "));
+  const auto warn = [&](std::string_view text, const std::vector<std::string>& items) {
+    if (!items.empty())
+      add_snapshot_warning(reply, fmt::format("{}: {}", text, fmt::join(items, ", ")));
+  };
+  warn("these bricks lack the snapshot, so self-heal fills them when the volume is started",
+       refilled);
+  warn("these bricks have yet to restore the snapshot, and do not start before they have",
+       await_restore(services, volume, snapshot, status));
+  warn("the volume keeps its present settings, but when the snapshot was taken it had",
+       lost_protections(next, snapshot));
   return reply;
 }
 

@@ -12,6 +12,7 @@
 #include "glusterd/commands/spares/node_questions.h"
 #include "glusterd/commands/spares/safety.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
@@ -110,6 +111,9 @@ Outcome<Void> Spares::replace(Services& services, const Volume& volume, const Br
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   log_.warning("brick {} of volume {} was replaced by the spare {}", brick_name(brick), volume.name,
                brick_name(spare));
+  if (const std::string copies = stored_copies_warning(services.cluster.state(), {brick});
+      !copies.empty())
+    log_.warning("{}", copies);
   return Void{};
 }
 

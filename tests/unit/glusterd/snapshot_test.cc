@@ -1,10 +1,14 @@
 // Snapshots in the configuration: schedules and retention, restores, clones, and their storage.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "glusterd/state/pool_version.h"
+#include "glusterd/state/snapshot_bricks.h"
+#include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/store.h"
@@ -86,6 +90,52 @@ TEST(Snapshots, InheritAccessRulesButNoFeaturesThatChangeFiles) {
   const Volume served = snapshot_volume(state, *state.snapshot_catalog.find("s1"));
   EXPECT_EQ(served.options.at("auth.allow"), "10.0.0.1");
   EXPECT_FALSE(served.options.contains("features.worm"));
+}
+
+TEST(Snapshots, MayLackOnlyBricksThatTheirSetCanDoWithout) {
+  ClusterState state = with_snapshot_s1();
+  must(state, StartVolume{.volume = "dist"});
+  BeginSnapshot begun = begin_at(2);
+  EXPECT_EQ(required_pool_version(begun), 2U);
+  begun.snapshot.missing_bricks = {"solo:/bricks/rep3/b1", "solo:/bricks/rep3/b2"};
+  EXPECT_TRUE(refusal(state, begun).contains("rep3/b1 is not running"));
+  begun.snapshot.missing_bricks = {"solo:/bricks/rep3/b1"};
+  EXPECT_EQ(refusal(state, begun), "");
+  EXPECT_EQ(required_pool_version(begun), 3U);
+  begun.snapshot.origin.name = "dist";
+  begun.snapshot.missing_bricks = {"solo:/bricks/dist/b2"};
+  EXPECT_TRUE(refusal(state, begun).contains("dist/b2 is not running"));
+}
+
+TEST(Snapshots, AreRestoredOntoBricksThatHaveChangedPlaces) {
+  ClusterState state = with_snapshot_s1();
+  must(state, ReplaceBrick{"rep3", "solo:/bricks/rep3/b1", brick("/new"), {"solo"}});
+  must(state, ReplaceBrick{"rep3", "solo:/bricks/rep3/b2", brick("/bricks/rep3/b1"), {"solo"}});
+  must(state, StopVolume{.volume = "rep3"});
+  // The command of an earlier release keeps its result.
+  EXPECT_TRUE(refusal(state, RestoreSnapshot{"s1", numbered_id(9)}).contains("have changed"));
+  must(state, RestoreSnapshot{"s1", numbered_id(9), true});
+  const Snapshot& snapshot = *state.snapshot_catalog.find(numbered_id(1));
+  std::vector<bool> have_copy;
+  for (const Brick& one : state.find("rep3")->volume.bricks) {
+    EXPECT_EQ(state.snapshot_catalog.pending_restore("rep3", one), &snapshot);
+    have_copy.push_back(has_captured(snapshot, one));
+  }
+  EXPECT_EQ(have_copy, std::vector<bool>({false, false, true}));
+  EXPECT_EQ(involved_bricks(snapshot).size(), snapshot.pending_bricks.size());
+}
+
+TEST(Snapshots, WithoutRecordedOptionsUseThoseOfTheVolume) {
+  ClusterState state = with_snapshot_s1();
+  must(state, SetBitrot{"rep3", "enable", ""});
+  const Snapshot& old = *state.snapshot_catalog.find("s1");
+  EXPECT_EQ(snapshot_volume(state, old).options.at("features.scrub"), "pause");
+  EXPECT_EQ(clone_settings(state, old).options.at("features.bitrot"), "on");
+
+  state.peers.push_back({.uuid = numbered_id(5), .pool_version = 2});
+  const CloneSettings mixed = clone_settings(state, old);
+  EXPECT_TRUE(mixed.options.empty());
+  EXPECT_EQ(std::ranges::count(mixed.dropped, "features.bitrot"), 1);
 }
 
 TEST(Snapshots, RestoreAndCloneSurviveARestartOrDoNotHappen) {

@@ -1,0 +1,130 @@
+// Derives the options of snapshots and clones from the recorded and the current options.
+#include "glusterd/state/snapshot_options.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+#include "glusterd/state/pool_version.h"
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+/// The origin as it is now, or an empty record if it has been deleted.
+VolumeRecord current_origin(const ClusterState& state, const Snapshot& snapshot) {
+  const VolumeRecord* record = state.find(snapshot.origin.name);
+  return record != nullptr ? *record : VolumeRecord{};
+}
+
+/// The origin when the snapshot was taken. The current settings stand in for unrecorded ones.
+VolumeRecord recorded_origin(const ClusterState& state, const Snapshot& snapshot) {
+  if (!snapshot.has_options) return current_origin(state, snapshot);
+  VolumeRecord record{.volume = snapshot.origin, .quota_limits = snapshot.quota_limits};
+  record.volume.options = snapshot.options;
+  return record;
+}
+
+/// These options describe the role of one volume, such as a geo-replication secondary or a share.
+bool belongs_to_origin(const std::string& key) {
+  constexpr std::string_view prefixes[] = {"changelog.", "features.barrier", "features.read-only",
+                                           "geo-replication.", "user."};
+  return std::ranges::any_of(prefixes,
+                             [&](std::string_view prefix) { return key.starts_with(prefix); });
+}
+
+}  // namespace
+
+bool follows_origin(const std::string& key) {
+  constexpr std::string_view prefixes[] = {"auth.",
+                                           "client.",
+                                           "cluster.",
+                                           "diagnostics.",
+                                           "features.acl",
+                                           "features.ctime",
+                                           "features.selinux",
+                                           "network.",
+                                           "nfs.disable",
+                                           "performance.",
+                                           "server.",
+                                           "ssl.",
+                                           "storage.fips-mode-rchecksum",
+                                           "storage.gfid2path",
+                                           "transport."};
+  // A snapshot must heal itself, and may have another replica count than its volume has now.
+  constexpr std::string_view exceptions[] = {"cluster.disperse-self-heal-daemon",
+                                             "cluster.granular-entry-heal", "cluster.quorum-",
+                                             "cluster.self-heal-daemon"};
+  const auto matches = [&](std::string_view prefix) { return key.starts_with(prefix); };
+  return std::ranges::any_of(prefixes, matches) && std::ranges::none_of(exceptions, matches);
+}
+
+std::map<std::string, std::string> reading_options(const ClusterState& state,
+                                                   const Snapshot& snapshot) {
+  std::map<std::string, std::string> options;
+  for (const VolumeRecord& record :
+       {recorded_origin(state, snapshot), current_origin(state, snapshot)}) {
+    // A brick that starts without bitrot detection invalidates its checksums.
+    if (is_enabled(record.volume, "features.bitrot")) {
+      options["features.bitrot"] = "on";
+      options["features.scrub"] = "pause";
+    }
+    // Nothing expires, because a snapshot has no recycle daemon.
+    const std::string days = effective_value(record.volume, "features.recycle-days");
+    if (parse_integer(days).value_or(0) != 0) options["features.recycle-days"] = days;
+  }
+  return options;
+}
+
+CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) {
+  const VolumeRecord origin = recorded_origin(state, source);
+  const bool is_supported = pool_version(state) >= snapshot_redundancy_version;
+  const bool has_same_sets = set_size(origin.volume) == set_size(source.origin);
+  CloneSettings settings;
+  for (const auto& [key, value] : origin.volume.options) {
+    if (follows_origin(key) || key == "features.shard") continue;
+    if (is_supported && !belongs_to_origin(key) &&
+        (has_same_sets || !key.starts_with("cluster.quorum-")))
+      settings.options[key] = value;
+    else if (parse_boolean(value).value_or(true))
+      settings.dropped.push_back(key);
+  }
+  if (is_supported) settings.quota_limits = origin.quota_limits;
+  return settings;
+}
+
+std::vector<std::string> lost_protections(const ClusterState& state, const Snapshot& snapshot) {
+  constexpr const char* keys[] = {"features.auto-commit-period",
+                                  "features.bitrot",
+                                  "features.default-retention-period",
+                                  "features.quota",
+                                  "features.recycle-days",
+                                  "features.retention-mode",
+                                  "features.worm",
+                                  "features.worm-file-level",
+                                  "features.worm-files-deletable",
+                                  "storage.create-directory-mask",
+                                  "storage.create-mask",
+                                  "storage.force-create-mode",
+                                  "storage.force-directory-mode",
+                                  "storage.max-hardlinks"};
+  const VolumeRecord then = recorded_origin(state, snapshot), now = current_origin(state, snapshot);
+  std::vector<std::string> lost;
+  for (const char* key : keys) {
+    const auto old = then.volume.options.find(key);
+    if (old != then.volume.options.end() && old->second != effective_value(now.volume, key))
+      lost.push_back(fmt::format("{} {}", key, old->second));
+  }
+  for (const QuotaLimit& old : then.quota_limits) {
+    const bool remains = std::ranges::any_of(now.quota_limits, [&](const QuotaLimit& limit) {
+      return limit.account == old.account && limit.is_objects == old.is_objects;
+    });
+    if (!remains) lost.push_back("a quota limit on " + old.name);
+  }
+  return lost;
+}
+
+}  // namespace ashlar::glusterd
