@@ -12,8 +12,8 @@ cli_protocol_lib = static_library('ashlar-cli-protocol', 'cli_protocol.cc', over
 cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies: [core_dep, nlohmann_json_dep])
 
 # What bricks and glusterd both know about quota.
-quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', override_options: jumbo,
-  dependencies: core_dep, cpp_args: '-fvisibility=hidden')
+quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', 'quota/move.cc',
+  override_options: jumbo, dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 quota_protocol_dep = declare_dependency(link_with: quota_protocol_lib, dependencies: core_dep)
 
 # The records of the change journal, and the reader that merges the journals of a volume.

@@ -90,6 +90,23 @@ Usage max(const Usage& a, const Usage& b) {
           std::max(a.directories, b.directories)};
 }
 
+bool Limits::allow(const Usage& used, const Usage& growth) const {
+  const Usage after = used + growth;
+  const bool adds_object = growth.objects() > 0;
+  if (objects != 0 && adds_object && after.objects() > objects) return false;
+  if (bytes == 0) return true;
+  if (growth.bytes > 0) return after.bytes <= bytes;
+  return !adds_object || after.bytes < bytes;
+}
+
+void add_set(UsageTable& volume, const UsageTable& set) {
+  for (const auto& [account, usage] : set) {
+    Usage& total = volume[account];
+    total += {.bytes = usage.bytes, .files = usage.files};
+    total.directories = std::max(total.directories, usage.directories);
+  }
+}
+
 std::string encode(const UsageTable& table) {
   std::string text;
   for (const auto& [account, usage] : table)

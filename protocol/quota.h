@@ -2,6 +2,8 @@
 // bricks (docs/internals/quota.md).
 #pragma once
 
+#include <fmt/format.h>
+
 #include <compare>
 #include <cstdint>
 #include <map>
@@ -51,6 +53,8 @@ Usage max(const Usage& a, const Usage& b);
 struct Limits {
   std::int64_t bytes = 0, soft_bytes = 0;
   std::int64_t objects = 0, soft_objects = 0;
+  /// Whether `growth` fits in addition to `used`. A new object also needs at least one free byte.
+  bool allow(const Usage& used, const Usage& growth) const;
   friend bool operator==(const Limits&, const Limits&) = default;
 };
 
@@ -64,7 +68,20 @@ std::string encode(const LimitTable& table);
 Result<UsageTable> decode_usage(std::string_view text);
 Result<LimitTable> decode_limits(std::string_view text);
 
+/// A size as the quota commands and events show it, such as "6.0MB" or "512Bytes".
+inline std::string size_text(std::int64_t bytes) {
+  constexpr const char* units[] = {"KB", "MB", "GB", "TB", "PB"};
+  for (int i = 4; i >= 0; --i)
+    if (const std::int64_t unit = std::int64_t{1} << (10 * (i + 1)); bytes >= unit)
+      return fmt::format("{:.1f}{}", static_cast<double>(bytes) / static_cast<double>(unit),
+                         units[i]);
+  return fmt::format("{}Bytes", bytes);
+}
+
 /// The usage that the table has for the account, or none.
 Usage usage_in(const UsageTable& table, const Account& account);
+/// Adds the usage of one set of bricks to that of others. Directories are not added, because every
+/// set has all of them.
+void add_set(UsageTable& volume, const UsageTable& set);
 
 }  // namespace ashlar::quota

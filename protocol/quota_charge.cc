@@ -29,6 +29,24 @@ constexpr Gfid shard_directories[] = {{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0
                                       {.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92,
                                                  0xb3, 0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}}};
 
+constexpr std::uint64_t block_bytes = 512, charged_bytes_max = std::uint64_t{1} << 62;
+
+/// Whether the objects in this directory count nothing.
+bool is_exempt(const Gfid& directory) {
+  return recycle::is_bin(directory) ||
+         std::ranges::find(shard_directories, directory) != std::end(shard_directories);
+}
+
+/// Self-heal's directory in the root has a UUID in its name, and a gfid that differs from that UUID
+/// in one bit. An application can choose a name, but not a gfid.
+bool is_heal_directory(const Gfid& gfid, std::string_view name) {
+  constexpr std::string_view prefix = ".glusterfs-anonymous-inode-";
+  if (!name.starts_with(prefix)) return false;
+  std::optional<Gfid> expected = Gfid::parse(name.substr(prefix.size()));
+  if (expected) expected->bytes[0] ^= 1;
+  return expected == gfid;
+}
+
 bool is_stripe_xattr(std::string_view name) {
   return name.starts_with("trusted.") && name.contains(".stripe-");
 }
@@ -48,6 +66,27 @@ std::uint64_t own_chunks_bytes(const Charge& piece) {
   const std::uint64_t chunks = piece.length / chunk, last = chunks % piece.stripe_count;
   const std::uint64_t whole = chunks / piece.stripe_count + (piece.stripe_index < last ? 1 : 0);
   return whole * chunk + (piece.stripe_index == last ? piece.length % chunk : 0);
+}
+
+/// The usage of an object to which the brick has allocated `allocated` bytes.
+Usage usage_with(const Charge& charge, std::uint64_t allocated) {
+  if (!charge.exists() || charge.is_internal || is_exempt(charge.parent)) return {};
+  if (charge.is_directory()) return {.directories = 1};
+  if (!S_ISREG(charge.mode)) return {.files = 1};
+  if (charge.has_linkto && (charge.mode & 07777) == S_ISVTX) return {};
+  const bool is_first = charge.stripe_index == 0;
+  std::uint64_t bytes = 0;
+  if (charge.shard_block_bytes == 0) {
+    bytes = charge.data_fragments * std::min({own_chunks_bytes(charge), allocated,
+                                              charged_bytes_max / charge.data_fragments});
+  } else if (is_first) {
+    // A block count that has become negative is huge here, so that the length counts.
+    bytes =
+        std::min(charge.sharded_length,
+                 std::min(charge.sharded_blocks, charged_bytes_max / block_bytes) * block_bytes);
+  }
+  return {.bytes = static_cast<std::int64_t>((bytes + block_bytes - 1) / block_bytes * block_bytes),
+          .files = is_first ? 1 : 0};
 }
 
 /// Calls a function like getxattr(2) with a buffer that is large enough.
@@ -76,83 +115,120 @@ Result<Charge> read_directory_handle(const std::string& path) {
   if (!parent) return Charge{};
   const std::string name = text.substr(parent_at + Gfid::text_length + 1);
   charge.parent = *parent;
-  charge.is_internal = parent->is_root() && (name == ".shard" || name == recycle::root_name ||
-                                             name.starts_with(".glusterfs-"));
+  const Gfid gfid =
+      Gfid::parse(std::string_view(path).substr(path.rfind('/') + 1)).value_or(Gfid::null());
+  charge.is_internal = is_exempt(gfid) || (parent->is_root() && is_heal_directory(gfid, name));
   return charge;
 }
 
-/// `references` are values of gfid2path xattrs: "PARENT/NAME". A crash during a rename can leave
-/// one too many, and then only those count that lead to the file.
-std::optional<Gfid> lowest_parent(const std::string& brick, const struct stat& file,
-                                  std::vector<std::string> references) {
-  std::ranges::sort(references);
-  const bool has_surplus = references.size() >= file.st_nlink;
-  std::optional<Gfid> lowest;
-  for (const std::string& reference : references) {
-    const std::optional<Gfid> parent = Gfid::parse(reference.substr(0, Gfid::text_length));
-    if (!parent) continue;
-    if (!has_surplus) return parent;
-    struct stat named{};
-    const std::string path = handle_path(brick, *parent) + reference.substr(Gfid::text_length);
-    if (::lstat(path.c_str(), &named) == 0 && named.st_ino == file.st_ino) return parent;
-    if (!lowest) lowest = parent;
-  }
-  return lowest;
-}
+/// The xattrs of a file on which its charge depends.
+struct FileXattrs {
+  Dict relevant;
+  std::vector<std::string> references;  ///< The values of gfid2path xattrs: "PARENT-GFID/NAME".
+  std::vector<Gfid> pgfids;
+  Errno error = Errno::ok;
+};
 
-Result<Charge> read_file_charge(const std::string& brick, const std::string& path,
-                                const struct stat& file) {
-  TRY(const std::string names, read_sized([&](char* buffer, std::size_t size) {
-        return ::llistxattr(path.c_str(), buffer, size);
-      }));
-  Dict xattrs;
-  std::vector<std::string> references;
-  std::optional<Gfid> lowest_pgfid;
+/// If the xattrs cannot be listed, it still reads those that have fixed names.
+FileXattrs read_file_xattrs(const std::string& path) {
+  FileXattrs xattrs;
+  Result<std::string> listed = read_sized(
+      [&](char* buffer, std::size_t size) { return ::llistxattr(path.c_str(), buffer, size); });
+  if (!listed) {
+    xattrs.error = listed.error().code;
+    listed = std::string();
+    for (const std::string_view name :
+         {keys::dht_linkto.text, shard_block_xattr, shard_size_xattr, disperse_keys::config.text})
+      listed->append(name).push_back('\0');
+  }
+  const std::string& names = *listed;
   for (std::size_t at = 0; at < names.size(); at = names.find('\0', at) + 1) {
     const char* const name = names.c_str() + at;
     const std::string_view view(name);
-    if (view.starts_with(pgfid_prefix)) {
-      const std::optional<Gfid> parent = Gfid::parse(view.substr(pgfid_prefix.size()));
-      if (parent && (!lowest_pgfid || *parent < *lowest_pgfid)) lowest_pgfid = parent;
-    }
+    if (view.starts_with(pgfid_prefix))
+      if (const std::optional<Gfid> parent = Gfid::parse(view.substr(pgfid_prefix.size())))
+        xattrs.pgfids.push_back(*parent);
     const bool is_reference = view.starts_with(gfid2path_prefix);
     if (!is_reference && !is_relevant(view)) continue;
     Result<std::string> value = read_sized([&](char* buffer, std::size_t size) {
       return ::lgetxattr(path.c_str(), name, buffer, size);
     });
-    if (!value && value.error() == Errno::nodata) continue;  // removed since it was listed
-    if (!value) return std::unexpected(std::move(value).error());
-    if (is_reference)
-      references.push_back(*std::move(value));
-    else
-      xattrs.set_bytes(DictKey(view), *std::move(value));
+    if (value && is_reference)
+      xattrs.references.push_back(*std::move(value));
+    else if (value)
+      xattrs.relevant.set_bytes(DictKey(view), *std::move(value));
+    else if (value.error() != Errno::nodata)
+      xattrs.error = value.error().code;
   }
+  return xattrs;
+}
+
+std::optional<Gfid> parent_in(std::string_view reference) {
+  return Gfid::parse(reference.substr(0, Gfid::text_length));
+}
+
+/// Whether the file is known not to have this name.
+bool is_stale(const std::string& brick, const std::string& reference, const struct stat& file) {
+  const std::optional<Gfid> parent = parent_in(reference);
+  if (!parent) return true;
+  struct stat named{};
+  const std::string path = handle_path(brick, *parent) + reference.substr(Gfid::text_length);
+  if (::lstat(path.c_str(), &named) == 0) return named.st_ino != file.st_ino;
+  return errno == ENOENT || errno == ENOTDIR;
+}
+
+Result<Charge> read_file_charge(const std::string& brick, const std::string& path,
+                                const struct stat& file, std::vector<std::string>& unrecorded) {
+  FileXattrs xattrs = read_file_xattrs(path);
+  if (xattrs.error == Errno::noent) return fail(Errno::noent);
   Charge charge{.mode = file.st_mode,
                 .uid = file.st_uid,
                 .gid = file.st_gid,
                 .names = static_cast<std::uint32_t>(file.st_nlink - 1),
                 .length = static_cast<std::uint64_t>(file.st_size),
-                .parent = lowest_parent(brick, file, std::move(references))
-                              .value_or(lowest_pgfid.value_or(Gfid::root()))};
-  charge.set_xattrs(xattrs);
+                .allocated = static_cast<std::uint64_t>(file.st_blocks) * block_bytes,
+                .xattr_error = xattrs.error};
+  charge.set_xattrs(xattrs.relevant);
+  std::vector<std::string>& names = xattrs.references;
+  const auto is_gone = [&](const std::string& name) { return is_stale(brick, name, file); };
+  // A crash during a rename can leave one reference too many.
+  if (names.size() > charge.names && !std::ranges::all_of(names, is_gone))
+    std::erase_if(names, is_gone);
+  std::erase_if(unrecorded, [&](const std::string& name) {
+    if (std::ranges::find(names, name) != names.end() || is_gone(name)) return true;
+    names.push_back(name);
+    return false;
+  });
+  for (const std::string& name : names)
+    if (const std::optional<Gfid> parent = parent_in(name)) charge.add_parent(*parent);
+  if (names.empty())
+    for (const Gfid& parent : xattrs.pgfids) charge.add_parent(parent);
+  charge.has_unknown_names = names.empty() ? xattrs.pgfids.empty() : names.size() < charge.names;
+  if (charge.parent.is_null()) charge.parent = Gfid::root();
   return charge;
 }
 
 }  // namespace
 
-Usage Charge::usage() const {
-  constexpr std::uint64_t unit = 512, bytes_max = std::uint64_t{1} << 62;
-  const bool is_shard = std::ranges::find(shard_directories, parent) != std::end(shard_directories);
-  if (!exists() || is_internal || is_shard || recycle::is_bin(parent)) return {};
-  if (is_directory()) return {.directories = 1};
-  if (!S_ISREG(mode)) return {.files = 1};
-  if (has_linkto && (mode & 07777) == S_ISVTX) return {};
-  const bool is_first = stripe_index == 0;
-  std::uint64_t bytes = std::min(own_chunks_bytes(*this), bytes_max / data_fragments);
-  bytes *= data_fragments;
-  if (shard_block_bytes != 0) bytes = is_first ? std::min(sharded_length, bytes_max) : 0;
-  return {.bytes = static_cast<std::int64_t>((bytes + unit - 1) / unit * unit),
-          .files = is_first ? 1 : 0};
+Usage Charge::usage() const { return usage_with(*this, allocated); }
+
+std::int64_t Charge::hole_bytes() const {
+  return allocated >= length ? 0 : usage_with(*this, length).bytes - usage().bytes;
+}
+
+std::vector<Gfid> Charge::parents() const {
+  std::vector<Gfid> all = {parent};
+  all.insert(all.end(), other_parents.begin(), other_parents.end());
+  return all;
+}
+
+void Charge::add_parent(const Gfid& directory) {
+  if (parent.is_null() || (is_exempt(parent) && !is_exempt(directory))) parent = directory;
+  if (directory == parent || is_exempt(directory)) return;
+  const Gfid higher = std::max(parent, directory);
+  parent = std::min(parent, directory);
+  const auto at = std::ranges::lower_bound(other_parents, higher);
+  if (at == other_parents.end() || *at != higher) other_parents.insert(at, higher);
 }
 
 void Charge::set_attributes(const Iatt& stat) {
@@ -160,6 +236,7 @@ void Charge::set_attributes(const Iatt& stat) {
   uid = stat.uid;
   gid = stat.gid;
   length = stat.is_dir() ? 0 : stat.size;
+  allocated = stat.is_dir() ? 0 : stat.blocks * block_bytes;
 }
 
 void Charge::set_xattrs(const Dict& xattrs) {
@@ -173,6 +250,7 @@ void Charge::set_xattrs(const Dict& xattrs) {
       shard_block_bytes = leading_number(value);
     } else if (name == shard_size_xattr) {
       sharded_length = leading_number(value);
+      sharded_blocks = sharded_blocks_in(value);
     } else if (name == disperse_keys::config.text) {
       const std::uint64_t config = leading_number(value);
       const std::uint64_t bricks = config >> 32 & 0xff, redundancy = config >> 24 & 0xff;
@@ -202,6 +280,11 @@ std::uint64_t leading_number(std::string_view bytes) {
   return number;
 }
 
+std::uint64_t sharded_blocks_in(std::string_view sizes) {
+  constexpr std::size_t blocks_at = 16;
+  return leading_number(sizes.substr(std::min(blocks_at, sizes.size())));
+}
+
 std::string handle_path(const std::string& brick, const Gfid& gfid) {
   const std::string text = gfid.text();
   std::string path;
@@ -212,12 +295,18 @@ std::string handle_path(const std::string& brick, const Gfid& gfid) {
 }
 
 Result<Charge> read_charge(const std::string& brick, const std::string& path) {
+  std::vector<std::string> unrecorded;
+  return read_charge(brick, path, unrecorded);
+}
+
+Result<Charge> read_charge(const std::string& brick, const std::string& path,
+                           std::vector<std::string>& unrecorded) {
   struct stat file{};
   Result<Charge> charge = Charge{};
   if (::lstat(path.c_str(), &file) != 0)
     charge = fail(last_errno());
   else if (file.st_nlink > 1)  // a name and the handle
-    charge = read_file_charge(brick, path, file);
+    charge = read_file_charge(brick, path, file, unrecorded);
   else if (S_ISLNK(file.st_mode))
     charge = read_directory_handle(path);
   if (!charge && charge.error() == Errno::noent) return Charge{};

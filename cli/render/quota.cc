@@ -11,6 +11,7 @@
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
 #include "cli/render/xml.h"
+#include "protocol/quota.h"
 
 namespace ashlar::cli {
 namespace {
@@ -24,15 +25,6 @@ struct QuotaRow {
   std::string is_over_soft = "N/A", is_over_hard = "N/A";
 };
 
-std::string quota_size_text(std::int64_t bytes) {
-  constexpr const char* units[] = {"KB", "MB", "GB", "TB", "PB"};
-  for (int i = 4; i >= 0; --i)
-    if (const std::int64_t unit = std::int64_t{1} << (10 * (i + 1)); bytes >= unit)
-      return fmt::format("{:.1f}{}", static_cast<double>(bytes) / static_cast<double>(unit),
-                         units[i]);
-  return fmt::format("{}Bytes", bytes);
-}
-
 QuotaRow quota_row(const nlohmann::json& data, bool is_objects, bool has_units) {
   QuotaRow row{.name = text(data, "name"),
                .id = number(data, "id"),
@@ -42,7 +34,7 @@ QuotaRow quota_row(const nlohmann::json& data, bool is_objects, bool has_units) 
                .has_limit = data.contains("hard")};
   if (!row.has_limit) return row;
   const auto amount = [&](std::int64_t value) {
-    return has_units ? quota_size_text(value) : std::to_string(value);
+    return has_units ? quota::size_text(value) : std::to_string(value);
   };
   const std::int64_t hard = number(data, "hard"), soft = number(data, "soft");
   const std::int64_t used = is_objects ? row.files + row.directories : row.bytes;
@@ -71,10 +63,10 @@ std::string quota_line(const QuotaRow& row, bool is_objects) {
                        row.is_over_soft, row.is_over_hard);
   if (!row.has_limit)
     return fmt::format("{0:40} {1:>6} {1:>10} {2:>14} {1:>9} {1:>15} {1:>18}\n", row.name, "N/A",
-                       quota_size_text(row.bytes));
+                       quota::size_text(row.bytes));
   return fmt::format("{:40} {:>7} {:>7}{} {:>8} {:>7} {:>15} {:>20}\n", row.name, row.hard,
-                     row.percent, soft, quota_size_text(row.bytes), row.available, row.is_over_soft,
-                     row.is_over_hard);
+                     row.percent, soft, quota::size_text(row.bytes), row.available,
+                     row.is_over_soft, row.is_over_hard);
 }
 
 void add_quota_row(XmlDocument& xml, const QuotaRow& row, const std::string& kind,

@@ -82,8 +82,8 @@ Result<std::optional<QuotaWarning>> warning_for(const Volume& volume,
   if (bytes <= static_cast<double>(hard)) return std::nullopt;
   return QuotaWarning{
       .text = fmt::format("Ashlar will count about {:.0f} bytes in {}, more than its quota of {}, "
-                          "and refuse new data there. It counts sparse and sharded files at their "
-                          "full length",
+                          "and refuse new data there. Unlike GlusterFS, it counts all shards of a "
+                          "sharded file",
                           bytes, name, hard),
       .remedy = fmt::format("Raise the limit with 'gluster volume quota {} limit-usage {} SIZE'",
                             volume.name, name)};
@@ -136,7 +136,7 @@ std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
   if (!is_enabled(volume, "features.quota")) return {};
   const auto unchecked = [](const Error& error) {
     return QuotaWarning{.text = "a quota limit cannot be checked: " + describe(error),
-                        .remedy = "Compare the limits with 'du --apparent-size' on a mount"};
+                        .remedy = "Compare the limits with 'du' on a mount"};
   };
   const Result<std::vector<QuotaLimit>> limits = read_quota_conf(volume_directory);
   if (!limits) return {unchecked(limits.error())};

@@ -27,11 +27,7 @@ void Survey::add_up() {
       missing_sets.push_back(brick_name(volume.bricks[first]));
       continue;
     }
-    for (const auto& [account, usage] : highest) {
-      quota::Usage& total = totals[account];
-      total += {.bytes = usage.bytes, .files = usage.files};
-      total.directories = std::max(total.directories, usage.directories);
-    }
+    quota::add_set(totals, highest);
   }
 }
 
@@ -68,7 +64,7 @@ std::vector<std::string> Survey::caveats() const {
     if (brick && brick->state == "counting")
       lines.push_back(fmt::format("the usage is an estimate until brick {} is counted", name));
     if (brick && brick->unreadable > 0)
-      lines.push_back(fmt::format("the usage leaves out {} objects that brick {} cannot read",
+      lines.push_back(fmt::format("the usage may be wrong for {} objects that brick {} cannot read",
                                   brick->unreadable, name));
   }
   return lines;

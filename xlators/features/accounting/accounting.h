@@ -5,7 +5,7 @@
 //           would exceed a hard limit fails with EDQUOT before it has any effect.
 // Skips     heal, rebalance and a client's housekeeping are never refused.
 // Cost      no writes. 1 syscall for a create, 1 lookup for each name that is removed or renamed,
-//           and 3 syscalls for the first change of a file whose inode is not cached.
+//           and 3 syscalls for a link, a rename, and the first change of a file that is not cached.
 // source    docs/internals/quota.md
 #pragma once
 
@@ -15,13 +15,14 @@
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/quota/client_keys.h"
 #include "xlators/features/accounting/brick_quota.h"
 
 namespace ashlar::quota {
 
 /// The fops that can change the charge of an existing object without changing a name.
 template <class F>
-concept ChangesObject = (InodeWrite<F> && !std::same_as<F, Discard>) || std::same_as<F, Open>;
+concept ChangesObject = InodeWrite<F> || std::same_as<F, Open>;
 template <class F>
 concept MakesObject = NewEntry<F> || std::same_as<F, Put>;
 
@@ -37,18 +38,37 @@ class Accounting final : public EveryFopXlator<Accounting> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (AnyOf<F, Open, Create, Write, Fxattrop, Fstat, Lookup>)
+      if (op.xdata.erase(quota_keys::room)) return serve_with_room(call, op);
+    return serve(call, op);
+  }
+
+ private:
+  using Change = Tracker::Change;
+
+  template <class F>
+  Result<typename F::Reply> serve(Call& call, F& op) {
     if constexpr (ChangesObject<F> || EntryWrite<F> || AnyOf<F, Put, Statfs>) {
       const Admission admission(*this);
       return quota_ ? track(call, op) : next(call, op);
     } else if constexpr (std::same_as<F, Ipc>) {
       return control(call, op);
+    } else if constexpr (std::same_as<F, Getxattr>) {
+      return op.name_ == quota_keys::move_xattr.text ? report_move(op) : next(call, op);
     } else {
       return next(call, op);
     }
   }
 
- private:
-  using Change = Tracker::Change;
+  template <class F>
+  Result<typename F::Reply> serve_with_room(Call& call, F& op) {
+    InodePtr inode(target_inode(op));
+    Result<typename F::Reply> reply = serve(call, op);
+    if (!reply || !quota_) return reply;
+    if constexpr (AnyOf<F, Open, Create>) inode = reply->fd->inode();
+    if (inode) add_room(inode, reply->xdata);
+    return reply;
+  }
 
   /// Keeps quota from being enabled or disabled during a fop. The constructor may suspend.
   class Admission {
@@ -71,8 +91,12 @@ class Accounting final : public EveryFopXlator<Accounting> {
   template <ChangesObject F>
   Result<typename F::Reply> track(Call& call, F& op);
   Result<Statfs::Reply> track(Call& call, Statfs& op);
+  template <ChangesObject F>
+  Result<Void> admit(const Call& call, const F& op, Change& change);
+  bool fits(const Call& call, const Dict& xdata, const Charge& before, const Charge& after);
   Result<Void> check(const Call& call, const Dict& xdata, const Charge& before,
                      const Charge& after);
+  void add_room(const InodePtr& inode, Dict& xdata);
 
   // names.cc
   template <MakesObject F>
@@ -83,10 +107,14 @@ class Accounting final : public EveryFopXlator<Accounting> {
   Result<Rmdir::Reply> track(Call& call, Rmdir& op);
   template <class F>
   Result<ParentReply> remove(Call& call, F& op);
+  Result<Void> check_move(const Call& call, const Dict& xdata, const Change& object,
+                          const Gfid& from, const Gfid& to);
+  Result<Getxattr::Reply> report_move(const Getxattr& op);
   InodePtr find_named(const Loc& loc);
   void begin_change(std::optional<Change>& change, const Loc& loc);
 
   Tracker& tracker() { return quota_->tracker(); }
+  Enforcer& enforcer() { return quota_->enforcer(); }
 
   Options options_;
   std::unique_ptr<BrickQuota> quota_;  ///< Null while quota is disabled.

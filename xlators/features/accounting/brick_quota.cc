@@ -53,7 +53,8 @@ BrickQuota::BrickQuota(Xlator& owner, const Options& options, SavedState saved)
 void BrickQuota::stop_and_save() {
   nursery_.close();
   SavedState state = estimate();
-  state.is_exact = !wants_count_ && !has_new_repairs() && tracker_.unreadable() == 0;
+  state.is_exact = !wants_count_ && !has_new_repairs() && tracker_.unreadable() == 0 &&
+                   !tracker_.has_unrecorded_names();
   if (state.is_exact) state.ledger = tracker_.release_ledger();
   if (const Result<Void> saved = offload([&] { return file_.write(state); }); !saved)
     log_.warning("the brick will be counted at its next start: {}", describe(saved.error()));
@@ -149,6 +150,7 @@ void BrickQuota::maintain() {
     if (this_fiber::stopping()) return;
     has_new_limits_ = false;
     if (has_new_repairs()) request_count();
+    tracker_.update_allocations();
     save_estimate();
     warn_of_soft_limits();
   }

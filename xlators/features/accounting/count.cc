@@ -1,6 +1,8 @@
 // Counts a brick while it is in use. The count walks the gfid handles instead of the directory
 // tree, because a rename cannot move a handle past the walk.
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <filesystem>
 #include <system_error>
@@ -34,13 +36,21 @@ Result<Void> Tracker::count() {
   });
   unreadable_ = 0;
   Count count;
+  count.ledger.defer_links();
   count_ = &count;
   Result<Void> outcome;
   while (outcome && count.group < group_count) outcome = count_group(count);
   count_ = nullptr;
   if (!outcome) return outcome;
+  count.ledger.add_deferred_links();
   ledger_ = std::move(count.ledger);
   is_exact_ = true;
+  TRY(const Names found, search_names(count.with_unknown_names));
+  for (const auto& [gfid, names] : found) {
+    Change change(*this, owner_.inodes().intern(gfid));
+    for (const std::string& name : names) change.add_name(name);
+    change.finish(std::nullopt);
+  }
   return Void{};
 }
 
@@ -48,7 +58,7 @@ Result<Void> Tracker::count_group(Count& count) {
   for (Inode* const inode : changing_)
     if (inode->gfid().bytes[0] == count.group)
       count.touched.emplace(inode->gfid(), InodePtr(inode));
-  TRY(const Charges charges, read_group(count.group));
+  TRY(const Charges charges, read_group(count));
   // An object whose charge is still being loaded has not changed yet.
   std::erase_if(count.touched, [&](const auto& one) { return !state_of(*one.second).is_loaded; });
   for (const auto& [gfid, charge] : charges)
@@ -60,9 +70,9 @@ Result<Void> Tracker::count_group(Count& count) {
   return Void{};
 }
 
-Result<Tracker::Charges> Tracker::read_group(unsigned group) {
+Result<Tracker::Charges> Tracker::read_group(Count& count) {
   using Reads = std::vector<std::pair<Gfid, Result<Charge>>>;
-  const std::string top = fmt::format("{}/.glusterfs/{:02x}/", brick_, group);
+  const std::string top = fmt::format("{}/.glusterfs/{:02x}/", brick_, count.group);
   TRY(const std::vector<std::string> directories,
       offload([&] { return names_below(top); }, Priority::low));
   Charges charges;
@@ -78,11 +88,64 @@ Result<Tracker::Charges> Tracker::read_group(unsigned group) {
     };
     TRY(const Reads reads, offload(read_all, Priority::low));
     for (const auto& [gfid, charge] : reads)
-      charges.emplace_back(gfid, !charge                  ? treat_as_absent(gfid, charge.error())
-                                 : charge->is_directory() ? read_directory(gfid)
-                                                          : *charge);
+      charges.emplace_back(gfid, complete(count, gfid, charge));
   }
   return charges;
+}
+
+/// Adds what the handle alone does not tell: the owner of a directory, or the names of a file.
+Charge Tracker::complete(Count& count, const Gfid& gfid, Result<Charge> charge) {
+  if (charge && charge->is_directory()) {
+    charge = read_directory(gfid);
+  } else if (charge && (charge->has_unknown_names || charge->xattr_error != Errno::ok)) {
+    // The entry keeps fops from searching for the file; one search at the end finds all of them.
+    if (charge->xattr_error != Errno::ok) unrecorded_.try_emplace(gfid);
+    std::vector<std::string> names;
+    if (const auto known = unrecorded_.find(gfid); known != unrecorded_.end())
+      names = known->second;
+    charge = read_handle(gfid, names);
+    if (charge && charge->has_unknown_names) count.with_unknown_names.push_back(gfid);
+  }
+  if (!charge) report_unreadable(gfid, charge.error());
+  return charge.value_or(Charge{});
+}
+
+/// Walks the brick's directory tree, unless `files` is empty. It can miss a name whose directory is
+/// renamed meanwhile. Suspends.
+Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files) const {
+  Names found;
+  if (files.empty()) return found;
+  std::unordered_map<ino_t, Gfid> wanted;
+  offload([&] {
+    for (const Gfid& gfid : files)
+      if (struct stat st{}; ::lstat(handle_path(brick_, gfid).c_str(), &st) == 0)
+        wanted.emplace(st.st_ino, gfid);
+  });
+  std::vector<std::string> pending = {brick_};
+  const auto search_last = [&]() -> Result<Void> {
+    const std::string directory = std::move(pending.back()) + "/";
+    pending.pop_back();
+    Gfid parent;
+    if (::getxattr(directory.c_str(), "trusted.gfid", parent.bytes.data(), parent.bytes.size()) < 0)
+      return Void{};  // it is gone, or is not part of the volume
+    TRY(const std::vector<std::string> names, names_below(directory));
+    for (const std::string& name : names) {
+      struct stat st{};
+      if (parent.is_root() && name == ".glusterfs") continue;
+      if (::lstat((directory + name).c_str(), &st) != 0) continue;
+      if (S_ISDIR(st.st_mode))
+        pending.push_back(directory + name);
+      else if (const auto file = wanted.find(st.st_ino); file != wanted.end())
+        found[file->second].push_back(parent.text() + "/" + name);
+    }
+    return Void{};
+  };
+  while (!pending.empty()) {
+    if (this_fiber::stopping()) return fail(Errno::canceled);
+    if (const Result<Void> searched = offload(search_last, Priority::low); !searched)
+      log_.warning("files may count in the wrong directory: {}", describe(searched.error()));
+  }
+  return found;
 }
 
 }  // namespace ashlar::quota

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "core/fops.h"
 #include "protocol/quota.h"
+#include "protocol/quota/move.h"
 #include "protocol/quota_charge.h"
 #include "xlators/features/accounting/ledger.h"
 
@@ -17,6 +19,8 @@ namespace ashlar::quota {
 struct Allowance {
   Limits limits;
   Usage elsewhere;
+  /// An estimate of `own` can be negative: it may lack a file that has been removed since.
+  Usage total(const Usage& own) const { return max(own, {}) + elsewhere; }
   bool has_room(const Usage& own, const Usage& growth, bool is_accepted) const;
 };
 
@@ -31,14 +35,23 @@ class Enforcer {
   /// had when they went missing.
   void update(LimitTable limits, UsageTable elsewhere, std::string missing);
 
-  /// Checks a change of an object's charge: its creation, its growth, or a new name.
+  /// Whether an object may be created, or may grow.
   /// is_accepted  another brick of the set has accepted the change
-  /// errors  dquot · xdev: a directory would move below a limit, and no brick knows its whole size
-  Result<Void> check(const Charge& before, const Charge& after, bool is_accepted);
+  bool has_room(const Charge& before, const Charge& after, bool is_accepted) const;
+  /// What this brick's part of an object adds to each limit under which a name in `directory` would
+  /// newly put it.
+  UsageTable growth_by_move(const Gfid& gfid, const Charge& object, const Gfid& directory) const;
+  bool has_room(const UsageTable& growth, bool is_accepted) const;
+  /// The report for growth_by_move(), without `is_exact`.
+  MoveReport report_move(const Gfid& gfid, const Charge& object, const Gfid& directory) const;
+  /// The bytes by which the file may grow; nothing if no limit on bytes applies to it.
+  std::optional<std::int64_t> room_for(const Charge& file) const;
+  /// Counts a refusal, and returns its error, EDQUOT.
+  std::unexpected<Error> refuse();
 
-  /// Replaces the figures with those of the nearest limit on `directory` or above it. Returns false
-  /// if there is no limit on bytes.
-  bool show_limit(Gfid directory, Statvfs& statfs) const;
+  /// Replaces the figures with those of the limits on `directory` and above it: the smallest limit,
+  /// the usage under the nearest, and the least room. Returns false if there is no limit on bytes.
+  bool show_limit(const Gfid& directory, Statvfs& statfs) const;
 
   std::vector<Account> over_soft_limit() const;
   /// The usage on the whole volume.
@@ -56,6 +69,10 @@ class Enforcer {
   };
 
   const Allowance* allowance_of(const Account& account) const;
+  template <class Test>
+  bool all_above(const Gfid& directory, Test test) const;
+  template <class Test>
+  bool all_of(const Charge& charge, Test test) const;
 
   const Ledger& ledger_;
   LimitTable limits_;

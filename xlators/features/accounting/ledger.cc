@@ -1,26 +1,43 @@
 // Adds changes to the sums of owners and of ancestor directories.
 #include "xlators/features/accounting/ledger.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 namespace ashlar::quota {
 
 void Ledger::enter(const Gfid& gfid, const Charge& before, const Charge& after) {
-  const bool has_same_accounts = before.parent == after.parent && before.uid == after.uid &&
-                                 before.gid == after.gid &&
+  Usage entered = before.usage();
+  entered.bytes += before.hole_bytes();
+  if (const auto hole = holes_.find(gfid); hole != holes_.end()) {
+    if (before.exists()) entered.bytes -= hole->second;
+    holes_.erase(hole);
+  }
+  assume_entered(gfid, after);
+  const bool has_same_accounts = before.parent == after.parent &&
+                                 before.other_parents == after.other_parents &&
+                                 before.uid == after.uid && before.gid == after.gid &&
                                  before.is_directory() == after.is_directory();
   if (before.is_directory() || after.is_directory())
     move(gfid, after.is_directory() && !after.is_internal ? after.parent : Gfid::null());
-  if (has_same_accounts) return add(gfid, after, after.usage() - before.usage());
-  add(gfid, before, -before.usage());
+  if (has_same_accounts) return add(gfid, after, after.usage() - entered);
+  add(gfid, before, -entered);
   add(gfid, after, after.usage());
+}
+
+void Ledger::assume_entered(const Gfid& gfid, const Charge& charge) {
+  if (const std::int64_t bytes = charge.hole_bytes(); bytes != 0) holes_.try_emplace(gfid, bytes);
 }
 
 void Ledger::add(const Gfid& gfid, const Charge& charge, const Usage& amount) {
   if (amount == Usage{}) return;
-  add_upwards(charge.is_directory() ? gfid : charge.parent, amount);
+  if (charge.other_parents.empty())
+    add_upwards(charge.is_directory() ? gfid : charge.parent, amount);
+  else
+    add_linked(charge.parents(), amount);
   for (const Account& owner : {Account::user(charge.uid), Account::group(charge.gid)}) {
     Usage& owned = owners_[owner];
     owned += amount;
@@ -28,25 +45,35 @@ void Ledger::add(const Gfid& gfid, const Charge& charge, const Usage& amount) {
   }
 }
 
-void Ledger::add_upwards(const Gfid& directory, const Usage& amount) {
+void Ledger::add_upwards(const Gfid& directory, const Usage& amount, std::int64_t links) {
   if (directory.is_null()) return;
-  Row* row = &*directories_.try_emplace(directory).first;
-  for (; row->second.parent != nullptr; row = row->second.parent) row->second.usage += amount;
-  row->second.usage += amount;
-  erase_if_unused(*row);
+  for (Row* row = &*directories_.try_emplace(directory).first;; row = row->second.parent) {
+    row->second.usage += amount;
+    row->second.links += links;
+    if (row->second.parent == nullptr) return erase_if_unused(*row);
+  }
 }
 
 void Ledger::erase_if_unused(const Row& row) {
-  if (row.second.parent == nullptr && row.second.children == 0 && row.second.usage == Usage{})
+  const Directory& directory = row.second;
+  if (directory.parent == nullptr && directory.first_child == nullptr && directory.links == 0 &&
+      directory.usage == Usage{})
     directories_.erase(Gfid(row.first));
 }
 
+/// Whether an ancestor gains or loses a linked file depends on the file's other names, so the
+/// linked files are taken out of all sums before the move, and added again after it.
 void Ledger::move(const Gfid& directory, const Gfid& parent) {
   if (parent_of(directory) == parent) return;
-  const Usage moved = usage(Account::directory(directory));
-  add_upwards(parent_of(directory), -moved);
+  std::vector<LinkGroups::const_iterator> groups;
+  if (!are_links_deferred_) groups = groups_below(directory);
+  for (const auto& group : groups) add_once_upwards(group->first, -group->second.usage);
+  const auto row = directories_.find(directory);
+  const Directory moved = row == directories_.end() ? Directory{} : row->second;
+  add_upwards(parent_of(directory), -moved.usage, -moved.links);
   set_parent(directory, parent);
-  add_upwards(parent_of(directory), moved);
+  add_upwards(parent_of(directory), moved.usage, moved.links);
+  for (const auto& group : groups) add_once_upwards(group->first, group->second.usage);
 }
 
 Usage Ledger::usage(const Account& account) const {
@@ -67,6 +94,11 @@ bool Ledger::is_within(const Gfid& directory, const Gfid& ancestor) const {
   });
 }
 
+bool Ledger::is_any_within(const std::vector<Gfid>& directories, const Gfid& ancestor) const {
+  return std::ranges::any_of(directories,
+                             [&](const Gfid& one) { return is_within(one, ancestor); });
+}
+
 void Ledger::set_usage(const Account& account, const Usage& usage) {
   if (account.kind == Account::Kind::directory)
     directories_[account.gfid].usage = usage;
@@ -76,14 +108,19 @@ void Ledger::set_usage(const Account& account, const Usage& usage) {
 
 void Ledger::set_parent(const Gfid& directory, const Gfid& parent) {
   Row& row = *directories_.try_emplace(directory).first;
-  if (Row* const old = std::exchange(row.second.parent, nullptr)) {
-    --old->second.children;
+  Directory& own = row.second;
+  if (Row* const old = std::exchange(own.parent, nullptr)) {
+    Row* const previous = std::exchange(own.previous_sibling, nullptr);
+    Row* const next = std::exchange(own.next_sibling, nullptr);
+    (previous != nullptr ? previous->second.next_sibling : old->second.first_child) = next;
+    if (next != nullptr) next->second.previous_sibling = previous;
     erase_if_unused(*old);
   }
   // Damaged handles can form a cycle.
   if (parent.is_null() || is_within(parent, directory)) return erase_if_unused(row);
-  row.second.parent = &*directories_.try_emplace(parent).first;
-  ++row.second.parent->second.children;
+  own.parent = &*directories_.try_emplace(parent).first;
+  own.next_sibling = std::exchange(own.parent->second.first_child, &row);
+  if (own.next_sibling != nullptr) own.next_sibling->second.previous_sibling = &row;
 }
 
 UsageTable Ledger::all_usage() const {
@@ -108,6 +145,23 @@ Result<Void> Ledger::decode_parents(std::string_view text) {
     set_parent(*directory, *parent);
   }
   if (!text.empty()) return fail(Errno::inval, "quota", "malformed list of directories");
+  return Void{};
+}
+
+std::string Ledger::encode_holes() const {
+  std::string text;
+  for (const auto& [gfid, bytes] : holes_)
+    text.append(gfid.text()).append(" ").append(std::to_string(bytes)).append("\n");
+  return text;
+}
+
+Result<Void> Ledger::decode_holes(std::string_view text) {
+  std::istringstream lines{std::string(text)};
+  for (std::string word; lines >> word;) {
+    const std::optional<Gfid> gfid = Gfid::parse(word);
+    if (!gfid || !(lines >> holes_[*gfid]))
+      return fail(Errno::inval, "quota", "malformed list of sparse files");
+  }
   return Void{};
 }
 

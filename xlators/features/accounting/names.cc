@@ -7,6 +7,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
+#include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
 
 namespace ashlar::quota {
@@ -35,14 +36,18 @@ Charge charge_of_new(const Call& call, const F& op, const Charge& parent) {
   else
     charge.mode = (std::same_as<F, Mkdir> ? S_IFDIR : S_IFREG) | (op.mode & 07777);
   if constexpr (std::same_as<F, Put>) charge.length = op.offset + op.data.size();
+  if constexpr (std::same_as<F, Put>) charge.allocated = op.data.size();
   charge.set_xattrs(op.xdata);
   return charge;
 }
 
 Charge placed_in(const Gfid& directory, Charge charge) {
   charge.parent = directory;
+  charge.other_parents.clear();
   return charge;
 }
+
+std::string reference_to(const Loc& loc) { return loc.pargfid().text() + "/" + loc.name; }
 
 /// The charge of an object after a request to remove one of its names, if that is known.
 std::optional<Charge> charge_after_removal(const Charge& charge, bool has_succeeded) {
@@ -75,11 +80,11 @@ Result<typename F::Reply> Accounting::track(Call& call, F& op) {
   Charge fresh = charge_of_new(call, op, tracker().charge_of(op.loc.parent));
   Change made(tracker(), inodes().intern(gfid));
   const bool is_new = !made.charge().exists();
-  const Result<Void> fits =
-      is_new && !is_follow_up(call, op.xdata) ? check(call, op.xdata, {}, fresh) : Void{};
+  const bool has_room = !is_new || is_follow_up(call, op.xdata) || fits(call, op.xdata, {}, fresh);
   std::optional<Change> existing;
-  if (!fits || may_affect_existing(op)) begin_change(existing, op.loc);
-  if (!existing) TRY_VOID(fits);  // otherwise the child opens that object, or reports EEXIST
+  if (!has_room || may_affect_existing(op)) begin_change(existing, op.loc);
+  // If the name exists, the child opens that object or reports EEXIST.
+  if (!has_room && !existing) return enforcer().refuse();
   // Only these two always make a new object with exactly the requested xattrs.
   const bool is_plain = AnyOf<F, Create, Symlink> && is_new && !existing;
   if (is_new && !existing) made.expect(fresh);
@@ -96,6 +101,39 @@ template Result<Mkdir::Reply> Accounting::track(Call&, Mkdir&);
 template Result<Symlink::Reply> Accounting::track(Call&, Symlink&);
 template Result<Put::Reply> Accounting::track(Call&, Put&);
 
+/// Checks a new name in the directory `to` against the limits that do not cover the object yet.
+/// from  the directory of the name that it replaces, or null
+Result<Void> Accounting::check_move(const Call& call, const Dict& xdata, const Change& object,
+                                    const Gfid& from, const Gfid& to) {
+  if (call.is_internal() || from == to) return Void{};
+  Charge before = object.charge();
+  if (!from.is_null()) before.add_parent(from);
+  const UsageTable growth = enforcer().growth_by_move(object.gfid(), before, to);
+  if (!growth.empty()) TRY_VOID(object.loaded());
+  const bool is_accepted = xdata.contains(quota_keys::accepted);
+  const bool has_other_parts = before.is_directory() || before.stripe_count > 1;
+  if (!growth.empty() && has_other_parts && !is_accepted && xdata.contains(quota_keys::unmeasured))
+    return raise(Errno::dquot);
+  if (!enforcer().has_room(growth, is_accepted)) return enforcer().refuse();
+  // A file that leaves the recycle bin also counts for its owners again.
+  return check(call, xdata, before, placed_in(to, before));
+}
+
+/// errors  nodata: quota is disabled, or the request names no object
+Result<Getxattr::Reply> Accounting::report_move(const Getxattr& op) {
+  const Admission admission(*this);
+  const Gfid gfid = op.xdata.get_gfid(quota_keys::moved_object).value_or(Gfid::null());
+  if (!quota_ || !op.loc.inode || gfid.is_null()) return raise(Errno::nodata);
+  tracker().load_ancestry(op.loc.gfid());
+  const Change object(tracker(), inodes().intern(gfid));
+  TRY_VOID(object.loaded());
+  MoveReport report = enforcer().report_move(gfid, object.charge(), op.loc.gfid());
+  report.is_exact = tracker().is_exact() || !object.charge().is_directory();
+  Getxattr::Reply reply;
+  reply.dict.set_text(quota_keys::move_xattr, report.encode());
+  return reply;
+}
+
 /// A link with the internal-fop key is checked too, because distribute renames a file with it.
 Result<Link::Reply> Accounting::track(Call& call, Link& op) {
   const InodePtr inode = op.from.inode ? op.from.inode : find_named(op.from);
@@ -105,11 +143,11 @@ Result<Link::Reply> Accounting::track(Call& call, Link& op) {
   std::optional<Change> replaced;
   if (may_affect_existing(op)) begin_change(replaced, op.to);
   Change file(tracker(), inode);
-  const Charge& charge = file.charge();
-  if (!charge.is_directory() && !caller_flags::has(call, caller_flags::housekeeping)) {
-    const Gfid from = op.xdata.get_gfid(rename_keys::old_parent).value_or(charge.parent);
-    TRY_VOID(check(call, op.xdata, placed_in(from, charge), placed_in(op.to.pargfid(), charge)));
+  if (!file.charge().is_directory() && !caller_flags::has(call, caller_flags::housekeeping)) {
+    const Gfid from = op.xdata.get_gfid(rename_keys::old_parent).value_or(Gfid::null());
+    TRY_VOID(check_move(call, op.xdata, file, from, op.to.pargfid()));
   }
+  file.add_name(reference_to(op.to));
   Result<Link::Reply> reply = next(call, op);
   file.finish(std::nullopt);
   if (replaced) replaced->finish(std::nullopt);
@@ -130,16 +168,15 @@ Result<Rename::Reply> Accounting::track(Call& call, Rename& op) {
   begin_change(replaced, op.to);
   const Charge moved = placed_in(op.to.pargfid(), source ? source->charge() : Charge{});
   if (source && !is_follow_up(call, op.xdata))
-    TRY_VOID(check(call, op.xdata, placed_in(op.from.pargfid(), moved), moved));
+    TRY_VOID(check_move(call, op.xdata, *source, op.from.pargfid(), op.to.pargfid()));
+  if (source) source->add_name(reference_to(op.to));
   std::unique_lock renames(tracker().directory_renames(), std::defer_lock);
   if (moved.is_directory()) renames.lock();
   Result<Rename::Reply> reply = next(call, op);
   // Moves of directories are entered in the order of the renames, so that no cycle appears.
   if (source && reply && moved.is_directory()) source->expect(moved);
   if (renames) renames.unlock();
-  // The disk tells whether a directory's new or old name makes it an internal one.
-  const bool is_known = reply && moved.names == 1 && !moved.is_directory();
-  if (source) source->finish(is_known ? std::optional(moved) : std::nullopt);
+  if (source) source->finish(std::nullopt);
   if (replaced) replaced->finish(charge_after_removal(replaced->charge(), reply.has_value()));
   return reply;
 }

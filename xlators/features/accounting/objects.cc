@@ -1,22 +1,21 @@
-// The fops that change the length, the owner or the xattrs of an object, and statfs.
+// The fops that change the allocation, the owner or the xattrs of an object, and statfs.
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <limits>
 
 #include "protocol/disperse_keys.h"
-#include "protocol/inode_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
+#include "xlators/features/accounting/holes.h"
 
 namespace ashlar::quota {
 namespace {
 
 template <class F>
 concept XattrCounting = AnyOf<F, Xattrop, Fxattrop>;
-template <class F>
-concept XattrSetting = AnyOf<F, Setxattr, Fsetxattr>;
 
 std::uint64_t saturating_sum(std::uint64_t a, std::uint64_t b) {
   return a + std::min(b, std::numeric_limits<std::uint64_t>::max() - a);
@@ -39,39 +38,51 @@ bool may_alter_charge(const F& op) {
   }
 }
 
-/// The end of the range that the request writes or allocates; 0 if there is none.
+/// The bytes of a file from `start` up to `end`.
+struct ByteRange {
+  std::uint64_t start = 0, end = 0;
+
+  static ByteRange of(std::uint64_t offset, std::uint64_t size) {
+    return size == 0 ? ByteRange{} : ByteRange{offset, saturating_sum(offset, size)};
+  }
+  /// The file system allocates whole blocks, which usually have the size of a page.
+  ByteRange pages() const {
+    constexpr std::uint64_t page = 4096;
+    return {start / page * page, saturating_sum(end, page - 1) / page * page};
+  }
+  std::uint64_t size() const { return end - start; }
+};
+
+/// The range that the request writes or allocates. Space that is reserved beyond the end of a file
+/// counts only when the file grows into it, but it has to fit when it is requested.
 template <class F>
-std::uint64_t end_of(const F& op, const Charge& file) {
+ByteRange allocated_by(const F& op, const Charge& file) {
   if constexpr (std::same_as<F, Write>) {
     const bool appends = !op.fd->is_anonymous() && (op.fd->flags() & O_APPEND) != 0;
-    return op.data.empty() ? 0 : saturating_sum(appends ? file.length : op.offset, op.data.size());
-  } else if constexpr (AnyOf<F, Truncate, Ftruncate>) {
-    return op.offset;
-  } else if constexpr (std::same_as<F, Fallocate>) {
-    return (op.flags & FALLOC_FL_KEEP_SIZE) != 0 ? 0 : saturating_sum(op.offset, op.size);
-  } else if constexpr (std::same_as<F, Zerofill>) {
-    return saturating_sum(op.offset, op.size);
+    return ByteRange::of(appends ? file.length : op.offset, op.data.size());
+  } else if constexpr (AnyOf<F, Fallocate, Zerofill>) {
+    return ByteRange::of(op.offset, op.size);
   } else if constexpr (std::same_as<F, CopyFileRange>) {
-    return saturating_sum(op.off_out, op.size);
+    return ByteRange::of(op.off_out, op.size);
   } else {
-    return 0;
+    return {};
   }
 }
 
-/// The charge of `file` if the request succeeds, as far as it grows.
+/// The charge of `file` if the request succeeds, as far as it grows. The range that the request
+/// allocates is taken to be a hole.
 template <class F>
 Charge grown_by(const F& op, Charge file) {
-  file.length = std::max(file.length, end_of(op, file));
+  const ByteRange range = allocated_by(op, file);
+  file.length = std::max(file.length, range.end);
+  file.allocated = saturating_sum(file.allocated, range.pages().size());
   if constexpr (XattrCounting<F>) {
-    const std::uint64_t added = leading_number(op.dict.get_bytes(shard_size_xattr).value_or(""));
-    if (op.flags == XattropFlags::add64 && static_cast<std::int64_t>(added) > 0)
+    const std::string_view sizes = op.dict.get_bytes(shard_size_xattr).value_or("");
+    const std::uint64_t added = leading_number(sizes);
+    if (op.flags == XattropFlags::add64 && static_cast<std::int64_t>(added) >= 0) {
       file.sharded_length = saturating_sum(file.sharded_length, added);
-  } else if constexpr (XattrSetting<F>) {
-    // A client announces new shards before it fills them, and records the new length afterwards.
-    const std::uint64_t last =
-        leading_number(op.dict.get_bytes(shard_keys::reach_key).value_or(""));
-    if (last != 0 && file.shard_block_bytes != 0)
-      file.sharded_length = std::max(file.sharded_length, last * file.shard_block_bytes + 1);
+      file.sharded_blocks += sharded_blocks_in(sizes);
+    }
   }
   return file;
 }
@@ -94,10 +105,57 @@ std::optional<Charge> charge_after(const F& op, const typename F::Reply& reply, 
 
 }  // namespace
 
+bool Accounting::fits(const Call& call, const Dict& xdata, const Charge& before,
+                      const Charge& after) {
+  return call.is_internal() ||
+         enforcer().has_room(before, after, xdata.contains(quota_keys::accepted));
+}
+
 Result<Void> Accounting::check(const Call& call, const Dict& xdata, const Charge& before,
                                const Charge& after) {
-  if (call.is_internal()) return Void{};
-  return quota_->enforcer().check(before, after, xdata.contains(quota_keys::accepted));
+  if (!fits(call, xdata, before, after)) return enforcer().refuse();
+  return Void{};
+}
+
+void Accounting::add_room(const InodePtr& inode, Dict& xdata) {
+  const Admission admission(*this);
+  if (!quota_ || enforcer().limits().empty()) return;
+  const Charge file = tracker().charge_of(inode);
+  if (const std::optional<std::int64_t> room = enforcer().room_for(file))
+    xdata.set_int(quota_keys::room, *room);
+}
+
+/// Checks the growth that the request may cause, and enters it provisionally. Suspends only if that
+/// growth does not fit and the file is sparse.
+/// errors  dquot · that with which the file could not be read
+template <ChangesObject F>
+Result<Void> Accounting::admit(const Call& call, const F& op, Change& change) {
+  const ByteRange pages = allocated_by(op, change.charge()).pages();
+  if (pages.size() > 0 && !call.is_internal() && !enforcer().limits().empty())
+    TRY_VOID(change.loaded());
+  Charge grown = grown_by(op, change.charge());
+  if constexpr (XattrCounting<F>) {
+    const Charge& before = change.charge();
+    Charge judged = grown;
+    const bool extends = grown.sharded_length > before.sharded_length;
+    if (extends && grown.sharded_blocks == before.sharded_blocks)
+      judged.sharded_blocks += change.state().refused_blocks;
+    const bool has_room = fits(call, op.xdata, before, judged);
+    if (extends)
+      change.state().refused_blocks = has_room ? 0 : judged.sharded_blocks - before.sharded_blocks;
+    if (!has_room) return enforcer().refuse();
+  } else if (!fits(call, op.xdata, change.charge(), grown)) {
+    // An overwrite needs no room, but only the file system knows where the holes are.
+    if (!S_ISREG(grown.mode) || change.charge().hole_bytes() == 0) return enforcer().refuse();
+    const std::string path = handle_path(options_.directory, change.gfid());
+    TRY(const std::uint64_t needed,
+        offload([&] { return unallocated_bytes(path, pages.start, pages.end); }));
+    grown = grown_by(op, change.charge());
+    grown.allocated = saturating_sum(change.charge().allocated, needed);
+    TRY_VOID(check(call, op.xdata, change.charge(), grown));
+  }
+  if (grown.usage().bytes > change.charge().usage().bytes) change.expect(grown);
+  return Void{};
 }
 
 template <ChangesObject F>
@@ -112,11 +170,7 @@ Result<typename F::Reply> Accounting::track(Call& call, F& op) {
     inode = op.loc.inode ? op.loc.inode : find_named(op.loc);
   if (!inode) return next(call, op);  // the child rejects it
   Change change(tracker(), std::move(inode));
-  const Charge grown = grown_by(op, change.charge());
-  if (grown.usage().bytes > change.charge().usage().bytes) {
-    TRY_VOID(check(call, op.xdata, change.charge(), grown));
-    change.expect(grown);
-  }
+  TRY_VOID(admit(call, op, change));
   Result<typename F::Reply> reply = next(call, op);
   change.finish(reply ? charge_after(op, *reply, change.charge()) : std::nullopt);
   return reply;
@@ -127,18 +181,18 @@ Result<typename F::Reply> Accounting::track(Call& call, F& op) {
 ASHLAR_TRACK(Write) ASHLAR_TRACK(Truncate) ASHLAR_TRACK(Ftruncate) ASHLAR_TRACK(Fallocate)
 ASHLAR_TRACK(Zerofill) ASHLAR_TRACK(CopyFileRange) ASHLAR_TRACK(Open) ASHLAR_TRACK(Setattr)
 ASHLAR_TRACK(Fsetattr) ASHLAR_TRACK(Setxattr) ASHLAR_TRACK(Fsetxattr) ASHLAR_TRACK(Removexattr)
-ASHLAR_TRACK(Fremovexattr) ASHLAR_TRACK(Xattrop) ASHLAR_TRACK(Fxattrop)
+ASHLAR_TRACK(Fremovexattr) ASHLAR_TRACK(Xattrop) ASHLAR_TRACK(Fxattrop) ASHLAR_TRACK(Discard)
 // clang-format on
 #undef ASHLAR_TRACK
 
-                Result<Statfs::Reply> Accounting::track(Call& call, Statfs& op) {
+                    Result<Statfs::Reply> Accounting::track(Call& call, Statfs& op) {
   TRY(Statfs::Reply reply, next(call, op));
   if (!options_.deem_statfs || !op.loc.inode || call.pid == pids::rebalance ||
       op.xdata.contains(quota_keys::ignore_deem_statfs))
     return reply;
   const Charge charge = tracker().charge_of(op.loc.inode);
   const Gfid directory = charge.is_directory() ? op.loc.gfid() : charge.parent;
-  if (quota_->enforcer().show_limit(directory, reply.statfs))
+  if (enforcer().show_limit(directory, reply.statfs))
     reply.xdata.set_int(quota_keys::deem_statfs, 1);
   return reply;
 }

@@ -1,5 +1,5 @@
 // Reads and writes .glusterfs/quota: a header and four tables, each followed by a line
-// with a dash.
+// with a dash. An exact state has two more tables.
 #include "xlators/features/accounting/state_file.h"
 
 #include <fcntl.h>
@@ -19,7 +19,9 @@
 namespace ashlar::quota {
 namespace {
 
-constexpr std::string_view separator = "-\n", exact_word = " exact\n",
+/// Earlier versions wrote " exact". They counted the lengths of files, and each file in only one
+/// directory, so their figures serve as estimates.
+constexpr std::string_view separator = "-\n", exact_word = " exact-2\n",
                            estimate_word = " estimate\n";
 
 /// `sync` is fsync or syncfs.
@@ -43,15 +45,18 @@ Result<SavedState> StateFile::read() const {
   for (std::size_t end = 0; (end = rest.find(separator)) != std::string_view::npos;
        rest.remove_prefix(end + separator.size()))
     parts.push_back(rest.substr(0, end));
-  if (parts.size() != 5 || !rest.empty())
+  SavedState state{.is_exact = !parts.empty() && parts[0].ends_with(exact_word)};
+  if (parts.size() != (state.is_exact ? 7U : 5U) || !rest.empty())
     return fail(Errno::inval, "quota", path() + " is incomplete");
-  SavedState state{.is_exact = parts[0].ends_with(exact_word)};
   std::from_chars(parts[0].begin(), parts[0].end(), state.quota_version);
   TRY(state.limits, decode_limits(parts[1]));
   TRY(state.elsewhere, decode_usage(parts[2]));
   TRY(const UsageTable own, decode_usage(parts[3]));
   for (const auto& [account, usage] : own) state.ledger.set_usage(account, usage);
+  if (!state.is_exact) return state;
   TRY_VOID(state.ledger.decode_parents(parts[4]));
+  TRY_VOID(state.ledger.decode_links(parts[5]));
+  TRY_VOID(state.ledger.decode_holes(parts[6]));
   return state;
 }
 
@@ -62,6 +67,10 @@ Result<Void> StateFile::write(const SavedState& state) const {
   text.append(encode(state.elsewhere)).append(separator);
   text.append(encode(state.ledger.all_usage())).append(separator);
   text.append(state.is_exact ? state.ledger.encode_parents() : "").append(separator);
+  if (state.is_exact) {
+    text.append(state.ledger.encode_links()).append(separator);
+    text.append(state.ledger.encode_holes()).append(separator);
+  }
   const std::string fresh = path() + ".new";
   TRY_VOID(write_private_file(fresh, text));
   if (state.is_exact) TRY_VOID(sync_path(directory_, ::syncfs));

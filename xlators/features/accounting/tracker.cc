@@ -6,9 +6,18 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <mutex>
 
 namespace ashlar::quota {
+namespace {
+
+/// A changed sparse file is read again after 5 seconds, 40 more, and 320 more.
+constexpr Nanos recheck_delay_min = std::chrono::seconds(5),
+                recheck_delay_max = std::chrono::seconds(320);
+constexpr int recheck_delay_factor = 8;
+
+}  // namespace
 
 Tracker::Change::Change(Tracker& tracker, InodePtr inode)
     : tracker_(tracker),
@@ -23,8 +32,14 @@ Tracker::Change::Change(Tracker& tracker, InodePtr inode)
   const std::lock_guard lock(state_.reading);
   if (state_.is_loaded) return;
   const bool is_new = inode_->type() == 0 && tracker_.lacks_handle(gfid());
-  state_.charge = is_new ? Charge{} : tracker_.read(gfid(), inode_->is_dir());
-  state_.is_loaded = true;
+  const Result<Charge> found = is_new ? Charge{} : tracker_.read(gfid(), inode_->is_dir());
+  state_.charge = found.value_or(Charge{});
+  state_.is_loaded = found.has_value();
+  if (!found) {
+    tracker_.report_unreadable(gfid(), found.error());
+    loaded_ = std::unexpected(found.error());
+  }
+  if (!tracker_.is_exact_) tracker_.ledger_.assume_entered(gfid(), state_.charge);
 }
 
 Tracker::Change::~Change() {
@@ -37,17 +52,51 @@ Tracker::Change::~Change() {
   tracker_.owner_.inodes().forget(gone);
 }
 
+void Tracker::Change::expect(const Charge& charge) {
+  if (loaded_) tracker_.enter(gfid(), state_, charge);
+}
+
+/// An object that cannot be read keeps the charge that it has in the ledger.
 void Tracker::Change::finish(const std::optional<Charge>& known) {
-  if (known && began_alone_ && state_.changes_begun == number_) return expect(*known);
+  if (!state_.is_loaded) return;
+  if (known && loaded_ && began_alone_ && state_.changes_begun == number_) return expect(*known);
   const std::lock_guard lock(state_.reading);
-  expect(tracker_.read(gfid(), state_.charge.is_directory()));
+  const Result<Charge> found =
+      tracker_.read(gfid(), state_.charge.is_directory(), std::move(new_names_));
+  if (!found) return tracker_.report_unreadable(gfid(), found.error());
+  tracker_.enter(gfid(), state_, *found);
 }
 
 void Tracker::enter(const Gfid& gfid, InodeState& state, const Charge& charge) {
-  if (charge == state.charge) return;
   ledger_.enter(gfid, state.charge, charge);
   if (count_ && gfid.bytes[0] < count_->group) count_->ledger.enter(gfid, state.charge, charge);
+  const bool is_resized =
+      charge.length != state.charge.length || charge.allocated != state.charge.allocated;
+  if (!charge.exists()) {
+    rechecks_.erase(gfid);
+    unrecorded_.erase(gfid);
+  } else if (is_resized && (charge.hole_bytes() != 0 || state.charge.hole_bytes() != 0)) {
+    rechecks_[gfid] = {owner_.lane().now() + recheck_delay_min, recheck_delay_min};
+  }
   state.charge = charge;
+}
+
+void Tracker::update_allocations() {
+  const Nanos now = owner_.lane().now();
+  std::vector<Gfid> due;
+  for (auto at = rechecks_.begin(); at != rechecks_.end();) {
+    Recheck& recheck = at->second;
+    if (recheck.due <= now) {
+      due.push_back(at->first);
+      recheck.delay *= recheck_delay_factor;
+      recheck.due = now + recheck.delay;
+    }
+    at = recheck.delay > recheck_delay_max ? rechecks_.erase(at) : std::next(at);
+  }
+  for (const Gfid& gfid : due) {
+    if (this_fiber::stopping()) return;
+    Change(*this, owner_.inodes().intern(gfid)).finish(std::nullopt);
+  }
 }
 
 /// A cheaper test than read() for an object that is about to be created: the kernel does not walk
@@ -62,11 +111,13 @@ bool Tracker::lacks_handle(const Gfid& gfid) const {
 }
 
 /// Does not suspend after it has read a directory, so the result cannot be overtaken by a rename.
-Charge Tracker::read(const Gfid& gfid, bool is_directory) {
+Result<Charge> Tracker::read(const Gfid& gfid, bool is_directory,
+                             std::vector<std::string> new_names) {
   if (!is_directory) {
-    const Charge charge = read_handle(gfid);
+    TRY(const Charge charge, read_file(gfid, std::move(new_names)));
     if (!charge.is_directory()) {
-      load_ancestry(charge.parent);
+      if (!is_exact_)
+        for (const Gfid& parent : charge.parents()) load_ancestry(parent);
       return charge;
     }
   }
@@ -74,31 +125,57 @@ Charge Tracker::read(const Gfid& gfid, bool is_directory) {
   return read_directory(gfid);
 }
 
-Charge Tracker::read_handle(const Gfid& gfid) {
-  const Result<Charge> charge =
-      offload_brief([&] { return read_charge(brick_, handle_path(brick_, gfid)); });
-  return charge ? *charge : treat_as_absent(gfid, charge.error());
+/// The first time that a file's xattrs cannot be read, this searches the brick for its names.
+Result<Charge> Tracker::read_file(const Gfid& gfid, std::vector<std::string> new_names) {
+  const auto known = unrecorded_.find(gfid);
+  const bool is_known = known != unrecorded_.end();
+  std::vector<std::string> names = std::move(new_names);
+  if (is_known) names.insert(names.end(), known->second.begin(), known->second.end());
+  TRY(Charge charge, read_handle(gfid, names));
+  const bool lacks_xattrs = charge.xattr_error != Errno::ok;
+  if (lacks_xattrs && charge.has_unknown_names && !is_known) {
+    TRY(Names found, search_names({gfid}));
+    names = std::move(found[gfid]);
+    TRY(charge, read_handle(gfid, names));
+  }
+  if (charge.exists() && !charge.is_directory() && (lacks_xattrs || !names.empty()))
+    unrecorded_[gfid] = std::move(names);
+  else
+    unrecorded_.erase(gfid);
+  return charge;
+}
+
+Result<Charge> Tracker::read_handle(const Gfid& gfid, std::vector<std::string>& unrecorded) {
+  TRY(const Charge charge,
+      offload_brief([&] { return read_charge(brick_, handle_path(brick_, gfid), unrecorded); }));
+  // Too many xattrs do not make the charge uncertain, because the relevant ones are read by name.
+  if (charge.xattr_error != Errno::ok && charge.xattr_error != static_cast<Errno>(E2BIG))
+    report_unreadable(gfid, Error(charge.xattr_error));
+  return charge;
 }
 
 /// storage/posix reads the owner, because it can follow handles to any depth.
-Charge Tracker::read_directory(const Gfid& gfid) {
+Result<Charge> Tracker::read_directory(const Gfid& gfid) {
   const std::lock_guard lock(directory_renames_);
-  Charge charge = read_handle(gfid);
+  std::vector<std::string> none;
+  TRY(Charge charge, read_handle(gfid, none));
   if (!charge.is_directory()) return charge;
   Call call;
   Stat op{.loc = Loc::of(owner_.inodes().intern(gfid))};
   const Result<Stat::Reply> reply = owner_.next(call, op);
-  if (!reply && (reply.error() == Errno::noent || reply.error() == Errno::stale)) return {};
-  if (!reply) return treat_as_absent(gfid, reply.error());
-  charge.set_attributes(reply->stat);
+  if (!reply && (reply.error() == Errno::noent || reply.error() == Errno::stale)) return Charge{};
+  // Without its owner the directory still connects its contents to the limits above it.
+  if (reply)
+    charge.set_attributes(reply->stat);
+  else
+    report_unreadable(gfid, reply.error());
   return charge;
 }
 
-Charge Tracker::treat_as_absent(const Gfid& gfid, const Error& error) {
+void Tracker::report_unreadable(const Gfid& gfid, const Error& error) {
   ++unreadable_;
-  log_.warning("cannot read <gfid:{}>, so it is missing from the quota usage: {}", gfid.text(),
+  log_.warning("cannot read <gfid:{}>, so its quota usage may be wrong: {}", gfid.text(),
                describe(error));
-  return {};
 }
 
 /// An exact ledger knows all directories. An estimate learns those that fops need.
@@ -107,9 +184,12 @@ void Tracker::load_ancestry(Gfid directory) {
        directory = ledger_.parent_of(directory)) {
     if (!ledger_.parent_of(directory).is_null()) continue;
     const std::lock_guard lock(directory_renames_);
-    const Charge charge = read_handle(directory);
-    if (!is_exact_ && charge.is_directory() && !charge.is_internal)
-      ledger_.set_parent(directory, charge.parent);
+    std::vector<std::string> none;
+    const Result<Charge> charge = read_handle(directory, none);
+    if (!charge)
+      report_unreadable(directory, charge.error());
+    else if (!is_exact_ && charge->is_directory() && !charge->is_internal)
+      ledger_.set_parent(directory, charge->parent);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <dirent.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +24,10 @@ struct InodeState final : Slot {
   bool is_loaded = false;
   std::uint32_t changes = 0;        ///< In progress.
   std::uint32_t changes_begun = 0;  ///< Ever.
-  Mutex reading;                    ///< Held while the charge is read from the disk and entered.
+  /// The blocks in the last refused update of a sharded file's size. They stay allocated, so a
+  /// client that repeats its write reports none.
+  std::uint64_t refused_blocks = 0;
+  Mutex reading;  ///< Held while the charge is read from the disk and entered.
   /// On a directory: held while one of its names changes, so that a name keeps leading to the
   /// object that was looked up.
   Mutex names;
@@ -51,8 +55,13 @@ class Tracker {
 
     Gfid gfid() const { return inode_->gfid(); }
     const Charge& charge() const { return state_.charge; }
+    InodeState& state() const { return state_; }
+    /// The error with which the charge could not be loaded. It is then that of a missing object.
+    const Result<Void>& loaded() const { return loaded_; }
     /// Enters a provisional charge, so that concurrent fops see it. finish() must follow.
-    void expect(const Charge& charge) { tracker_.enter(gfid(), state_, charge); }
+    void expect(const Charge& charge);
+    /// The fop may give the file this name. finish() uses it if the xattrs do not record it.
+    void add_name(std::string reference) { new_names_.push_back(std::move(reference)); }
     /// Enters the fop's effect. `known` is the new charge if the reply tells it. The disk is read
     /// if it does not, or if another fop has overlapped with this one. Suspends.
     void finish(const std::optional<Charge>& known);
@@ -63,11 +72,17 @@ class Tracker {
     InodeState& state_;
     const bool began_alone_;
     const std::uint32_t number_;
+    Result<Void> loaded_;
+    std::vector<std::string> new_names_;
   };
 
   /// Replaces the ledger with a count of all gfid handles, while fops continue. Suspends.
   /// errors  canceled · those of listing a directory of handles; the old ledger stays
   Result<Void> count();
+
+  /// Reads the sparse files again that were changed a while ago. File systems allocate and release
+  /// blocks after a write has returned: XFS, for example, keeps spare blocks for minutes. Suspends.
+  void update_allocations();
 
   /// Also loads the ancestry of the object's directory. Suspends.
   Charge charge_of(const InodePtr& inode) { return Change(*this, inode).charge(); }
@@ -78,7 +93,9 @@ class Tracker {
   /// No fop and no count may run from now on.
   Ledger release_ledger() { return std::move(ledger_); }
   bool is_exact() const { return is_exact_; }
-  /// How often an object could not be read since the last count began. It then counts as absent.
+  /// Whether the ledger depends on names that only a count can find again.
+  bool has_unrecorded_names() const { return !unrecorded_.empty(); }
+  /// How often an object could not be read in full since the last count began.
   std::uint64_t unreadable() const { return unreadable_; }
   InodeState& state_of(Inode& inode) const {
     return inode.slots().get_or_make<InodeState>(owner_.index());
@@ -96,19 +113,28 @@ class Tracker {
     /// The objects of the group that fops have touched meanwhile. What was read of them may be out
     /// of date, so their InodeState is used instead.
     std::unordered_map<Gfid, InodePtr, GfidHash> touched;
+    std::vector<Gfid> with_unknown_names;
   };
   using Charges = std::vector<std::pair<Gfid, Charge>>;
+  using Names = std::map<Gfid, std::vector<std::string>>;
+  /// When update_allocations() reads a file next, and how long it has waited for that.
+  struct Recheck {
+    Nanos due, delay;
+  };
 
   void enter(const Gfid& gfid, InodeState& state, const Charge& charge);
   bool lacks_handle(const Gfid& gfid) const;
-  Charge read(const Gfid& gfid, bool is_directory);
-  Charge read_handle(const Gfid& gfid);
-  Charge read_directory(const Gfid& gfid);
-  Charge treat_as_absent(const Gfid& gfid, const Error& error);
+  Result<Charge> read(const Gfid& gfid, bool is_directory, std::vector<std::string> new_names = {});
+  Result<Charge> read_file(const Gfid& gfid, std::vector<std::string> new_names);
+  Result<Charge> read_handle(const Gfid& gfid, std::vector<std::string>& unrecorded);
+  Result<Charge> read_directory(const Gfid& gfid);
+  void report_unreadable(const Gfid& gfid, const Error& error);
 
   // count.cc
   Result<Void> count_group(Count& count);
-  Result<Charges> read_group(unsigned group);
+  Result<Charges> read_group(Count& count);
+  Charge complete(Count& count, const Gfid& gfid, Result<Charge> charge);
+  Result<Names> search_names(const std::vector<Gfid>& files) const;
 
   Xlator& owner_;
   const std::string brick_;
@@ -120,6 +146,9 @@ class Tracker {
   Count* count_ = nullptr;
   std::vector<Inode*> changing_;  ///< One element for each Change.
   std::uint64_t unreadable_ = 0;
+  /// The names ("PARENT-GFID/NAME") of files whose xattrs lack them or cannot be listed.
+  Names unrecorded_;
+  std::map<Gfid, Recheck> rechecks_;
   Mutex directory_renames_;
 };
 

@@ -8,15 +8,19 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/graph.h"
 #include "core/sim_lane.h"
 #include "protocol/quota.h"
+#include "protocol/quota/client_keys.h"
+#include "protocol/quota/move.h"
 #include "protocol/quota_charge.h"
 #include "protocol/quota_keys.h"
 #include "tests/lib/places.h"
@@ -50,6 +54,7 @@ class AccountingTest : public testing::TestWithParam<int> {
              "features/accounting",
              {{"directory", brick.path()},
               {"server-quota", "on"},
+              {"deem-statfs", "on"},
               {"quota-version", std::to_string(version)}},
              {"posix"}}};
   }
@@ -114,32 +119,62 @@ class AccountingTest : public testing::TestWithParam<int> {
         .value()
         .stat.gfid;
   }
-  Errno resize(const Gfid& file, std::uint64_t size, Dict xdata = {}, Call call = {}) {
-    const auto reply =
-        send(Truncate{.loc = Loc::of(inode(file)), .offset = size, .xdata = std::move(xdata)},
-             std::move(call));
+  template <class F>
+  Errno outcome(F op, Call call = {}) {
+    const auto reply = send(std::move(op), std::move(call));
     return reply ? Errno::ok : reply.error().code;
+  }
+  Errno truncate(const Gfid& file, std::uint64_t size) {
+    return outcome(Truncate{.loc = Loc::of(inode(file)), .offset = size});
+  }
+  /// Allocates the first `size` bytes.
+  Errno resize(const Gfid& file, std::uint64_t size, Dict xdata = {}, Call call = {}) {
+    return outcome(
+        Fallocate{
+            .fd = Fd::anonymous(inode(file), O_RDWR), .size = size, .xdata = std::move(xdata)},
+        std::move(call));
+  }
+  Errno write(const Gfid& file, std::uint64_t offset, std::size_t size) {
+    return outcome(Write{.fd = Fd::anonymous(inode(file), O_RDWR),
+                         .offset = offset,
+                         .data = Payload(IoBuf::copy_of(std::string(size, 'x')))});
+  }
+  Loc at(const Gfid& parent, const char* name) { return Loc::of(inode(parent), name); }
+  Errno link(const Gfid& file, const Gfid& parent, const char* name) {
+    return outcome(Link{.from = Loc::of(inode(file)), .to = at(parent, name)});
+  }
+  std::int64_t bytes_in(const Gfid& directory) {
+    Dict fields;
+    fields.set_text(quota_keys::accounts, encode(UsageTable{{Account::directory(directory), {}}}));
+    const Dict report = control("report", fields);
+    return usage_in(decode_usage(report.get_text(quota_keys::usage).value_or("")).value(),
+                    Account::directory(directory))
+        .bytes;
+  }
+  void recount() {
+    control("recount");
+    await_count();
   }
 
   /// Compares the ledger with a walk of the directory tree, which shares no code with it.
   void expect_exact() {
     await_count();
-    std::map<Gfid, Gfid> parents;
+    std::multimap<Gfid, Gfid> parents;
     std::map<Gfid, struct stat> objects;
     const auto visit = [&](const fs::path& path, const Gfid& parent) {
       Gfid gfid;
       EXPECT_EQ(::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), 16), 16) << path;
       EXPECT_EQ(::lstat(path.c_str(), &objects[gfid]), 0);
-      if (!parents.contains(gfid) || parent < parents[gfid]) parents[gfid] = parent;
+      if (!parent.is_null()) parents.emplace(gfid, parent);
       return gfid;
     };
     std::vector<Gfid> ancestry = {visit(brick.path(), Gfid::null())};
-    for (fs::recursive_directory_iterator at(brick.path()), end; at != end; ++at) {
-      ancestry.resize(static_cast<std::size_t>(at.depth()) + 1);
-      if (at->path().filename() == ".glusterfs")
-        at.disable_recursion_pending();
+    for (fs::recursive_directory_iterator entry(brick.path()), end; entry != end; ++entry) {
+      ancestry.resize(static_cast<std::size_t>(entry.depth()) + 1);
+      if (entry->path().filename() == ".glusterfs")
+        entry.disable_recursion_pending();
       else
-        ancestry.push_back(visit(at->path(), ancestry.back()));
+        ancestry.push_back(visit(entry->path(), ancestry.back()));
     }
     UsageTable expected;
     for (const Gfid& gfid : directories) expected[Account::directory(gfid)] = {};
@@ -147,12 +182,19 @@ class AccountingTest : public testing::TestWithParam<int> {
       expected[Account::user(id)] = expected[Account::group(id)] = {};
     for (const auto& [gfid, st] : objects) {
       const bool is_directory = S_ISDIR(st.st_mode);
-      const Usage usage = {S_ISREG(st.st_mode) ? (st.st_size + 511) / 512 * 512 : 0, !is_directory,
-                           is_directory};
+      const std::int64_t bytes = std::min((st.st_size + 511) / 512, st.st_blocks) * 512;
+      const Usage usage = {S_ISREG(st.st_mode) ? bytes : 0, !is_directory, is_directory};
       expected[Account::user(st.st_uid)] += usage;
       expected[Account::group(st.st_gid)] += usage;
-      for (Gfid at = is_directory ? gfid : parents[gfid]; !at.is_null(); at = parents[at])
-        expected[Account::directory(at)] += usage;
+      std::set<Gfid> payers;
+      for (std::vector<Gfid> pending = {gfid}; !pending.empty();) {
+        const Gfid next = pending.back();
+        pending.pop_back();
+        if (next != gfid || is_directory) payers.insert(next);
+        for (auto [one, end] = parents.equal_range(next); one != end; ++one)
+          pending.push_back(one->second);
+      }
+      for (const Gfid& payer : payers) expected[Account::directory(payer)] += usage;
     }
     Dict fields;
     fields.set_text(quota_keys::accounts, encode(expected));
@@ -176,7 +218,7 @@ class AccountingTest : public testing::TestWithParam<int> {
     };
     const Call call{.uid = below(3), .gid = below(3)};
     const std::uint64_t size = below(20'000);
-    switch (const std::uint32_t choice = below(13)) {
+    switch (const std::uint32_t choice = below(16)) {
       case 0:
         if (auto made = send(Mkdir{.loc = place(), .mode = 02777, .xdata = new_gfid()}, call))
           directories.push_back(made->stat.gfid);
@@ -198,9 +240,14 @@ class AccountingTest : public testing::TestWithParam<int> {
       case 6:
         return (void)send(Rename{.from = place(), .to = place()});
       case 7:
+      case 13:
         return (void)send(Link{.from = Loc::of(recent(files)), .to = place()});
       case 8:
+        return (void)truncate(recent(files)->gfid(), size);
+      case 14:
         return (void)resize(recent(files)->gfid(), size);
+      case 15:
+        return (void)send(Discard{.fd = Fd::anonymous(recent(files), O_RDWR), .size = size});
       case 9:
         return (void)send(Setattr{.loc = Loc::of(recent(below(2) == 0 ? files : directories)),
                                   .stbuf = {.uid = call.uid, .gid = call.gid},
@@ -310,9 +357,189 @@ TEST_F(AccountingTest, HealIsNeverRefusedAndAnotherBricksAcceptanceCountsNearThe
     EXPECT_EQ(resize(file, 1024, accepted), Errno::ok);
     EXPECT_EQ(resize(file, 1 << 30, accepted), Errno::dquot);
     EXPECT_EQ(resize(file, UINT64_MAX), Errno::dquot);
-    EXPECT_EQ(resize(file, 1 << 30, {}, {.pid = pids::self_heal}), Errno::ok);
+    EXPECT_EQ(resize(file, 1 << 21, {}, {.pid = pids::self_heal}), Errno::ok);
     EXPECT_EQ(resize(file, 1 << 20), Errno::ok);
   });
+}
+
+TEST_F(AccountingTest, HolesAreFreeUntilTheyAreFilledAndOverwritesAlwaysFit) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    await_count();
+    update({{Account::directory(Gfid::root()), {.bytes = 16'384}}});
+    EXPECT_EQ(truncate(file, 1 << 30), Errno::ok);
+    EXPECT_EQ(bytes_in(Gfid::root()), 0);
+    EXPECT_EQ(write(file, 1 << 20, 16'384), Errno::ok);
+    EXPECT_EQ(write(file, 0, 1), Errno::dquot);
+    EXPECT_EQ(write(file, (1 << 20) + 100, 16'000), Errno::ok);
+    EXPECT_EQ(write(file, (1 << 20) + 100, 16'384), Errno::dquot);
+    EXPECT_EQ(
+        outcome(Discard{.fd = Fd::anonymous(inode(file), O_RDWR), .offset = 1 << 20, .size = 8192}),
+        Errno::ok);
+    EXPECT_EQ(bytes_in(Gfid::root()), 8192);
+    EXPECT_EQ(resize(file, 8193), Errno::dquot);
+    EXPECT_EQ(resize(file, 8192), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, AnAllocationThatChangesWithoutAFopLeavesNoDrift) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    await_count();
+    ASSERT_EQ(truncate(file, 1 << 20), Errno::ok);
+    const auto allocate_on_brick = [&](std::size_t bytes) {
+      std::fstream(brick.path() + "/file", std::ios::in | std::ios::out) << std::string(bytes, 'x');
+    };
+    allocate_on_brick(8192);
+    this_fiber::sleep_for(std::chrono::seconds(11));
+    EXPECT_EQ(bytes_in(Gfid::root()), 8192);
+    stop();
+    allocate_on_brick(65'536);
+    start();
+    ASSERT_EQ(outcome(Unlink{.loc = at(Gfid::root(), "file")}), Errno::ok);
+    EXPECT_EQ(bytes_in(Gfid::root()), 0);
+  });
+}
+
+TEST_F(AccountingTest, ADirectoryMovesUnderALimitIfItFitsAndLinksCountOnce) {
+  run(1, [&] {
+    const Gfid root = Gfid::root(), site = mkdir(root, "site"), tree = mkdir(root, "tree");
+    const Gfid shared = mknod(mkdir(tree, "below"), "shared"), own = mknod(tree, "own");
+    ASSERT_EQ(resize(shared, 8192), Errno::ok);
+    ASSERT_EQ(resize(own, 8192), Errno::ok);
+    await_count();
+    update({{Account::directory(site), {.bytes = 12'288}}});
+    EXPECT_EQ(link(shared, site, "first"), Errno::ok);
+    EXPECT_EQ(link(shared, site, "second"), Errno::ok);
+    EXPECT_EQ(link(own, site, "third"), Errno::dquot);
+    EXPECT_EQ(resize(shared, 16'384), Errno::dquot);
+    const Rename move{.from = at(root, "tree"), .to = at(site, "tree")};
+    EXPECT_EQ(outcome(move), Errno::dquot);
+    ASSERT_EQ(truncate(own, 4096), Errno::ok);
+    Rename unmeasured = move;
+    unmeasured.xdata.set_int(quota_keys::unmeasured, 1);
+    EXPECT_EQ(outcome(unmeasured), Errno::dquot);
+    EXPECT_EQ(outcome(move), Errno::ok);
+    EXPECT_EQ(bytes_in(site), 12'288);
+    EXPECT_EQ(bytes_in(root), 12'288);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, AFileWhoseXattrsCannotBeListedStaysInItsDirectory) {
+  run(1, [&] {
+    const Gfid top = mkdir(Gfid::root(), "top"), file = mknod(mkdir(top, "below"), "file");
+    ASSERT_EQ(resize(file, 8192), Errno::ok);
+    await_count();
+    update({{Account::directory(top), {.bytes = 12'288}}});
+    stop();
+    const std::string path = brick.path() + "/top/below/file";
+    for (int number = 0; number < 300; ++number) {
+      const std::string name = "trusted." + std::to_string(number) + std::string(237, 'x');
+      ASSERT_EQ(::setxattr(path.c_str(), name.c_str(), "", 0, 0), 0);
+    }
+    start();
+    EXPECT_EQ(resize(file, 16'384), Errno::dquot);
+    EXPECT_EQ(resize(file, 12'288), Errno::ok);
+    expect_exact();
+    crash_and_start();
+    expect_exact();
+    EXPECT_EQ(link(file, Gfid::root(), "link"), Errno::ok);
+    EXPECT_EQ(bytes_in(top), 12'288);
+    EXPECT_EQ(outcome(Rename{.from = at(top, "below"), .to = at(Gfid::root(), "out")}), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, ANameWithoutABackReferenceIsFoundByACount) {
+  run(1, [&] {
+    const Gfid top = mkdir(Gfid::root(), "top"), file = mknod(Gfid::root(), "file");
+    ASSERT_EQ(resize(file, 8192), Errno::ok);
+    fs::create_hard_link(brick.path() + "/file", brick.path() + "/top/link");
+    recount();
+    EXPECT_EQ(bytes_in(top), 8192);
+    ASSERT_EQ(outcome(Unlink{.loc = at(Gfid::root(), "file")}), Errno::ok);
+    stop();
+    start();
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, DirectoriesThatOnlyLookInternalCount) {
+  run(1, [&] {
+    // The brick may refuse these names now, but an earlier version has accepted them.
+    for (const std::string name :
+         {".glusterfs-x", ".shard", ".recycle-bin",
+          ".glusterfs-anonymous-inode-5a1b8e0c-7d43-4c0a-9e26-d15be25e0001"}) {
+      const Gfid directory = mkdir(Gfid::root(), "plain");
+      ASSERT_EQ(resize(mknod(directory, "file"), 4096), Errno::ok);
+      fs::rename(brick.path() + "/plain", brick.path() + "/" + name);
+      const std::string handle = handle_path(brick.path(), directory);
+      fs::remove(handle);
+      fs::create_symlink("../../00/00/" + Gfid::root().text() + "/" + name, handle);
+    }
+    crash_and_start();
+    await_count();
+    EXPECT_EQ(bytes_in(Gfid::root()), 4 * 4096);
+  });
+}
+
+TEST_F(AccountingTest, TheStateOfAnEarlierVersionKeepsItsLimitsAndIsCountedAgain) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    ASSERT_EQ(truncate(file, 1 << 20), Errno::ok);
+    stop();
+    const std::string root = Gfid::root().text();
+    std::ofstream(brick.path() + "/.glusterfs/quota")
+        << "1 exact\n-\n"
+        << root << " 2097152 0 0 0\n-\n-\n"
+        << root << " 1048576 1 1\n-\n"
+        << root << " " << Gfid::null().text() << "\n-\n";
+    start();
+    EXPECT_EQ(resize(file, 3 << 20), Errno::dquot);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, StatfsAndTheRoomInRepliesFollowTheOuterLimitToo) {
+  run(1, [&] {
+    const Gfid outer = mkdir(Gfid::root(), "outer"), inner = mkdir(outer, "inner");
+    const Gfid file = mknod(inner, "file");
+    ASSERT_EQ(resize(mknod(outer, "file"), 49'152), Errno::ok);
+    ASSERT_EQ(resize(file, 4096), Errno::ok);
+    await_count();
+    update({{Account::directory(outer), {.bytes = 65'536}},
+            {Account::directory(inner), {.bytes = 1 << 20}}});
+    const Statvfs shown = send(Statfs{.loc = Loc::of(inode(inner))}).value().statfs;
+    EXPECT_EQ(shown.blocks * shown.frsize, 65'536);
+    EXPECT_EQ((shown.blocks - shown.bfree) * shown.frsize, 4096);
+    EXPECT_EQ(shown.bavail * shown.frsize, 12'288);
+    Open open{.loc = Loc::of(inode(file)), .flags = O_WRONLY};
+    EXPECT_FALSE(send(open).value().xdata.contains(quota_keys::room));
+    open.xdata.set_int(quota_keys::room, 1);
+    EXPECT_EQ(send(open).value().xdata.get_int(quota_keys::room), 12'288);
+  });
+}
+
+TEST(QuotaMove, CopiesCountOnceAndPartsAreAdded) {
+  const Account site = Account::directory(Gfid::root());
+  const auto report = [&](std::int64_t growth, bool is_exact = true) {
+    return MoveReport{.is_exact = is_exact,
+                      .limits = {{site, {.bytes = 100, .objects = 4}}},
+                      .growth = {{site, {.bytes = growth, .files = 1, .directories = 1}}},
+                      .own = {{site, {.bytes = 10, .directories = 1}}}}
+        .encode();
+  };
+  EXPECT_EQ(judge_move(report(90) + "|" + report(90)).value(), MoveVerdict::fits);
+  EXPECT_EQ(judge_move(report(0) + "|" + report(91)).value(), MoveVerdict::exceeds);
+  EXPECT_EQ(judge_move(report(40) + "+" + report(40)).value(), MoveVerdict::fits);
+  EXPECT_EQ(judge_move(report(40) + "+" + report(41)).value(), MoveVerdict::exceeds);
+  EXPECT_EQ(judge_move(report(1) + "+" + report(1) + "+" + report(1)).value(),
+            MoveVerdict::exceeds);
+  EXPECT_EQ(judge_move(report(1, false) + "|" + report(1)).value(), MoveVerdict::fits);
+  EXPECT_EQ(judge_move(report(1, false) + "+" + report(1)).value(), MoveVerdict::unknown);
+  EXPECT_FALSE(judge_move("exact;;"));
 }
 
 TEST(QuotaCharge, ThePiecesOfAStripeAddUpToTheFile) {
@@ -322,6 +549,7 @@ TEST(QuotaCharge, ThePiecesOfAStripeAddUpToTheFile) {
   for (std::uint32_t index = 0; index < lengths.size(); ++index)
     sum += Charge{.mode = S_IFREG,
                   .length = lengths[index],
+                  .allocated = 8 * chunk,
                   .stripe_index = index,
                   .stripe_count = 3,
                   .stripe_chunk_bytes = chunk,
