@@ -1,5 +1,6 @@
 // The xattr fops. Disperse's own xattrs are hidden from callers, and some names go to all bricks.
 #include "xlators/cluster/common/location_xattrs.h"
+#include "xlators/cluster/common/quota_move.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -15,6 +16,7 @@ bool has_own_xattr(const Dict& dict) {
 template <class F>
 Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
   if (is_location_xattr(op.name_)) return gather_locations(group_, call, op, "EC");
+  if (cluster::is_quota_move_question(op)) return cluster::gather_quota_move(group_, call, op);
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, op.name_)) return *std::move(answer);

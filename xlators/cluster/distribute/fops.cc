@@ -1,10 +1,12 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
+#include "xlators/cluster/distribute/quota.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
@@ -84,7 +86,9 @@ Result<Mkdir::Reply> Distribute::fop(Call& call, Mkdir& op) {
 Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.link_into_bin(call, op);
-  return is_single() ? parts_.single.make_single(call, op) : parts_.create.fop(call, op);
+  return move_within_quota(*this, call, op, [&](Link& link) {
+    return is_single() ? parts_.single.make_single(call, link) : parts_.create.fop(call, link);
+  });
 }
 
 Result<Unlink::Reply> Distribute::fop(Call& call, Unlink& op) {
@@ -98,7 +102,9 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
 Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.rename_into_bin(call, op);
-  return is_single() ? parts_.single.rename_single(call, op) : parts_.rename.fop(call, op);
+  return move_within_quota(*this, call, op, [&](Rename& move) {
+    return is_single() ? parts_.single.rename_single(call, move) : parts_.rename.fop(call, move);
+  });
 }
 
 // --- Files ---------------------------------------------------------------------------------------
@@ -142,7 +148,15 @@ Result<Fsyncdir::Reply> Distribute::fop(Call& call, Fsyncdir& op) {
 // --- The whole volume ----------------------------------------------------------------------------
 
 Result<Statfs::Reply> Distribute::fop(Call& call, Statfs& op) {
-  return is_single() ? next(call, op) : parts_.placement.fop(call, op);
+  const auto ask = [&](Statfs request) {
+    return is_single() ? next(call, request) : parts_.placement.fop(call, request);
+  };
+  TRY(Statfs::Reply reply, ask(op));
+  if (!reply.xdata.contains(quota_keys::deem_statfs)) return reply;
+  op.xdata.set_int(quota_keys::ignore_deem_statfs, 1);
+  TRY(const Statfs::Reply disks, ask(op));
+  fit_to_disks(reply.statfs, disks.statfs);
+  return reply;
 }
 
 /// Goes to every subvolume, because it registers the xattrs of interest with all bricks.

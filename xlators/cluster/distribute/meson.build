@@ -10,8 +10,9 @@ distribute_sources = files(
   'migration/client.cc', 'migration/duplicates.cc', 'migration/hard_links.cc', 'migration/migrator.cc',
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
   'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
+  'quota.cc',
 )
-distribute_lib = static_library('distribute', distribute_sources, dependencies: recycle_protocol_dep,
+distribute_lib = static_library('distribute', distribute_sources, dependencies: [recycle_protocol_dep, quota_protocol_dep],
   override_options: jumbo, cpp_args: xlator_cpp_args, pic: true)
 distribute_module = shared_module('distribute', 'module.cc', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

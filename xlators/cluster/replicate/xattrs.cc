@@ -1,6 +1,7 @@
 // The xattr fops. Replicate's own xattrs are hidden from callers, and some names go to all
 // children.
 #include "xlators/cluster/common/location_xattrs.h"
+#include "xlators/cluster/common/quota_move.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -33,6 +34,7 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
   if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
+  if (cluster::is_quota_move_question(op)) return cluster::gather_quota_move(group_, call, op);
   TRY(DictReply reply, read(call, op));
   if (op.name_.empty()) drop_own(reply.dict);
   return reply;

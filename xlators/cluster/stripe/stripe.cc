@@ -12,6 +12,7 @@
 #include "protocol/inode_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
+#include "xlators/cluster/common/quota_move.h"
 
 namespace ashlar::stripe {
 namespace {
@@ -231,6 +232,8 @@ template <class F>
 Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
   if (cluster::is_location_xattr(op.name_))
     return cluster::gather_locations(group_, call, op, "STRIPE");
+  if (cluster::is_quota_move_question(op))
+    return cluster::gather_quota_move(group_, call, op, group_.all(), quota_keys::between_parts);
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
   LayoutXattrs::drop_from(reply.dict);
