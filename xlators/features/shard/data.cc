@@ -4,7 +4,9 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
+#include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -163,6 +165,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   const Iatt before = state.stat;
   const std::uint64_t end = offset + op.data.size();
   const bool extends = end > state.stat.size;
+  TRY_VOID(check_quota(caller, file, offset, end));
   if (extends) TRY_VOID(sizes_.reach(caller, file, last_block(end, file.block_size())));
   TRY_VOID(cover_growth(caller, file, end));
   Result<Void> asked = Void{};
@@ -179,7 +182,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   for (std::size_t i = 0; i < parts.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
     const Write::Reply& reply = *answers[i];
-    blocks += static_cast<std::int64_t>(reply.poststat.blocks - reply.prestat.blocks);
+    blocks += blocks_gained(reply.prestat, reply.poststat, has_reserved_space(before));
     has_grown |= reply.poststat.size > reply.prestat.size;
     if (is_whole) written += reply.written;
     is_whole = is_whole && reply.written == parts[i].size;
@@ -194,7 +197,9 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
-  return Write::Reply{.written = written, .prestat = before, .poststat = state.stat};
+  Write::Reply reply{.written = written, .prestat = before, .poststat = state.stat};
+  if (state.quota_room) reply.xdata.set_int(quota_keys::room, *state.quota_room);
+  return reply;
 }
 
 /// A failed request may have created shards. If the file is unlinked, its shards and marker may

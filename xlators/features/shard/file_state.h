@@ -91,6 +91,10 @@ struct FileState {
   Mutex reaching;
   Mutex counting;
   std::shared_ptr<Count> next_count;
+  /// The bytes that the file's quotas left at the last reply; empty if it has no quota.
+  std::optional<std::int64_t> quota_room;
+  /// Allocated blocks whose addition a quota has refused. The next update includes them.
+  std::int64_t refused_blocks = 0;
   /// Shards written since the last fsync, by their gfids.
   std::map<Gfid, WrittenShard> unsynced;
   /// Shards from this index on may have unsynced writes of which this client has no record.

@@ -162,6 +162,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Discard::Reply> handle(Call& call, Discard& op);
   Result<Zerofill::Reply> handle(Call& call, Zerofill& op);
   Result<Seek::Reply> handle(Call& call, Seek& op);
+  Result<Void> check_quota(const Call& call, const File& file, std::uint64_t offset,
+                           std::uint64_t end);
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const File& file);
   Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "protocol/inode_keys.h"
+#include "protocol/quota/client_keys.h"
 
 namespace ashlar::shard {
 namespace {
@@ -127,7 +128,9 @@ Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
   Fstat op{.fd = file.fd};
   op.xdata.set_uint(sizes_key, 32);
   op.xdata.set_uint(reach_key, 8);
+  op.xdata.set_int(quota_keys::room, 1);
   TRY(const Fstat::Reply reply, owner_.next(call, op));
+  file.state->quota_room = reply.xdata.get_int(quota_keys::room);
   const auto sizes = Sizes::parse(reply.xdata.get_bytes(sizes_key).value_or(""));
   if (!sizes)
     return fail(Errno::io, owner_.name(),
@@ -167,6 +170,8 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
                              std::int64_t blocks) {
   FileState& state = *file.state;
   constexpr int attempts_max = 4;
+  // A discard must not be refused because of an earlier write.
+  if (bytes != 0 || blocks > 0) blocks += std::exchange(state.refused_blocks, 0);
   for (int attempt = 0; attempt < attempts_max && (bytes != 0 || blocks != 0); ++attempt) {
     const std::uint64_t expected = state.stat.size + static_cast<std::uint64_t>(bytes);
     Call call = as_root(caller);
@@ -176,9 +181,15 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
                        .truncations = bytes < 0 ? 1u : 0u};
     op.dict.set_bytes(sizes_key, change.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
+    op.xdata.set_int(quota_keys::room, 1);
     ++changes_;
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
     ++changes_;
+    if (reply) state.quota_room = reply->xdata.get_int(quota_keys::room);
+    if (!reply && reply.error() == Errno::dquot) {
+      state.quota_room = 0;
+      state.refused_blocks += blocks;
+    }
     if (!reply) {
       state.size_lock.is_size_known = false;  // the addition may or may not have been applied
       state.has_doubtful_sizes = true;

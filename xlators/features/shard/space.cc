@@ -5,6 +5,7 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -12,10 +13,6 @@ namespace {
 
 /// The number of shards that one request changes in parallel.
 constexpr std::size_t parts_max = 16;
-
-std::int64_t blocks_gained(const PrePostReply& reply) {
-  return static_cast<std::int64_t>(reply.poststat.blocks - reply.prestat.blocks);
-}
 
 bool is_range(std::uint64_t offset, std::uint64_t size) {
   return offset <= static_cast<std::uint64_t>(INT64_MAX) - std::min<std::uint64_t>(size, INT64_MAX);
@@ -43,7 +40,7 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   if (!reply) return gained;
   file.state->record_unsynced(shard, first);
   if (reply->poststat.size < reply->prestat.size) TRY_VOID(sync_block(call, file, shard, false));
-  return gained + blocks_gained(*reply);
+  return gained + blocks_gained(reply->prestat, reply->poststat, false);
 }
 
 /// Truncates block 0 first, because its brick checks the caller's permission. A file that grows is
@@ -66,7 +63,11 @@ Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   const std::uint64_t last = std::max(
       state.reach, last_block(before.size, file.block_size()) + (op.offset > before.size ? 1 : 0));
   TRY(const std::int64_t gained, truncate_shards(call, file, kept, last));
-  TRY_VOID(sizes_.set(call, file, op.offset, gained + blocks_gained(reply)));
+  // The sum of all changes can be too high, for example if it includes reserved space.
+  const std::int64_t counted = static_cast<std::int64_t>(state.stat.blocks) + state.refused_blocks;
+  const std::int64_t change = std::min(gained + blocks_gained(reply.prestat, reply.poststat, false),
+                                       blocks_max(kept) - counted);
+  TRY_VOID(sizes_.set(call, file, op.offset, change));
   TRY_VOID(sizes_.lower_reach(call, file, last_block(op.offset, file.block_size())));
   state.observe(reply.poststat);
   return PrePostReply{.prestat = before, .poststat = state.stat};
@@ -82,6 +83,33 @@ Result<Ftruncate::Reply> Shard::handle(Call& call, Ftruncate& op) {
 }
 
 // --- Ranges -------------------------------------------------------------------------------------
+
+/// The bricks of shards know nothing of the file's quotas, and the brick of block 0 learns of new
+/// blocks only after they are allocated. So the client checks a range before it allocates it.
+/// errors  dquot. Suspends; cost 0 unless the last known room is too small
+Result<Void> Shard::check_quota(const Call& caller, const File& file, std::uint64_t offset,
+                                std::uint64_t end) {
+  constexpr std::uint64_t unit = 512;
+  const FileState& state = *file.state;
+  const auto fits = [&](bool fills_holes) {
+    const std::uint64_t size = (state.stat.size + unit - 1) / unit * unit;
+    const std::uint64_t holes = size - std::min(size, state.stat.blocks * unit);
+    const std::uint64_t inside = std::min(end, size) - std::min(offset, size);
+    const std::uint64_t needed =
+        end - offset - inside + (fills_holes ? std::min(inside, holes) : 0);
+    return !state.quota_room || needed <= static_cast<std::uint64_t>(*state.quota_room);
+  };
+  if (caller.is_internal() || fits(true)) return Void{};
+  TRY_VOID(sizes_.refresh(caller, file));
+  if (fits(true)) return Void{};
+  if (!fits(false)) return raise(Errno::dquot);
+  Call call = caller;
+  Seek seek{.fd = file.fd, .offset = offset, .what = SeekWhat::hole};
+  const Result<Seek::Reply> hole = handle(call, seek);
+  if (!hole && hole.error() != Errno::nxio) return std::unexpected(hole.error());
+  if (hole && hole->offset < std::min(end, state.stat.size)) return raise(Errno::dquot);
+  return Void{};
+}
 
 /// Returns nothing if the shard does not exist and the request does not need it.
 template <class F>
@@ -128,6 +156,8 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
         std::max(state.reach, last_block(state.stat.size, file.block_size()));
     end = std::min(end, (last + 1) * file.block_size());
   }
+  if constexpr (!std::same_as<F, Discard>)
+    TRY_VOID(check_quota(call, file, op.offset, op.offset + op.size));
   const Iatt before = state.stat;
   if (!keeps_size) {
     TRY_VOID(sizes_.reach(call, file, last_block(end, file.block_size())));
@@ -143,7 +173,9 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
         parallel(batch, [&](const Part& part) { return change_part(call, file, op, part, held); });
     for (const auto& answer : answers) {
       if (!answer) return std::unexpected(answer.error());
-      if (*answer) blocks += blocks_gained(**answer);
+      if (*answer)
+        blocks += blocks_gained((*answer)->prestat, (*answer)->poststat,
+                                keeps_size || has_reserved_space(before));
     }
   }
   const std::uint64_t reached = keeps_size ? 0 : end;

@@ -9,6 +9,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
+#include "xlators/features/shard/allocation.h"
 
 namespace ashlar::shard {
 
@@ -123,12 +124,15 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
       Call call = as_root(caller);
       Unlink op{.loc = Loc::of(directory(), shard_name(file, index))};
       op.xdata.set_uint(keys::get_file_block_count, 1);
+      op.xdata.set_int(keys::iatt_in_xattr, 1);
       op.xdata.set_int(keys::internal_fop, 1);
       op.xdata.set_int(lookup_keys::for_certain, 1);
       op.xdata.set_int(unlink_keys::durable_unlink, 1);
       const Result<Unlink::Reply> reply = owner_.next(call, op);
       if (!reply && is_absent(reply.error().code)) return 0;
       if (!reply) return std::unexpected(reply.error());
+      if (const Iatt* shard = reply->xdata.get_iatt(keys::iatt_in_xattr))
+        return static_cast<std::uint64_t>(blocks_in_use(*shard));
       return static_cast<std::uint64_t>(
           std::max<std::int64_t>(0, reply->xdata.get_int(keys::get_file_block_count).value_or(0)));
     });
