@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/permissions.h"
+#include "protocol/quota/client_keys.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -84,8 +85,9 @@ ParentReply LocalChanges::change_parent(const Call& call, const Loc& loc, int su
 template <class F>
 std::optional<EntryReply> LocalChanges::add_entry(const Call& call, const F& op, Iatt stat) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
-  if (gfid.is_null() || op.xdata.size() != 1 || (stat.mode & special_bits) != 0 ||
-      !is_ordinary_name(op.loc) || !prepare(op.loc.pargfid(), op.loc.pargfid()))
+  if (gfid.is_null() || op.xdata.size() != (op.xdata.contains(quota_keys::room) ? 2U : 1U) ||
+      (stat.mode & special_bits) != 0 || !is_ordinary_name(op.loc) ||
+      !prepare(op.loc.pargfid(), op.loc.pargfid()))
     return {};
   Directory* directory = parent_for(call, op.loc);
   if (!directory || directory->names.contains(op.loc.name) ||

@@ -21,6 +21,7 @@
 
 #include "core/xlator.h"
 #include "protocol/compound_steps.h"
+#include "protocol/quota/client_keys.h"
 #include "xlators/performance/new-files/new_file.h"
 
 namespace ashlar::new_files {
@@ -95,6 +96,9 @@ Result<Create::Reply> NewFiles::fop(Call& call, Create& op) {
   const std::optional<Gfid> gfid = op.xdata.get_gfid(keys::gfid_req);
   const std::uint64_t removals = removals_;
   TRY(Create::Reply reply, next(call, op));
+  // Near a quota, a write must report its own failure.
+  constexpr std::int64_t room_min = 1 << 20;
+  if (reply.xdata.get_int(quota_keys::room).value_or(room_min) < room_min) return reply;
   // The owner differs if the bricks map the caller to another user.
   if (!is_plain || gfid != reply.stat.gfid || reply.stat.uid != call.uid ||
       (reply.stat.mode & 07000) != 0 || find(reply.fd->inode().get()))

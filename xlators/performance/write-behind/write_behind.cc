@@ -7,15 +7,17 @@
 //           later write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes
 //           are not acknowledged early. With flush-behind, a flush is acknowledged early too,
 //           unless a failure is already known or the file was locked, because closing it releases
-//           the locks.
+//           the locks. A write that may exceed a quota is not acknowledged early.
 // Cost      a write: no wait for the round trip, one fiber, and one copy if it is at most 32 KiB. A
 //           fop on a file without unwritten data: one slot lookup.
 #include <fcntl.h>
 
+#include <optional>
 #include <unordered_set>
 
 #include "core/xlator.h"
 #include "protocol/append_keys.h"
+#include "protocol/quota/client_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
 
 namespace ashlar::write_behind {
@@ -29,7 +31,7 @@ concept ChangesData = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill
 /// Fops that neither return nor depend on file data or attributes. Getxattr matters most, because
 /// the kernel may send one before each write.
 template <class F>
-concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Open, Opendir, Readdir, Statfs, Access, Ipc>;
+concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Opendir, Readdir, Statfs, Access, Ipc>;
 
 }  // namespace
 
@@ -64,6 +66,11 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   }
 
   using EveryFopXlator<WriteBehind>::fop;
+  Result<Open::Reply> fop(Call& call, Open& op) override { return open(call, op); }
+  Result<Create::Reply> fop(Call& call, Create& op) override {
+    TRY_VOID(wait_written<Create>(op.loc.inode));
+    return open(call, op);
+  }
   Result<Write::Reply> fop(Call& call, Write& op) override;
   Result<Read::Reply> fop(Call& call, Read& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
@@ -101,7 +108,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   void dump(StateDump& out) const override;
 
  private:
-  Result<Write::Reply> write_through(Call& call, Write& op) override { return next(call, op); }
+  Result<Write::Reply> write_through(Call& call, Write& op) override;
   void spawn(Task task) override;
   std::uint64_t count_ended() override { return ++ended_; }
   void register_queue(WriteQueue& queue) override { queues_.insert(&queue); }
@@ -110,7 +117,10 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   const Log& log() const override { return log_; }
 
   void use(const Options& options);
+  template <class F>
+  Result<typename F::Reply> open(Call& call, F& op);
   bool may_answer_early(const Write& op) const;
+  bool may_exceed_quota(const Write& op) const;
   static const InodePtr& file_of(const Truncate& op) { return op.loc.inode; }
   static const InodePtr& file_of(const Ftruncate& op) { return op.fd->inode(); }
   WriteQueue* find_queue(const InodePtr& inode) const {
@@ -126,13 +136,18 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   void data_lost(Fd& fd, std::int32_t pid, const Error& error) override;
   Result<Void> take_loss(Fd& fd);
 
-  /// Slot of a descriptor whose acknowledged data was discarded. Any descriptor of the file can
-  /// cause that with an fsync or a close, and the writer must still get the error.
-  struct Loss final : Slot {
-    Loss(Error cause, std::int32_t writer) : error(std::move(cause)), pid(writer) {}
+  /// Acknowledged data of a descriptor was discarded. Any descriptor of the file can cause that
+  /// with an fsync or a close, and the writer must still get the error.
+  struct Loss {
     Error error;
     std::int32_t pid;  ///< The writer's.
   };
+  struct FdState final : Slot {
+    std::optional<Loss> loss;
+    /// The bytes that the file's quotas left at the last reply; empty if it has no quota.
+    std::optional<std::int64_t> quota_room;
+  };
+  FdState* find_state(Fd& fd) const { return fd.slots().get<FdState>(index()); }
 
   /// Counts a lookup or listing in flight while the object exists.
   class AttributeReader {
@@ -196,16 +211,50 @@ Result<Void> WriteBehind::wait_all_written() {
 }
 
 void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
-  if (!fd.slots().get<Loss>(index())) fd.slots().put(index(), std::make_unique<Loss>(error, pid));
+  std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
+  if (!loss) loss = Loss{error, pid};
 }
 
 /// Returns the descriptor's unreported write error, if it has one, and clears it.
 Result<Void> WriteBehind::take_loss(Fd& fd) {
-  const Loss* loss = fd.slots().get<Loss>(index());
-  if (!loss) return Void{};
-  Error error = loss->error;
-  fd.slots().drop(index());
+  FdState* const state = find_state(fd);
+  if (!state || !state->loss) return Void{};
+  Error error = std::move(state->loss->error);
+  state->loss.reset();
   return std::unexpected(std::move(error));
+}
+
+// --- Quota --------------------------------------------------------------------------------------
+
+template <class F>
+Result<typename F::Reply> WriteBehind::open(Call& call, F& op) {
+  if ((op.flags & O_ACCMODE) != O_RDONLY) op.xdata.set_int(quota_keys::room, 1);
+  Result<typename F::Reply> reply = next(call, op);
+  if (!reply) return reply;
+  if (const std::optional<std::int64_t> room = reply->xdata.get_int(quota_keys::room))
+    reply->fd->slots().template get_or_make<FdState>(index()).quota_room = room;
+  return reply;
+}
+
+Result<Write::Reply> WriteBehind::write_through(Call& call, Write& op) {
+  FdState* const state = find_state(*op.fd);
+  if (!state || !state->quota_room) return next(call, op);
+  const FdPtr keep = op.fd;
+  op.xdata.set_int(quota_keys::room, 1);
+  Result<Write::Reply> reply = next(call, op);
+  if (reply) state->quota_room = reply->xdata.get_int(quota_keys::room);
+  return reply;
+}
+
+/// Many programs, shells among them, ignore the result of close. They notice a full quota only if
+/// the write itself fails.
+bool WriteBehind::may_exceed_quota(const Write& op) const {
+  constexpr std::uint64_t rounding_bytes = 64 << 10;  // to blocks, and to stripes of disperse
+  const FdState* const state = find_state(*op.fd);
+  if (!state || !state->quota_room) return false;
+  const WriteQueue* const queue = find_queue(op.fd->inode());
+  return op.data.size() + (queue ? queue->unwritten() : 0) + rounding_bytes >
+         static_cast<std::uint64_t>(*state->quota_room);
 }
 
 // --- Writing ------------------------------------------------------------------------------------
@@ -214,7 +263,7 @@ bool WriteBehind::may_answer_early(const Write& op) const {
   if (options_.pass_through || op.data.empty() || op.fd->is_anonymous() || !op.xdata.empty())
     return false;
   const int flags = op.fd->flags() | static_cast<int>(op.flag);
-  if (flags & (O_SYNC | O_DSYNC)) return false;
+  if (flags & (O_SYNC | O_DSYNC) || may_exceed_quota(op)) return false;
   return !(options_.strict_direct && flags & O_DIRECT);
 }
 
@@ -222,7 +271,7 @@ Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
   TRY_VOID(take_loss(*op.fd));
   if (!may_answer_early(op) || call.is_internal()) {
     TRY_VOID(wait_written<Ftruncate>(op.fd->inode()));
-    return next(call, op);
+    return write_through(call, op);
   }
   const FdPtr fd = op.fd;
   WriteQueue& queue = queue_of(fd->inode());
@@ -272,10 +321,10 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
   } else {
     flushed = next(call, op);
   }
-  const Loss* loss = fd->slots().get<Loss>(index());
-  if (!loss) return flushed;
+  const FdState* const state = find_state(*fd);
+  if (!state || !state->loss) return flushed;
   // A child process that inherited the descriptor closes it too, and usually ignores the result.
-  if (loss->pid != call.pid) return std::unexpected(loss->error);
+  if (state->loss->pid != call.pid) return std::unexpected(state->loss->error);
   return std::unexpected(take_loss(*fd).error());
 }
 
