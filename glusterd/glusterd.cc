@@ -62,7 +62,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       rebalances_(lane, settings, cluster_, pool_, disk_),
       snapshots_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_),
       georep_(lane, settings, cluster_, pool_, portmap_),
-      quotas_(lane, cluster_, pool_, bricks_),
+      quotas_(lane, cluster_, pool_, bricks_, events_),
       monitor_(lane, settings, cluster_, pool_, bricks_, self_heal_, rebalances_, quorum_, quotas_,
                georep_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),

@@ -114,7 +114,7 @@ Outcome<Void> enable_quota(Services& services, const std::string& name) {
   return Void{};
 }
 
-/// Sets a limit, or removes it if `hard` is 0.
+/// Sets a limit, or removes it if `hard` is 0. Without a percentage, it keeps the present one.
 Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fields& fields) {
   QuotaLimit limit;
   TRY(limit.is_objects, fields.boolean("objects"));
@@ -129,7 +129,9 @@ Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fi
         .text = fmt::format("Failed to get trusted.gfid attribute on path {}. Reason : {}", name,
                             std::strerror(static_cast<int>(error))),
         .op_ret = -ENOENT});
-  if (limit.hard == 0 && find_limit(record.quota_limits, *account, limit.is_objects) == nullptr)
+  const QuotaLimit* const present = find_limit(record.quota_limits, *account, limit.is_objects);
+  if (limit.soft_percent == -1 && present != nullptr) limit.soft_percent = present->soft_percent;
+  if (limit.hard == 0 && present == nullptr)
     return refuse(account->kind != Account::Kind::directory
                       ? fmt::format("{} {} has no such limit", kind_name(*account), name)
                       : fmt::format("removexattr failed on /var/run/gluster/{}_quota_limit{}. "
@@ -141,8 +143,10 @@ Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fi
 }
 
 /// Also drops the limits of removed directories, which is safe once all bricks have answered.
-Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record) {
-  TRY_VOID(services.quotas.recount(record.volume));
+Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record,
+                             std::vector<std::string>& warnings) {
+  TRY(warnings, services.quotas.recount(record.volume));
+  if (!warnings.empty()) return Void{};
   TRY(const auto targets, limited_targets(services, record.volume, record.quota_limits));
   std::vector<QuotaLimit> removed;
   for (std::size_t i = 0; i < targets.size(); ++i)
@@ -151,10 +155,11 @@ Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record) {
 }
 
 Outcome<Void> change_enabled_quota(Services& services, const std::string& name,
-                                   const std::string& action, const Fields& fields) {
+                                   const std::string& action, const Fields& fields,
+                                   std::vector<std::string>& warnings) {
   TRY(const VolumeRecord record, services.quotas.record_of(name));
   if (action == "limit") return set_limit(services, record, fields);
-  if (action == "recount") return recount_bricks(services, record);
+  if (action == "recount") return recount_bricks(services, record, warnings);
   if (action != "alert-time" && action != "soft-timeout" && action != "hard-timeout" &&
       action != "default-soft-limit")
     return refuse(fmt::format("Invalid quota option : {}", action));
@@ -172,12 +177,12 @@ Outcome<Json> change_quota(Services& services, const Fields& fields) {
     TRY_VOID(services.cluster.commit(SwitchQuota{.volume = name, .is_on = false}));
     return Json::object();
   }
+  std::vector<std::string> warnings;
   TRY_VOID(action == "enable" ? enable_quota(services, name)
-                              : change_enabled_quota(services, name, action, fields));
-  const Outcome<Void> sent = services.quotas.exchange(name);
-  if (sent) return Json::object();
-  return Json{{"warnings", Json::array({"the change takes effect when the bricks answer: " +
-                                        sent.error().text})}};
+                              : change_enabled_quota(services, name, action, fields, warnings));
+  if (const Outcome<Void> sent = services.quotas.exchange(name); !sent)
+    warnings.push_back("the change takes effect when the bricks answer: " + sent.error().text);
+  return warnings.empty() ? Json::object() : Json{{"warnings", warnings}};
 }
 
 /// `quota enable` includes object limits. Only a volume from an old GlusterFS can lack the option.

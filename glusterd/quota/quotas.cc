@@ -8,6 +8,7 @@
 #include <charconv>
 #include <chrono>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "core/options.h"
@@ -73,6 +74,9 @@ void Quotas::supervise() {
     std::erase_if(latest_, [&](const auto& one) {
       return !volumes.contains(one.first) || !is_supervised(volumes.at(one.first).volume);
     });
+    std::erase_if(alerts_, [&](const auto& one) {
+      return !volumes.contains(one.first) || !is_supervised(volumes.at(one.first).volume);
+    });
     for (const auto& [name, record] : volumes) {
       if (!is_supervised(record.volume)) continue;
       Nanos& due = due_[name];
@@ -91,6 +95,7 @@ void Quotas::run_due_exchange(const std::string& volume) {
   Nanos interval = std::chrono::seconds(1);
   if (Outcome<Survey> survey = collect(volume, {}, Caller::timer)) {
     distribute(*survey, Caller::timer);
+    post_alerts(*survey);
     interval = exchange_interval(survey->volume);
     latest_.insert_or_assign(volume, *std::move(survey));
   } else {
@@ -101,14 +106,36 @@ void Quotas::run_due_exchange(const std::string& volume) {
   wake();
 }
 
+/// Only the supervising node posts, so that a crossing is not reported once for each brick.
+void Quotas::post_alerts(const Survey& survey) {
+  const std::vector<QuotaLimit> due = alerts_[survey.volume.name].take_due(survey, lane_.now());
+  if (due.empty()) return;
+  std::vector<std::string> gfids;
+  gfids.reserve(due.size());
+  for (const QuotaLimit& limit : due) gfids.push_back(limit.account);
+  // If no brick answers, the event has the path that the directory had when the limit was set.
+  auto paths = resolve(survey.volume, gfids).value_or(std::map<std::string, std::string>());
+  for (const QuotaLimit& limit : due) {
+    const std::string& path = paths[limit.account];
+    events_.post("QUOTA_CROSSED_SOFT_LIMIT", {{"Usage", usage_text(limit, survey.usage_of(limit))},
+                                              {"volume", survey.volume.name},
+                                              {"path", path.empty() ? limit.name : path}});
+  }
+}
+
 void Quotas::close() {
   nursery_.close();
   wake();
 }
 
+Outcome<Survey> Quotas::survey(const std::string& volume, const quota::UsageTable& more_accounts) {
+  TRY(Survey collected, collect(volume, more_accounts, Caller::command));
+  distribute(collected, Caller::command);
+  return collected;
+}
+
 Outcome<Void> Quotas::exchange(const std::string& volume) {
-  TRY(const Survey survey, collect(volume, {}, Caller::command));
-  distribute(survey, Caller::command);
+  TRY_VOID(survey(volume));
   return Void{};
 }
 
@@ -205,12 +232,21 @@ Outcome<std::vector<QuotaLimit>> Quotas::read_classic_limits(const Volume& volum
   return limits;
 }
 
-Outcome<Void> Quotas::recount(const Volume& volume) {
+Outcome<std::vector<std::string>> Quotas::recount(const Volume& volume) {
   const Answers answers = ask(volume, Caller::command, [](std::size_t) -> Json {
     return {{field(quota_keys::request), "recount"}};
   });
-  if (!std::ranges::all_of(answers, has_answered)) return unanswered(volume, answers);
-  return Void{};
+  const std::size_t size = set_size(volume);
+  for (std::size_t first = 0; first < answers.size(); first += size)
+    if (std::ranges::none_of(std::span(answers).subspan(first, size), has_answered))
+      return unanswered(volume, answers);
+  std::vector<std::string> warnings;
+  for (std::size_t i = 0; i < answers.size(); ++i)
+    if (!answers[i])
+      warnings.push_back(
+          fmt::format("brick {} is not counted: {}; repeat the command when it is up",
+                      brick_name(volume.bricks[i]), describe(answers[i].error())));
+  return warnings;
 }
 
 Outcome<std::map<std::string, std::string>> Quotas::resolve(const Volume& volume,

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/events/event_log.h"
+#include "glusterd/quota/soft_limit_alerts.h"
 #include "glusterd/quota/survey.h"
 #include "glusterd/services/bricks.h"
 
@@ -20,8 +22,8 @@ namespace ashlar::glusterd {
 class Quotas {
  public:
   /// The arguments must outlive this object.
-  Quotas(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks)
-      : lane_(lane), cluster_(cluster), pool_(pool), bricks_(bricks) {}
+  Quotas(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks, EventLog& events)
+      : lane_(lane), cluster_(cluster), pool_(pool), bricks_(bricks), events_(events) {}
 
   /// Runs the periodic exchanges of the volumes whose first reachable brick is on this node.
   /// Suspends until close().
@@ -33,15 +35,14 @@ class Quotas {
 
   /// Returns the volume with its limits, which are first imported if GlusterFS has set them.
   Outcome<VolumeRecord> record_of(const std::string& volume);
-  /// Asks the bricks for the usage of the accounts that have limits, and of `more_accounts`.
-  Outcome<Survey> survey(const std::string& volume, const quota::UsageTable& more_accounts = {}) {
-    return collect(volume, more_accounts, Caller::command);
-  }
+  /// Asks the bricks for the usage of the accounts that have limits, and of `more_accounts`. It is
+  /// also an exchange, so the bricks enforce the figures that a command shows.
+  Outcome<Survey> survey(const std::string& volume, const quota::UsageTable& more_accounts = {});
   /// Sends every brick the limits and the usage on the other bricks.
   Outcome<Void> exchange(const std::string& volume);
-  /// Starts a count on every brick.
-  /// errors  also if some brick does not answer
-  Outcome<Void> recount(const Volume& volume);
+  /// Starts a count on every brick, and returns a warning for each that does not answer.
+  /// errors  also if no brick of some set answers
+  Outcome<std::vector<std::string>> recount(const Volume& volume);
   /// Maps each path to the gfid of its directory, and each gfid to its path. Leaves out those that
   /// do not exist. Something other than a directory has the null gfid.
   Outcome<std::map<std::string, std::string>> resolve(const Volume& volume,
@@ -57,6 +58,7 @@ class Quotas {
 
   bool is_supervised(const Volume& volume) const;
   void run_due_exchange(const std::string& volume);
+  void post_alerts(const Survey& survey);
   Outcome<Survey> collect(const std::string& volume, quota::UsageTable accounts, Caller caller);
   void distribute(const Survey& survey, Caller caller);
   Outcome<std::vector<QuotaLimit>> read_classic_limits(const Volume& volume);
@@ -68,8 +70,10 @@ class Quotas {
   Cluster& cluster_;
   Pool& pool_;
   Bricks& bricks_;
+  EventLog& events_;
   const Log log_{"management"};
   std::map<std::string, Survey> latest_;
+  std::map<std::string, SoftLimitAlerts> alerts_;  ///< By volume.
   std::map<std::string, Nanos> due_;  ///< The next exchange; `never` while one is running.
   /// Bricks with an overdue request. They are not asked again, so that they delay nothing else.
   std::set<std::string> late_;

@@ -45,7 +45,7 @@ struct Parts {
         rebalances(lane, settings, cluster, pool, disk),
         snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
         georep(lane, settings, cluster, pool, portmap),
-        quotas(lane, cluster, pool, bricks),
+        quotas(lane, cluster, pool, bricks, events),
         monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas,
                 georep),
         hooks(settings.working_directory + "/hooks/1"),
