@@ -12,7 +12,7 @@ from e2e.monitoring_test import metrics
 from lib.case import as_user, expect_errno, timeout
 from lib.manual import Site
 from lib.pool import PoolVolume, make_pool
-from lib.quota import MIB, fill, quota, rows, used
+from lib.quota import MIB, allocate, fill, quota, rows, used
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -34,8 +34,7 @@ def make_recorded_tree(mount):
     sizes = {"q/data": 3 * MIB + 1, "dir1/data": 344064, "data": 5 * MIB}
     sizes |= {f"q/sub/{number}": 0 for number in range(8)} | {f"dir2/{number}": 0 for number in range(6)}
     for name, size in sizes.items():
-        (mount / name).touch()
-        os.truncate(mount / name, size)
+        (mount / name).write_bytes(bytes(size))
 
 
 def test_the_output_equals_that_of_glusterfs(box):
@@ -121,7 +120,7 @@ def test_a_soft_limit_shows_in_the_log_the_metrics_and_doctor(box):
     quota(volume, "limit-usage", "/gone", "4MB")
     (mount / "gone").rmdir()
     (mount / "team/file").write_bytes(bytes(3 * MIB))
-    expect_errno(errno.EDQUOT, os.truncate, mount / "team/file", 5 * MIB)
+    expect_errno(errno.EDQUOT, allocate, mount / "team/file", 5 * MIB)
     log = next((volume.node.logs / "bricks").iterdir())
     wait_for("the warning", lambda: re.search("Usage crossed soft limit.* by /team", log.read_text()))
     wait_for("the metrics", lambda: list(metrics(volume.node)["ashlar_quota_used_bytes"].values()) == [3 * MIB])
@@ -150,8 +149,8 @@ def test_limits_hold_across_a_pool_whose_first_node_fails(box):
     volume.node = nodes[2]
     wait_for("a new limit", lambda: quota(volume, "limit-usage", "/", "45MB", check=False).returncode == 0)
     assert "leaves out the subvolume" in quota(volume, "list").stderr
-    expect_errno(errno.EDQUOT, os.truncate, mount / survivor, 16 * MIB + 1)
-    os.truncate(mount / survivor, 16 * MIB)
+    expect_errno(errno.EDQUOT, allocate, mount / survivor, 16 * MIB + 1)
+    allocate(mount / survivor, 16 * MIB)
     wait_for("the next supervisor", lambda: "ashlar_quota_exact" in metrics(nodes[1]))
 
 

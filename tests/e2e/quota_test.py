@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lib import copies
 from lib.case import expect_errno, quick, timeout
 from lib.disks import FORMS, SHARDS, DiskVolume
-from lib.quota import MIB, fill, listed, quota, used, wait_until_counted, walked
+from lib.quota import MIB, allocate, fill, listed, quota, used, wait_until_counted, walked
 from lib.rebalance import add_brick, wait_until_done
 from lib.shell import run, wait_for
 
@@ -67,17 +67,20 @@ def check_random_operations(box, form, options):
     volume, mount = with_quota(box, form, options, [("top", "1GB")])
     status = os.statvfs(mount / "top")
     assert status.f_blocks * status.f_frsize == 1024 * MIB, status
-    # A write beyond the end of a striped file extends only one piece, so the hole counts only in part.
-    offsets = (0, 5000) if "stripe" in form and not options else (0, 5000, 9 * MIB)
 
     def work(seed, client):
         draws = random.Random(seed)
         for _ in range(RANDOM_OPERATIONS // 2):
-            random_operation(draws, client / "top", offsets)
+            random_operation(draws, client / "top")
 
     with ThreadPoolExecutor() as threads:
         list(threads.map(work, (1, 2), (mount, volume.node.mount(volume.node, volume.name))))
     expected = walked(volume.node.mount(volume.node, volume.name) / "top", 512 if options else UNITS.get(form, 512))
+    if "stripe" in form and not options:
+        # The last page of each of the two pieces counts only in part. A mount cannot see that if the file is sparse.
+        counted = used(volume, "/top")
+        assert 0 <= expected[0] - counted < 2 * 4096 * expected[1], (counted, expected)
+        expected = (counted, *expected[1:])
     assert expected[1] > 2 and listed(volume, "/top") == expected, (listed(volume, "/top"), expected)
     assert listed(volume, "/") == (*expected[:2], expected[2] + 1)
     quota(volume, "recount")
@@ -109,8 +112,8 @@ def test_links_count_once_and_mv_moves_the_usage(box):
     assert listed(volume, "/a") == (7 * MIB, 3, 2)
     for name in "uvwxyz":  # some of these names are on the other brick
         expect_errno(errno.EDQUOT, os.rename, mount / "a/large", mount / "b" / name)
-    expect_errno(errno.EXDEV, os.rename, mount / "a/tree", mount / "b/tree")
-    run(["mv", mount / "a/tree", mount / "a/small", mount / "b"])
+    (mount / "a/tree").rename(mount / "b/tree")
+    run(["mv", mount / "a/small", mount / "b"])
     assert (listed(volume, "/a"), listed(volume, "/b")) == ((5 * MIB, 1, 1), (2 * MIB, 2, 2))
     assert sorted(os.listdir(mount / "b")) == ["small", "tree"] and (mount / "a/large").stat().st_size == 5 * MIB
     (mount / "b/tree").rename(mount / "free")
@@ -146,9 +149,8 @@ def check_at_the_limit(box, form, options=()):
     written = fill_in_parallel(volume, mount, 24 * MIB)
     expect_errno(errno.EDQUOT, os.rename, mount / "outside", mount / "q/outside")
     largest = mount / f"q/{written.index(max(written))}"
-    expect_errno(errno.EDQUOT, os.truncate, largest, 100 * MIB)
-    with open(largest, "r+b") as file:
-        expect_errno(errno.EDQUOT, os.posix_fallocate, file.fileno(), 0, 1 << 40)
+    expect_errno(errno.EDQUOT, allocate, largest, 100 * MIB)
+    expect_errno(errno.EDQUOT, allocate, largest, 1 << 40)
     wait_until_healed(volume)
     if form == "arbiter":
         copies.assert_equal(volume.bricks, arbiter=2)
@@ -240,7 +242,7 @@ def test_limits_hold_at_once_after_a_crash_and_a_power_loss_under_load(box):
         worker.join()
         volume.restart_brick() if fail == volume.kill_brick else volume.restore_power(0)
         mount = node.mount(node, volume.name)
-        expect_errno(errno.EDQUOT, os.truncate, mount / "full/file", 3 * MIB)
+        expect_errno(errno.EDQUOT, allocate, mount / "full/file", 3 * MIB)
         wait_until_counted(volume)
         expected = walked(mount / "busy")
         wait_for("exact usage", lambda expected=expected: listed(volume, "/busy") == expected, poll_s=1)

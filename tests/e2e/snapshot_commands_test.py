@@ -10,7 +10,7 @@ from pathlib import Path
 from e2e.monitoring_test import metrics
 from lib.case import expect_errno, timeout
 from lib.pool import PoolVolume, make_pool
-from lib.quota import MIB, quota, used
+from lib.quota import MIB, allocate, quota, used
 from lib.shell import CommandFailed, wait_for
 from lib.snapshots import copies, mount_snapshot, names, snapshot, take, wait_for_copies
 from lib.trees import assert_same, make_rich_tree, make_tree, manifest
@@ -200,7 +200,7 @@ def test_a_restored_volume_keeps_its_quota_and_checksums(box):
     mount = node.mount(node, volume.name)
     assert (mount / "d/file").read_bytes() == b"a" * MIB
     wait_for("the count", lambda: used(volume, "/d") == MIB)
-    expect_errno(errno.EDQUOT, os.truncate, mount / "d/file", 11 * MIB)
+    expect_errno(errno.EDQUOT, allocate, mount / "d/file", 11 * MIB)
 
 
 def test_metrics_count_snapshots(box):

@@ -7,7 +7,7 @@ import shutil
 from interop.take_over_test import power_off, replace_state
 from lib.case import Skipped, expect_errno, timeout
 from lib.disks import FORMS, SHARDS
-from lib.quota import MIB, fill, listed, quota, rows, used
+from lib.quota import MIB, allocate, fill, listed, quota, rows, used
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -59,7 +59,7 @@ def test_limits_survive_the_take_over_and_the_way_back(box):
     assert limits(volume) == before and used(volume, "/it's here") == 3 * MIB
     mount = node.mount(node, volume.name)
     wait_for("the limits", lambda: os.statvfs(mount / "it's here").f_bavail * 4096 == 7 * MIB)
-    expect_errno(errno.EDQUOT, os.truncate, mount / "it's here/old", 11 * MIB)
+    expect_errno(errno.EDQUOT, allocate, mount / "it's here/old", 11 * MIB)
     (mount / "it's here/new").write_bytes(b"x" * 2 * MIB)
     mount.unmount()
     quota(volume, "limit-user", "1000", "1GB")

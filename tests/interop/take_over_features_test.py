@@ -18,6 +18,7 @@ FEATURES = {
     "plain": ({}, []),
     "quota": ({}, ["quota {} enable", "quota {} limit-usage / 1GB"]),
     "sparse": ({}, ["quota {} enable", "quota {} limit-usage / 1MB"]),
+    "over": ({}, ["quota {} enable", "quota {} limit-usage / 1KB"]),
     "bitrot": ({}, ["bitrot {} enable"]),
     "changelog": ({}, ["set {} changelog.changelog on", "set {} geo-replication.indexing on"]),
     "worm": ({}, ["set {} features.worm-file-level on"]),
@@ -96,10 +97,10 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
     assert status == 1 and blocked == {"compression"}, found
     for topic, word in (("halo", "halo"), ("snapv", "snapshots"), ("options", "multiplex"),
-                        ("sparse", "volume quota sparse limit-usage /")):
+                        ("over", "volume quota over limit-usage /")):
         assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]
     assert "carries over" in found["plain"][0][1], found["plain"]
-    assert all(state != "warning" for name in ("quota", "bitrot") for state, _ in found[name]), found
+    assert all(state != "warning" for name in ("quota", "sparse", "bitrot") for state, _ in found[name]), found
     assert check_classic(box, node, box.local("empty"))[0] == 1
 
     switch_to_ours(box, node)

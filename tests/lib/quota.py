@@ -31,14 +31,24 @@ def listed(volume, path):
 
 
 def walked(folder, unit=512):
-    """The same figures from a walk. Lengths are rounded up to `unit`, and hard links count once."""
+    """The same figures from a walk. A file counts once, with its blocks up to its length in whole `unit`s."""
     files, directories = {}, 0
     for parent, _, names in os.walk(folder):
         directories += 1
         for name in names:
             status = os.lstat(os.path.join(parent, name))
-            files[status.st_ino] = status.st_size if stat.S_ISREG(status.st_mode) else 0
-    return sum(-(-size // unit) * unit for size in files.values()), len(files), directories
+            length = -(-status.st_size // unit) * unit if stat.S_ISREG(status.st_mode) else 0
+            files[status.st_ino] = min(length, status.st_blocks * 512)
+    return sum(files.values()), len(files), directories
+
+
+def allocate(path, size):
+    """Gives the file space for its first `size` bytes, and creates it if necessary."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT)
+    try:
+        os.posix_fallocate(fd, 0, size)
+    finally:
+        os.close(fd)
 
 
 def wait_until_counted(volume):
