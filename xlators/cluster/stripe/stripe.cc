@@ -13,6 +13,7 @@
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
+#include "xlators/cluster/common/quota_move.h"
 
 namespace ashlar::stripe {
 namespace {
@@ -233,6 +234,8 @@ Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
   // Only the first child has POSIX locks.
   if (cluster::is_location_xattr(op.name_) && op.name_ != lock_keys::lockinfo.text)
     return cluster::gather_locations(group_, call, op, "STRIPE");
+  if (cluster::is_quota_move_question(op))
+    return cluster::gather_quota_move(group_, call, op, group_.all(), quota_keys::between_parts);
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
   LayoutXattrs::drop_from(reply.dict);
