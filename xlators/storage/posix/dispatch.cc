@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -92,6 +93,14 @@ Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
       names.emplace(busy_names_, op.to);
     else if constexpr (EntryWrite<F> || std::same_as<F, Put>)
       names.emplace(busy_names_, op.loc);
+    if constexpr (AnyOf<F, Rename, Link>) {
+      if (takes_reserved_name(call, op, op.to)) return raise(Errno::perm, "the name is reserved");
+    } else if constexpr (NewEntry<F> || std::same_as<F, Put>) {
+      // An object that has the name already stays in use: the request opens it, or gets EEXIST.
+      if (takes_reserved_name(call, op, op.loc))
+        if (Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)}; !serve(call, look))
+          return raise(Errno::perm, "the name is reserved");
+    }
     if (!capture_ || !capture_->holds_space()) return serve(call, op);
     const std::shared_ptr<Capture> capture = capture_;
     Result<typename F::Reply> reply = serve_during_capture(*capture, call, op);
