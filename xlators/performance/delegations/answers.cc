@@ -11,8 +11,8 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/content_keys.h"
+#include "protocol/names/reserved_names.h"
 #include "protocol/permissions.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -42,8 +42,7 @@ bool is_ordinary_name(const Loc& loc) {
   if (!loc.parent || !loc.is_named() || loc.name.size() > name_bytes_max || is_dot(loc.name) ||
       loc.name.contains('/'))
     return false;
-  return !loc.parent->is_root() || !(loc.name.starts_with(".glusterfs") ||
-                                     loc.name == ".landfill" || loc.name == recycle::root_name);
+  return !loc.parent->is_root() || find_reserved_name(loc.name) == nullptr;
 }
 
 Object* Answers::current(const Gfid& gfid) {
