@@ -40,7 +40,9 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (options_.read_only && !call.is_internal() && modifies(op)) return raise(Errno::rofs);
+    // With this pid a client prepares the recycle bin for a user's deletion.
+    const bool is_for_user = !call.is_internal() || call.pid == pids::trash;
+    if (options_.read_only && is_for_user && modifies(op)) return raise(Errno::rofs);
     return next(call, op);
   }
 
