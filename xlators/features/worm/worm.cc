@@ -11,6 +11,8 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/entry_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/features/worm/retention.h"
 
 namespace ashlar {
@@ -111,9 +113,10 @@ class Worm final : public EveryFopXlator<Worm> {
       if constexpr (AnyOf<F, Access>)
         if ((op.mask & W_OK) != 0) TRY_VOID(retention.check_access(call, target));
       if constexpr (AnyOf<F, Put>) TRY_VOID(retention.check_change(call, op.loc));
-      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(retention.check_change(call, op.from));
+      if constexpr (AnyOf<F, Rename, Link>) TRY_VOID(check_new_name(retention, call, op));
       if constexpr (AnyOf<F, Rename>) TRY_VOID(retention.check_removal(call, op.to));
-      if constexpr (AnyOf<F, Unlink>) TRY_VOID(retention.check_removal(call, op.loc));
+      if constexpr (AnyOf<F, Unlink>)
+        if (!recycle::is_bin(op.loc.pargfid())) TRY_VOID(retention.check_removal(call, op.loc));
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>)
         if (worm::Retention::is_own_xattr(op.name_)) return raise(Errno::perm);
       if constexpr (AnyOf<F, Setxattr, Fsetxattr>) {
@@ -124,6 +127,17 @@ class Worm final : public EveryFopXlator<Worm> {
       }
       return next(call, op);
     }
+  }
+
+  /// A move into the recycle bin is a removal. A file in the bin has passed that check, so it may
+  /// be restored or purged whatever its state has become since.
+  template <class F>
+  static Result<Void> check_new_name(worm::Retention& retention, const Call& call, const F& op) {
+    if (op.xdata.contains(recycle::keep_key) && recycle::is_bin(op.to.pargfid()))
+      return retention.check_removal(call, op.from);
+    if (recycle::is_bin(op.xdata.get_gfid(rename_keys::old_parent).value_or(op.from.pargfid())))
+      return Void{};
+    return retention.check_change(call, op.from);
   }
 
   /// Only a new file gets the xattrs. An existing one is checked as for an open.
