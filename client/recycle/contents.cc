@@ -18,7 +18,7 @@ Result<Contents> Contents::read(const Directory& mount, uid_t uid) {
   TRY(Directory bin, mount.child(std::string(root_name) + "/" + std::to_string(uid)));
   TRY(const Gfid gfid, bin.gfid());
   if (!is_bin(gfid)) return fail(Errno::noent);
-  Contents contents(std::move(bin));
+  Contents contents(std::move(bin), uid);
   TRY(const std::vector<std::string> hours, contents.bin_.names());
   Progress progress("reading the bin");
   for (const std::string& hour : hours)

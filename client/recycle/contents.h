@@ -51,20 +51,26 @@ class Contents {
   const Directory& bin() const { return bin_; }
   /// The number of entries that could not be read. Each has been reported.
   std::size_t unreadable() const { return unreadable_; }
-  /// The object's paths, separated by colons. Empty if it does not exist.
+  /// A path of the object; empty if it does not exist or is out of the caller's reach. A mount of
+  /// an earlier release returns all paths, separated by colons.
   Result<std::string> paths_of(const Gfid& gfid) const;
   /// The path of the item's entry, for system calls.
   std::string entry_path(const Item& item) const {
     return bin_.path() + "/" + item.hour + "/" + item.name;
   }
+  /// The same path from the top of the bin.
+  std::string path_in_bin(const Item& item) const {
+    return std::to_string(uid_) + "/" + item.hour + "/" + item.name;
+  }
 
  private:
-  explicit Contents(Directory bin) : bin_(std::move(bin)) {}
+  Contents(Directory bin, uid_t uid) : bin_(std::move(bin)), uid_(uid) {}
   Result<Void> read_hour(const std::string& hour, Progress& progress);
   Result<Record> read_record(const Item& item) const;
   Result<const Parent*> resolve(const Gfid& directory);
 
   Directory bin_;
+  uid_t uid_;
   std::deque<Item> items_;
   std::map<Gfid, const Item*> removals_;
   std::map<Gfid, Parent> parents_;

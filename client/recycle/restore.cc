@@ -14,11 +14,10 @@
 #include <ranges>
 #include <utility>
 
+#include "protocol/recycle/restore.h"
+
 namespace ashlar::recycle {
 namespace {
-
-/// The mode of a directory until it gets its own. A later run recognizes it.
-constexpr mode_t unfinished_mode = S_ISVTX | 0700;
 
 Result<ino_t> inode_at(int directory, const std::string& name) {
   struct stat file{};
@@ -36,6 +35,49 @@ bool is_link_to(const Contents& contents, const Item& link, const Item& file) {
          inode_at(AT_FDCWD, contents.entry_path(file)) == link.record.stat.gfid.ino();
 }
 
+/// Asks features/recycle to use the record of `removal`. Returns false if it leaves the work to
+/// this program: the mount is of an earlier release, or the caller may not put the directory there.
+Result<bool> ask_mount(const Directory& directory, KeyName request, const Contents& contents,
+                       const Item& removal) {
+  const std::string record = contents.path_in_bin(removal), name(request.text);
+  if (::setxattr(directory.path().c_str(), name.c_str(), record.data(), record.size(), 0) == 0)
+    return true;
+  if (errno == EOPNOTSUPP || errno == EPERM || errno == EEXIST) return false;
+  return system_error(removal.entry.name);
+}
+
+/// The kernel may still know a directory that another client has just removed.
+Result<Directory> open_if_current(const Directory& parent, const std::string& name) {
+  TRY(Directory directory, parent.child(name));
+  struct statx now{};
+  const bool has_attributes =
+      ::statx(directory.fd(), "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_NLINK, &now) == 0;
+  if (has_attributes && now.stx_nlink != 0) return directory;
+  if (has_attributes || errno == ESTALE) errno = ENOENT;
+  return system_error(name);
+}
+
+bool has_unfinished_mode(const Directory& directory) {
+  struct stat now{};
+  return ::fstat(directory.fd(), &now) == 0 && (now.st_mode & 01777) == unfinished_mode;
+}
+
+/// Returns every part of the list that may be one path. A mount of an earlier release joins several
+/// paths with colons, and the name of a directory may end with a colon too.
+std::vector<std::string_view> possible_paths(std::string_view list) {
+  std::vector<std::size_t> ends;
+  for (std::size_t at = list.find(":/"); at != std::string_view::npos; at = list.find(":/", at + 1))
+    ends.push_back(at);
+  ends.push_back(list.size());
+  std::vector<std::string_view> paths;
+  for (std::size_t colons = 0; colons < ends.size() && !list.empty(); ++colons)
+    for (std::size_t first = 0; first + colons < ends.size(); ++first) {
+      const std::size_t begin = first == 0 ? 0 : ends[first - 1] + 1;
+      paths.push_back(list.substr(begin, ends[first + colons] - begin));
+    }
+  return paths;
+}
+
 }  // namespace
 
 Restore::Counts Restore::run(const std::vector<const Item*>& items) {
@@ -44,6 +86,7 @@ Restore::Counts Restore::run(const std::vector<const Item*>& items) {
     const Item*& chosen = newest[item->path];
     if (chosen == nullptr || !is_link_to(contents_, *item, *chosen)) chosen = item;
   }
+  choose_records(items);
   Progress progress("restoring", newest.size());
   for (const bool is_for_links : {false, true}) {
     for (const Item* item : items) {
@@ -60,7 +103,7 @@ Restore::Counts Restore::run(const std::vector<const Item*>& items) {
   Progress attributes("setting attributes", unfinished_.size());
   const std::map<std::string, const Item*> directories = unfinished_;
   for (const auto& [path, removal] : std::views::reverse(directories)) {
-    report(*removal, set_attributes(*removal));
+    report(*removal, finish_directory(*removal));
     ++counts_.directories;
     attributes.step();
   }
@@ -79,6 +122,22 @@ void Restore::report(const Item& item, const Result<Void>& outcome) {
 }
 
 // --- Directories --------------------------------------------------------------------------------
+
+/// A directory that is created elsewhere only to hold an older file gets no record, because it
+/// would take the quota limits away from the directory that is still in the bin.
+void Restore::choose_records(const std::vector<const Item*>& items) {
+  const auto choose = [&](const Item& removal) {
+    const Item*& newest = records_[removal.path];
+    if (newest != nullptr && newest->entry.time_ns >= removal.entry.time_ns) return false;
+    newest = &removal;
+    return true;
+  };
+  for (const Item* item : items) {
+    if (item->is_directory()) choose(*item);
+    const Item* above = plan_.elsewhere ? nullptr : contents_.parent_of(*item).removal;
+    while (above != nullptr && choose(*above)) above = contents_.parent_of(*above).removal;
+  }
+}
 
 Result<Restore::Shared> Restore::open_parent(const Item& item) {
   constexpr std::size_t open_max = 256;
@@ -118,13 +177,23 @@ Result<Directory> Restore::open_existing(const Gfid& gfid, const std::string& pa
 Result<Directory> Restore::make_directory(const Item& removal) {
   TRY(const Shared parent, open_parent(removal));
   const std::string& name = removal.entry.name;
-  Result<Directory> directory = parent->child(name);
+  Result<Directory> directory = open_if_current(*parent, name);
   const bool is_new = !directory && directory.error() == Errno::noent;
-  if (is_new && ::mkdirat(parent->fd(), name.c_str(), unfinished_mode) != 0)
+  const auto record = records_.find(removal.path);
+  const bool is_resumed =
+      directory && !unfinished_.contains(removal.path) && has_unfinished_mode(*directory);
+  bool is_from_record = false;
+  if ((is_new || is_resumed) && record != records_.end()) {
+    TRY(is_from_record, ask_mount(*parent, make_directory_xattr, contents_, *record->second));
+  }
+  if (is_from_record) unfinished_[removal.path] = record->second;
+  // If the mount has created the directory, this makes the kernel forget that the name was missing.
+  if (is_new && ::mkdirat(parent->fd(), name.c_str(), unfinished_mode) != 0 && !is_from_record)
     return system_error(name);
   if (is_new) directory = parent->child(name);
   if (!directory)
     return directory.error() == Errno::notdir ? name_is_taken() : std::move(directory);
+  if (is_from_record) return directory;
   struct stat now{};
   if (::fstat(directory->fd(), &now) != 0) return system_error(name);
   const bool has_old_owner = now.st_uid == removal.record.stat.uid;
@@ -144,10 +213,19 @@ Result<Void> Restore::add_directory(const Item& removal) {
   return Void{};
 }
 
-/// Sets as much as it can, and returns the first error. A caller who may not give the directory
-/// away keeps it.
-Result<Void> Restore::set_attributes(const Item& removal) {
+Result<Void> Restore::finish_directory(const Item& removal) {
   TRY(const Directory directory, make_directory(removal));
+  const Result<bool> is_finished = ask_mount(directory, finish_directory_xattr, contents_, removal);
+  // The caller has put nothing into another user's directory, so it has its times already.
+  if (!is_finished && is_finished.error() == Errno::acces && !has_unfinished_mode(directory))
+    return Void{};
+  if (!is_finished) return std::unexpected(is_finished.error());
+  return *is_finished ? Void{} : set_attributes(directory, removal);
+}
+
+/// For a directory that this program has created. Sets as much as it can, and returns the first
+/// error. A caller who may not give the directory away keeps it.
+Result<Void> Restore::set_attributes(const Directory& directory, const Item& removal) {
   struct stat now{};
   if (::fstat(directory.fd(), &now) != 0) return system_error();
   if ((now.st_mode & S_ISVTX) == 0) return fail(Errno::again, {}, "it was replaced or changed");
@@ -211,10 +289,7 @@ Result<Void> Restore::make_link(const Item& item) {
   if (const Result<ino_t> there = inode_at(parent->fd(), name))
     return *there == file ? Result<Void>() : name_is_taken();
   TRY(const std::string paths, contents_.paths_of(item.record.stat.gfid));
-  for (std::size_t begin = 0; begin < paths.size();) {
-    const std::size_t end = std::min(paths.find(":/", begin), paths.size());
-    const std::filesystem::path other = paths.substr(begin, end - begin);
-    begin = end + 1;
+  for (const std::filesystem::path other : possible_paths(paths)) {
     const Result<Directory> from = mount_.child(other.parent_path().string());
     if (!from || inode_at(from->fd(), other.filename()) != file) continue;
     if (::linkat(from->fd(), other.filename().c_str(), parent->fd(), name.c_str(), 0) != 0)

@@ -39,19 +39,23 @@ class Restore {
  private:
   using Shared = std::shared_ptr<const Directory>;
 
+  void choose_records(const std::vector<const Item*>& items);
   Result<Shared> open_parent(const Item& item);
   Result<Directory> open_existing(const Gfid& gfid, const std::string& path);
   Result<Directory> make_directory(const Item& removal);
   Result<Void> add_directory(const Item& removal);
   Result<Void> move_file(const Item& item);
   Result<Void> make_link(const Item& item);
-  Result<Void> set_attributes(const Item& removal);
+  Result<Void> finish_directory(const Item& removal);
+  static Result<Void> set_attributes(const Directory& directory, const Item& removal);
   void report(const Item& item, const Result<Void>& outcome);
 
   const Directory& mount_;
   const Contents& contents_;
   const Plan plan_;
   std::map<Gfid, Shared> open_;
+  /// The record from which the mount creates a directory, by path: the newest one.
+  std::map<std::string, const Item*> records_;
   /// The directories that still need their attributes, by path.
   std::map<std::string, const Item*> unfinished_;
   std::map<const Item*, bool> has_succeeded_;

@@ -42,6 +42,14 @@ Result<Directory> Directory::open(const std::string& path) {
   return Directory(fd);
 }
 
+Result<Directory> Directory::open_or_create(const std::string& path) {
+  std::error_code error;
+  std::filesystem::create_directories(path, error);
+  if (!error) return open(path);
+  return fail(static_cast<Errno>(error.value()), {},
+              fmt::format("cannot create the directory {}: {}", path, error.message()));
+}
+
 Result<Directory> Directory::child(std::string_view relative_path) const {
   Directory at(::fcntl(fd_, F_DUPFD_CLOEXEC, 0));
   for (const auto part : std::views::split(relative_path, '/')) {

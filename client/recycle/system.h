@@ -23,6 +23,8 @@ std::string printable(std::string_view text);
 class Directory {
  public:
   static Result<Directory> open(const std::string& path);
+  /// Creates the directory and its parents if they are missing.
+  static Result<Directory> open_or_create(const std::string& path);
   Directory(Directory&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   Directory& operator=(Directory&& other) noexcept {
     std::swap(fd_, other.fd_);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "protocol/caller_flags.h"
@@ -15,7 +16,23 @@ namespace ashlar::recycle {
 namespace {
 
 /// A name that hashes to a subvolume which is down is replaced by another one this often.
-constexpr std::uint16_t name_attempts = 4;
+constexpr std::uint16_t name_attempts = 32;
+
+/// The hidden part of a record is encoded like the open one, and divided among numbered xattrs that
+/// only root can read.
+std::string hidden_part_xattr(std::size_t number) {
+  return fmt::format("trusted.recycle.hidden.{}", number);
+}
+
+/// Returns the size of the hidden part.
+std::size_t add_hidden_part(const FullRecord& record, Dict& xattrs) {
+  constexpr std::size_t piece_bytes = 32 << 10;
+  if (record.hidden_xattrs.empty()) return 0;
+  const std::string bytes = Record{.name = "-", .xattrs = record.hidden_xattrs}.encode();
+  for (std::size_t at = 0; at < bytes.size(); at += piece_bytes)
+    xattrs.set_bytes(DictKey(hidden_part_xattr(at / piece_bytes)), bytes.substr(at, piece_bytes));
+  return bytes.size();
+}
 
 }  // namespace
 
@@ -63,7 +80,7 @@ Result<InodePtr> Bin::make_directory(Call call, const Loc& name, std::uint32_t m
   if (!stat && stat.error() == Errno::exist) stat = find();
   if (!stat) return std::unexpected(std::move(stat).error());
   if (!stat->is_dir() || !is_bin(stat->gfid))
-    return fail(Errno::exist, owner_.name(),
+    return fail(Errno::perm, owner_.name(),
                 fmt::format("\"{}\" exists but is not part of the recycle bin; rename it as root",
                             name.name));
   TRY_VOID(set_mode(*stat, mode));
@@ -102,13 +119,14 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
 }
 
 /// A record belongs to root, so that the user can read it but not change it.
-Result<Void> Bin::make_record(const Loc& name, const std::string& bytes) {
+Result<Void> Bin::make_record(const Loc& name, const FullRecord& record) {
   constexpr std::size_t xattr_bytes_max = 2000;  // ext4 has 4 KiB for all xattrs of a file
   constexpr std::uint32_t mode = 0444;
   Call call = own_call();
   Dict xdata;
   xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
-  if (bytes.size() <= xattr_bytes_max) {
+  const std::string bytes = record.open.encode();
+  if (bytes.size() + add_hidden_part(record, xdata) <= xattr_bytes_max) {
     xdata.set_bytes(record_xattr, bytes);
     Mknod make{.loc = name, .mode = S_IFREG | mode, .xdata = std::move(xdata)};
     TRY(const Mknod::Reply made, owner_.next(call, make));
@@ -125,17 +143,43 @@ Result<Void> Bin::make_record(const Loc& name, const std::string& bytes) {
   return set_mode(made.stat, mode);
 }
 
-Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const Record& record) {
+Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const FullRecord& record) {
   for (std::uint16_t attempt = 1;; ++attempt) {
     TRY(InodePtr directory, current_directory(caller));
     Loc name = Loc::of(std::move(directory), entry.text());
     set_salt(name.name, attempt);
-    const Result<Void> made = make_record(name, record.encode());
+    const Result<Void> made = make_record(name, record);
     if (made) return name;
     if (is_missing(made.error())) forget(caller);
     if (attempt == name_attempts || !(is_missing(made.error()) || made.error() == Errno::notconn))
       return std::unexpected(made.error());
   }
+}
+
+Result<FullRecord> Bin::read_record(const Iatt& file) {
+  constexpr std::uint32_t read_bytes = 128 << 10;
+  Call call = own_call();
+  const Loc loc = Loc::of(owner_.inodes().intern(file));
+  Getxattr list{.loc = loc};
+  TRY(const Getxattr::Reply xattrs, owner_.next(call, list));
+  std::string open_part(xattrs.dict.get_bytes(record_xattr).value_or(""));
+  if (open_part.empty()) {
+    Open open{.loc = loc, .flags = O_RDONLY};
+    TRY(const Open::Reply opened, owner_.next(call, open));
+    for (std::size_t got = read_bytes; got == read_bytes;) {
+      Read read{.fd = opened.fd, .offset = open_part.size(), .size = read_bytes};
+      TRY(const Read::Reply piece, owner_.next(call, read));
+      open_part += piece.data.to_string();
+      got = piece.data.size();
+    }
+  }
+  std::string hidden_part;
+  for (std::size_t i = 0; const auto piece = xattrs.dict.get_bytes(hidden_part_xattr(i)); ++i)
+    hidden_part += *piece;
+  std::optional<Record> open = Record::decode(open_part);
+  std::optional<Record> hidden = hidden_part.empty() ? Record{} : Record::decode(hidden_part);
+  if (!open || !hidden) return fail(Errno::inval, owner_.name(), "the record is damaged");
+  return FullRecord{.open = *std::move(open), .hidden_xattrs = std::move(hidden->xattrs)};
 }
 
 Result<Void> Bin::remove(const Loc& name, Dict xdata) {

@@ -17,6 +17,11 @@ inline bool is_missing(const Error& error) {
   return error == Errno::noent || error == Errno::stale;
 }
 
+struct FullRecord {
+  Record open;         ///< The user can read this part.
+  Dict hidden_xattrs;  ///< Those of a directory that the user may be unable to read.
+};
+
 /// Sends its requests to the child of `owner`, exempt from permissions and from the bricks'
 /// reserve. All functions but forget() may suspend.
 class Bin {
@@ -25,7 +30,7 @@ class Bin {
   Bin(Xlator& owner, std::int32_t pid) : owner_(owner), pid_(pid) {}
 
   /// Returns the user's directory, which is created if necessary.
-  /// errors  exist: something else has the name of the bin · those of the child
+  /// errors  perm: something else has the name of the bin · those of the child
   Result<InodePtr> user_directory(std::uint32_t uid, std::uint32_t gid);
   /// Returns the directory for what this client deletes for the caller in this hour.
   /// cost  0; once an hour 2 lookups and a mkdir
@@ -35,7 +40,9 @@ class Bin {
 
   /// Adds a record to the caller's current directory, and returns its name.
   /// cost  1 round trip; 2 for a record that is too long for an xattr
-  Result<Loc> add_record(const Call& caller, const Entry& entry, const Record& record);
+  Result<Loc> add_record(const Call& caller, const Entry& entry, const FullRecord& record);
+  /// errors  inval: the record is damaged
+  Result<FullRecord> read_record(const Iatt& file);
   /// Removes a name from the bin.
   Result<Void> remove(const Loc& name, Dict xdata = {});
 
@@ -47,7 +54,7 @@ class Bin {
     InodePtr directory;
   };
   Result<InodePtr> make_directory(Call call, const Loc& name, std::uint32_t mode);
-  Result<Void> make_record(const Loc& name, const std::string& bytes);
+  Result<Void> make_record(const Loc& name, const FullRecord& record);
   Result<Void> set_mode(const Iatt& stat, std::uint32_t mode);
 
   Xlator& owner_;

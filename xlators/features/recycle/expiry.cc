@@ -1,4 +1,4 @@
-// Finds and removes the oldest entries of the recycle bin.
+// Lists the entries of the recycle bin, and removes those whose days have passed.
 #include "expiry.h"
 
 #include <algorithm>
@@ -6,18 +6,13 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <tuple>
 #include <utility>
-
-#include "core/graph.h"
-#include "protocol/quota_keys.h"
 
 namespace ashlar::recycle {
 namespace {
 
 constexpr Nanos space_interval = std::chrono::seconds(5), age_interval = std::chrono::minutes(10);
-/// Bounds the memory. Larger hours are listed several times.
-constexpr std::size_t candidates_max = 100'000;
-constexpr std::size_t parallel_removals = 16;
 
 /// The entries of a directory are older than its record. A file goes before the record of its name.
 std::uint64_t removal_order(const std::string& name) {
@@ -47,20 +42,20 @@ void Expiry::run() {
   for (Nanos pause = std::chrono::seconds(1); this_fiber::sleep_for(pause) != Wake::canceled;
        pause = space_interval) {
     const Result<Void> done = pass();
-    std::string error = done ? "" : describe(done.error());
-    if (!done && error != error_ && !this_fiber::stopping())
-      log_.warning("cannot expire entries of the recycle bin: {}; trying again", error);
+    std::string error;
+    if (!done)
+      error = describe(done.error());
+    else if (!days_)
+      error = "features.recycle-days is not set. Set it to keep the bin, or to 0 to empty it";
+    if (!error.empty() && error != error_ && !this_fiber::stopping())
+      log_.warning("the recycle bin does not expire: {}", error);
     error_ = std::move(error);
   }
 }
 
 Result<Void> Expiry::pass() {
   // Nobody has asked to empty the bin of a promoted secondary, which may lack the option.
-  if (!days_) {
-    TRY_VOID(make_room());
-    return fail(Errno::nodata, "",
-                "features.recycle-days is not set. Set it to keep the bin, or to 0 to empty it");
-  }
+  if (!days_) return make_room();
   if (*days_ == 0) return remove_bin();
   Result<Void> by_age;
   if (const Nanos now = owner_.lane().now(); now >= next_by_age_) {
@@ -81,7 +76,7 @@ Result<Void> Expiry::expire_by_age(std::uint32_t days) {
     const std::int64_t now = owner_.lane().wall_time().sec / seconds_per_hour;
     if (days_ != days) break;  // the option has changed meanwhile
     if (days != 0 && hour.number >= now - 24 * std::int64_t{days}) break;
-    Result<Void> removed = remove_entries({&hour, 1}, nullptr);
+    Result<Void> removed = remove_entries(hour);
     if (removed) removed = remove_directory(hour.directory);
     if (!removed) outcome = std::move(removed);
   }
@@ -97,68 +92,6 @@ Result<Void> Expiry::remove_bin() {
   TRY(const std::vector<Loc> directories, users());
   for (const Loc& directory : directories) TRY_VOID(remove_directory(directory));
   return remove_directory(Loc::of(owner_.inodes().root(), root_name));
-}
-
-// --- Space --------------------------------------------------------------------------------------
-
-/// Leaves out the bricks that do not answer.
-Expiry::Shortage Expiry::measure() {
-  std::vector<Xlator*> bricks;
-  for (const XlatorSpec& one : owner_.graph().spec())
-    if (one.type == "protocol/client" && !one.name.ends_with("-snapd-client"))
-      bricks.push_back(owner_.graph().find(one.name));
-  const auto answers = parallel(bricks, [&](Xlator* brick) {
-    Call call = bin_.own_call();
-    call.deadline = owner_.lane().now() + space_interval;
-    Statfs op{.loc = Loc::of(owner_.inodes().root())};
-    op.xdata.set_int(quota_keys::ignore_deem_statfs, 1);
-    return brick->fop(call, op);
-  });
-  const auto lacking = [&](std::uint64_t free, std::uint64_t total) {
-    return static_cast<std::int64_t>(static_cast<double>(total) * min_free_percent_ / 100 -
-                                     static_cast<double>(free));
-  };
-  Shortage most;
-  for (const auto& answer : answers) {
-    if (!answer) continue;
-    const Statvfs& disk = answer->statfs;
-    most.bytes =
-        std::max(most.bytes, lacking(disk.bavail * disk.frsize, disk.blocks * disk.frsize));
-    most.inodes = std::max(most.inodes, lacking(disk.ffree, disk.files));
-  }
-  return most;
-}
-
-/// Shards are removed in the background, and some file systems free space late.
-Expiry::Shortage Expiry::measure_when_settled() {
-  Shortage shortage = measure();
-  while (shortage.exists() && this_fiber::sleep_for(std::chrono::seconds(1)) != Wake::canceled) {
-    const Shortage before = std::exchange(shortage, measure());
-    if (shortage.bytes >= before.bytes && shortage.inodes >= before.inodes) break;
-  }
-  return shortage;
-}
-
-/// A round removes as much as one brick lacks. That is too little if the entries were on other
-/// bricks, but never too much.
-Result<Void> Expiry::make_room() {
-  if (!measure().exists()) return Void{};
-  Result<Void> outcome;
-  for (Shortage wanted; (wanted = measure_when_settled()).exists();) {
-    const std::uint64_t before = removed_for_space_;
-    last_shortage_s_ = owner_.lane().wall_time().sec;
-    TRY(const std::vector<Hour> all, hours());
-    for (auto first = all.begin(); first != all.end() && wanted.exists();) {
-      const auto end = std::ranges::upper_bound(all, first->number, {}, &Hour::number);
-      if (Result<Void> removed = remove_entries({first, end}, &wanted); !removed)
-        outcome = std::move(removed);
-      first = end;
-    }
-    if (removed_for_space_ == before) break;
-    log_.info("removed the {} oldest entries of the recycle bin, because a brick is short of space",
-              removed_for_space_ - before);
-  }
-  return outcome;
 }
 
 // --- Listing ------------------------------------------------------------------------------------
@@ -225,56 +158,51 @@ Result<std::vector<Expiry::Hour>> Expiry::hours() {
   return all;
 }
 
-Result<std::vector<Expiry::Candidate>> Expiry::oldest_entries(std::span<const Hour> hours) {
-  std::vector<Candidate> oldest;
-  const auto trim = [&] {
-    std::ranges::stable_sort(oldest, {}, &Candidate::order);
-    oldest.resize(std::min(oldest.size(), candidates_max));
+Result<Void> Expiry::visit_oldest_first(std::span<const Hour> hours, const Visit& visit) {
+  struct Candidate {
+    std::uint64_t order = 0;
+    Loc name;
   };
-  for (const Hour& hour : hours)
-    TRY_VOID(list(hour.directory.inode, [&](const DirEntry& entry) {
-      oldest.push_back({.order = removal_order(entry.name),
-                        .name = Loc::of(hour.directory.inode, entry.name),
-                        .stat = entry.stat});
-      if (oldest.size() == 2 * candidates_max) trim();
-    }));
-  trim();
-  return oldest;
+  const auto position = [](const Candidate& one) { return std::tie(one.order, one.name.name); };
+  for (Candidate last;;) {
+    std::vector<Candidate> oldest;
+    const auto trim = [&] {
+      std::ranges::sort(oldest, {}, position);
+      oldest.resize(std::min(oldest.size(), candidates_max));
+    };
+    for (const Hour& hour : hours)
+      TRY_VOID(list(hour.directory.inode, [&](const DirEntry& entry) {
+        Candidate one{removal_order(entry.name), Loc::of(hour.directory.inode, entry.name)};
+        if (position(last) < position(one)) oldest.push_back(std::move(one));
+        if (oldest.size() == 2 * candidates_max) trim();
+      }));
+    trim();
+    for (auto next = oldest.begin(); next != oldest.end();) {
+      if (this_fiber::stopping()) return fail(Errno::canceled);
+      std::vector<Loc> batch;
+      for (; next != oldest.end() && batch.size() < batch_size; ++next) batch.push_back(next->name);
+      TRY(const bool wants_more, visit(batch));
+      if (!wants_more) return Void{};
+    }
+    if (oldest.size() < candidates_max) return Void{};
+    last = oldest.back();
+  }
 }
 
 // --- Removing -----------------------------------------------------------------------------------
 
-/// Removes the oldest entries first. An entry that cannot be removed does not stop the others.
-/// wanted  is reduced by what the entries occupied, until nothing is left; null removes all entries
-Result<Void> Expiry::remove_entries(std::span<const Hour> hours, Shortage* wanted) {
-  const auto is_done = [&] { return this_fiber::stopping() || (wanted && !wanted->exists()); };
+/// An entry that cannot be removed does not stop the others.
+Result<Void> Expiry::remove_entries(const Hour& hour) {
   Result<Void> outcome;
-  for (bool has_more = true; has_more && outcome && !is_done();) {
-    TRY(std::vector<Candidate> entries, oldest_entries(hours));
-    has_more = entries.size() == candidates_max;
-    for (auto entry = entries.begin(); entry != entries.end() && !is_done();) {
-      std::vector<Loc> names;
-      for (; entry != entries.end() && names.size() < parallel_removals && !is_done(); ++entry) {
-        names.push_back(entry->name);
-        if (!wanted) continue;
-        // Disperse and stripe list names without attributes. After a failure the entry counts as
-        // empty.
-        if (!entry->stat.is_valid()) {
-          Call call = bin_.own_call();
-          Lookup look{.loc = entry->name};
-          if (const auto found = owner_.next(call, look)) entry->stat = found->stat;
-        }
-        wanted->bytes -= static_cast<std::int64_t>(entry->stat.blocks * 512);
-        --wanted->inodes;
-      }
-      for (auto& removed : parallel(names, [&](const Loc& name) { return bin_.remove(name); })) {
-        if (removed)
-          ++(wanted ? removed_for_space_ : removed_by_age_);
-        else
-          outcome = std::move(removed);
-      }
+  TRY_VOID(visit_oldest_first({&hour, 1}, [&](std::span<const Loc> names) -> Result<bool> {
+    for (auto& removed : parallel(names, [&](const Loc& name) { return bin_.remove(name); })) {
+      if (removed)
+        ++removed_by_age_;
+      else
+        outcome = std::move(removed);
     }
-  }
+    return true;
+  }));
   return outcome;
 }
 

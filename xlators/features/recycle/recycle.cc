@@ -1,11 +1,13 @@
 // features/recycle: keeps what users delete in a recycle bin.
 //
 // Place     client graph, directly above shard or distribute; one child.
-// Promise   an unlink or rmdir has the outcome that it would have without the bin. If it succeeds,
-//           the file or a record is in the caller's bin, or else the failure is logged and counted.
+// Promise   if an unlink or rmdir succeeds, the file or a record is in the caller's bin. If it
+//           cannot be kept there, it fails. Only on a full brick does it succeed without being
+//           kept, which is logged and counted.
 // Skips     internal callers, names within the bin, excluded names, and empty files that have not
 //           been closed since their creation.
 // Cost      unlink: none; 2 more round trips for a hard link, 1 for a long name. rmdir: 2 more.
+//           With several subvolumes, 1 more for the first deletion in a directory.
 // source    docs/internals/recycle-bin.md
 #include "protocol/recycle.h"
 
@@ -13,6 +15,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -23,10 +26,14 @@
 
 #include "bin.h"
 #include "core/xlator.h"
+#include "directories.h"
 #include "expiry.h"
 #include "original_mtime.h"
+#include "paths.h"
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
+#include "protocol/recycle/restore.h"
+#include "subvolumes.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -63,6 +70,11 @@ class Recycle final : public Xlator {
   Result<Unlink::Reply> fop(Call& call, Unlink& op) override;
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
+  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
+  Result<Setattr::Reply> fop(Call& call, Setattr& op) override { return set_attributes(call, op); }
+  Result<Fsetattr::Reply> fop(Call& call, Fsetattr& op) override {
+    return set_attributes(call, op);
+  }
   Result<Readdir::Reply> fop(Call& call, Readdir& op) override { return list(call, op); }
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override { return list(call, op); }
   Result<Create::Reply> fop(Call& call, Create& op) override {
@@ -80,6 +92,8 @@ class Recycle final : public Xlator {
   }
 
   Result<Void> init() override {
+    if (children().size() != 1) return raise(Errno::inval, "name exactly one subvolume");
+    subvolumes_ = subvolumes_below(*this);
     if (options_.expires) nursery_.spawn([this] { expiry_.run(); });
     return Void{};
   }
@@ -91,6 +105,7 @@ class Recycle final : public Xlator {
   void dump(StateDump& out) const override {
     out.section("xlator.features.recycle." + name());
     out.value("kept", kept_);
+    out.value("refused", refused_);
     out.value("failed", failed_);
   }
 
@@ -99,24 +114,32 @@ class Recycle final : public Xlator {
   bool keeps(const Call& call, const Loc& loc) const;
   bool is_excluded(const std::string& name) const;
   Entry new_entry(Entry::Kind kind, const Loc& loc);
+  bool is_lack_of_space(const Error& error);
   template <class F>
-  Result<ParentReply> remove_unkept(Call& call, F& op, const Error& why);
+  Result<ParentReply> cannot_keep(Call& call, F& op, const Error& why);
   Result<Unlink::Reply> keep_file(Call& call, Unlink& op, const Entry& entry);
   Result<Unlink::Reply> link_and_unlink(Call& call, Unlink& op, const Entry& entry);
+  Result<Loc> link_into_bin(Call& call, const Loc& from, const Entry& entry, const Iatt& file);
+  Result<Unlink::Reply> record_and_unlink(Call& call, Unlink& op, Entry entry, const Iatt& file);
   void finish_file(const Call& call, Entry entry, const Loc& kept, const Iatt& file);
   void discard(const Loc& name, Dict xdata = {});
   void discard_link(const Loc& name);
   template <class Remove>
   Result<ParentReply> with_mtime(const Call& call, Inode& parent, Remove remove);
   template <class F>
+  Result<PrePostReply> set_attributes(Call& call, F& op);
+  template <class F>
   Result<Readdir::Reply> list(Call& call, F& op);
+  bool is_listed_bin(const DirEntry& entry);
 
   Options options_;
   std::vector<std::string> patterns_;
   Bin bin_{*this, pids::trash};
+  Directories directories_{*this, bin_, log_};
   Expiry expiry_{*this, log_};
+  std::vector<Subvolume> subvolumes_;
   Mutex dropping_links_;
-  std::uint64_t last_time_ns_ = 0, kept_ = 0, failed_ = 0;
+  std::uint64_t last_time_ns_ = 0, kept_ = 0, refused_ = 0, failed_ = 0;
 };
 
 void Recycle::apply(Options options) {
@@ -146,11 +169,40 @@ Entry Recycle::new_entry(Entry::Kind kind, const Loc& loc) {
   return {.time_ns = last_time_ns_, .kind = kind, .parent = loc.pargfid(), .name = loc.name};
 }
 
+/// A full brick has other symptoms too: it lacks the bin's directory, or differs from its peers.
+bool Recycle::is_lack_of_space(const Error& error) {
+  constexpr double full_percent = 1;
+  if (error == Errno::nospc || error == Errno::dquot) return true;
+  if (!is_missing(error) && error != Errno::io) return false;
+  for (const Subvolume& subvolume : subvolumes_)
+    for (const Resource resource : {Resource::bytes, Resource::inodes})
+      for (const Room& room : subvolume.measure(bin_.own_call(), resource))
+        if (room.lack_of(full_percent) > 0) return true;
+  return false;
+}
+
+/// Ends a deletion whose object could not be put into the bin. It fails, unless the cause is a lack
+/// of space, which only deletions can end.
 template <class F>
-Result<ParentReply> Recycle::remove_unkept(Call& call, F& op, const Error& why) {
+Result<ParentReply> Recycle::cannot_keep(Call& call, F& op, const Error& why) {
+  const auto is_logged = [](std::uint64_t count) {
+    return std::has_single_bit(count) || count % 1024 == 0;
+  };
   const Loc loc = op.loc;
+  // The caller would get these errors without the bin too.
+  if (why == Errno::acces || why == Errno::rofs || (why == Errno::perm && why.origin != name()))
+    return std::unexpected(why);
+  if (!is_lack_of_space(why)) {
+    if (is_logged(++refused_))
+      log_.warning(
+          "{} was not deleted, because the recycle bin cannot keep it: {}; {} such "
+          "refusals so far",
+          describe(loc), describe(why), refused_);
+    // These errors concern a name in the bin. The caller would apply them to its own.
+    return raise(is_missing(why) || why == Errno::exist ? Errno::io : why.code, why.detail);
+  }
   TRY(ParentReply reply, next(call, op));
-  if (std::has_single_bit(++failed_) || failed_ % 1024 == 0)
+  if (is_logged(++failed_))
     log_.warning("{} was deleted but not kept in the recycle bin: {}; {} such deletions so far",
                  describe(loc), describe(why), failed_);
   return reply;
@@ -169,9 +221,30 @@ Result<ParentReply> Recycle::with_mtime(const Call& call, Inode& parent, Remove 
   if (!parent.is_dir()) return remove();
   auto& mtime = parent.slots().get_or_make<OriginalMtime>(index());
   mtime.ignore(call.time);
+  const bool has_copies = subvolumes_.size() > 1;
+  if (has_copies) {
+    const std::lock_guard lock(mtime.reading_copies);
+    if (lane().now() >= mtime.series_end) {
+      Call own = bin_.own_call();
+      Stat ask{.loc = Loc::of(InodePtr(&parent))};
+      // After an error, the replies to the deletions still show the mtimes of some copies.
+      if (const Result<Stat::Reply> whole = next(own, ask)) mtime.observe(whole->stat);
+    }
+    mtime.series_end = lane().now() + std::chrono::seconds(1);
+  }
   TRY(ParentReply reply, remove());
-  mtime.observe(reply.preparent);
+  has_copies ? mtime.observe_copy(reply.preparent) : mtime.observe(reply.preparent);
   mtime.ignore(reply.postparent.mtime);
+  return reply;
+}
+
+/// An application may set the mtime of a directory to an earlier time between two deletions.
+template <class F>
+Result<PrePostReply> Recycle::set_attributes(Call& call, F& op) {
+  const InodePtr inode(target_inode(op));
+  Result<PrePostReply> reply = next(call, op);
+  if (inode && inode->is_dir())
+    if (auto* mtime = inode->slots().get<OriginalMtime>(index())) mtime->series_end = Nanos(0);
   return reply;
 }
 
@@ -186,8 +259,8 @@ Result<Unlink::Reply> Recycle::fop(Call& call, Unlink& op) {
     if (entry.name.size() <= Entry::name_bytes_max) return keep_file(call, op, entry);
     Entry name = entry;
     name.kind = Entry::Kind::name;
-    const Result<Loc> record = bin_.add_record(call, name, {.name = name.name});
-    if (!record) return remove_unkept(call, op, record.error());
+    const Result<Loc> record = bin_.add_record(call, name, {.open = {.name = name.name}});
+    if (!record) return cannot_keep(call, op, record.error());
     Result<Unlink::Reply> reply = keep_file(call, op, entry);
     if (!reply && !is_uncertain(reply.error())) discard(*record);
     return reply;
@@ -196,7 +269,7 @@ Result<Unlink::Reply> Recycle::fop(Call& call, Unlink& op) {
 
 Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& entry) {
   const Result<InodePtr> directory = bin_.current_directory(call);
-  if (!directory) return remove_unkept(call, op, directory.error());
+  if (!directory) return cannot_keep(call, op, directory.error());
   Loc kept = Loc::of(*directory, entry.text());
   Rename move{.from = op.loc, .to = kept, .xdata = op.xdata};
   move.xdata.set_int(keep_key, 1);
@@ -208,36 +281,58 @@ Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& en
   return Unlink::Reply{.preparent = moved->preoldparent, .postparent = moved->postoldparent};
 }
 
-/// For a file that one brick cannot rename alone. It also finds the error of an unlink that fails.
-/// The link is checked like a rename, so nobody gets a link to a file that they may not delete.
-Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Entry& entry) {
-  Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
-  const Result<Lookup::Reply> found = next(call, look);
-  if (!found && is_missing(found.error())) return std::unexpected(found.error());
-  if (!found) return remove_unkept(call, op, found.error());
-  const Iatt& file = found->stat;
-  if (file.is_dir() || op.xdata.get_gfid(delegation::expected_key).value_or(file.gfid) != file.gfid)
-    return remove_unkept(call, op, Error(Errno::stale));
-  Loc kept;
-  const auto link = [&]() -> Result<Link::Reply> {
-    TRY(InodePtr directory, bin_.current_directory(call));
-    kept = Loc::of(std::move(directory), entry.text(), inodes().intern(file));
-    Link add{.from = Loc::of(kept.inode), .to = kept};
-    add.xdata.set_int(keep_key, 1);
-    add.xdata.set_gfid(rename_keys::old_parent, op.loc.pargfid());
-    add.xdata.set_text(keys::internal_fop, "yes");  // may use the brick's reserve
-    return next(call, add);
-  };
-  Result<Link::Reply> linked = link();
-  if (!linked && is_missing(linked.error())) {
+/// Returns the name in the bin. The link is checked like a rename, so nobody gets a link to a file
+/// that they may not delete.
+Result<Loc> Recycle::link_into_bin(Call& call, const Loc& from, const Entry& entry,
+                                   const Iatt& file) {
+  TRY(InodePtr directory, bin_.current_directory(call));
+  Loc kept = Loc::of(std::move(directory), entry.text(), inodes().intern(file));
+  Link add{.from = Loc::of(kept.inode), .to = kept};
+  add.xdata.set_int(keep_key, 1);
+  add.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
+  add.xdata.set_text(keys::internal_fop, "yes");  // may use the brick's reserve
+  const Result<Link::Reply> linked = next(call, add);
+  // The directory has expired, or does not suit the subvolumes that are up now.
+  if (!linked && (is_missing(linked.error()) || linked.error() == Errno::notconn))
     bin_.forget(call);
-    linked = link();
-  }
-  if (!linked) return remove_unkept(call, op, linked.error());
+  if (!linked) return std::unexpected(linked.error());
   if (const auto salted = linked->xdata.get_bytes(name_key)) kept.name = *salted;
+  return kept;
+}
+
+/// For a file that one brick cannot rename alone. It also finds the error of an unlink that fails.
+Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Entry& entry) {
+  constexpr int attempts_max = 4;
+  for (int attempt = 1;; ++attempt) {
+    Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
+    TRY(const Lookup::Reply found, next(call, look));
+    const Iatt& file = found.stat;
+    if (file.is_dir()) return raise(Errno::isdir);
+    if (op.xdata.get_gfid(delegation::expected_key).value_or(file.gfid) != file.gfid)
+      return raise(Errno::stale, "the name leads to another file");
+    const Result<Loc> kept = link_into_bin(call, op.loc, entry, file);
+    // The file may have been replaced or removed since the lookup.
+    if (!kept && is_missing(kept.error()) && attempt < attempts_max) continue;
+    if (!kept && kept.error() == Errno::mlink && file.nlink > 1)
+      return record_and_unlink(call, op, entry, file);
+    if (!kept) return cannot_keep(call, op, kept.error());
+    Result<Unlink::Reply> reply = next(call, op);
+    if (reply) finish_file(call, entry, *kept, file);
+    if (!reply && !is_uncertain(reply.error())) discard_link(*kept);
+    return reply;
+  }
+}
+
+/// For a file that has as many names as it can have.
+Result<Unlink::Reply> Recycle::record_and_unlink(Call& call, Unlink& op, Entry entry,
+                                                 const Iatt& file) {
+  entry.kind = Entry::Kind::link;
+  const Result<Loc> record =
+      bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}});
+  if (!record) return cannot_keep(call, op, record.error());
   Result<Unlink::Reply> reply = next(call, op);
-  if (reply) finish_file(call, entry, kept, file);
-  if (!reply && !is_uncertain(reply.error())) discard_link(kept);
+  if (reply) ++kept_;
+  if (!reply && !is_uncertain(reply.error())) discard(*record);
   return reply;
 }
 
@@ -253,7 +348,8 @@ void Recycle::finish_file(const Call& call, Entry entry, const Loc& kept, const 
   if (file.nlink <= 1) return;
   entry.kind = Entry::Kind::link;
   // Without the record, the link stays.
-  if (bin_.add_record(call, entry, {.name = entry.name, .stat = file})) discard_link(kept);
+  if (bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}}))
+    discard_link(kept);
 }
 
 /// Keeps the name if the file's other names have been deleted meanwhile.
@@ -269,23 +365,36 @@ void Recycle::discard_link(const Loc& name) {
 /// The record comes first, because without it the files that were in the directory have no path.
 Result<Rmdir::Reply> Recycle::fop(Call& call, Rmdir& op) {
   if (!keeps(call, op.loc)) return next(call, op);
-  Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
-  look.xdata.set_int(delegation::xattrs_key, 1);
-  const Result<Lookup::Reply> found = next(call, look);
-  if (!found) return remove_unkept(call, op, found.error());
-  if (!found->stat.is_dir()) return remove_unkept(call, op, Error(Errno::notdir));
-  const InodePtr directory = inodes().intern(found->stat), parent = op.loc.parent;
-  Record record{.name = op.loc.name, .stat = found->stat};
-  if (auto* mtime = directory->slots().get<OriginalMtime>(index()))
-    record.stat.mtime = mtime->get(found->stat);
-  for (const auto& [key, value] : found->xdata)
-    if (delegation::is_cached_xattr(key.text())) record.xattrs.set(key, value);
+  TRY(FullRecord record, directories_.describe_removal(call, op.loc));
+  Iatt& stat = record.open.stat;
+  const InodePtr directory = inodes().intern(stat), parent = op.loc.parent;
+  if (auto* mtime = directory->slots().get<OriginalMtime>(index())) stat.mtime = mtime->get(stat);
   const Result<Loc> kept = bin_.add_record(call, new_entry(Entry::Kind::directory, op.loc), record);
-  if (!kept) return remove_unkept(call, op, kept.error());
+  if (!kept) return cannot_keep(call, op, kept.error());
   Result<Rmdir::Reply> reply = with_mtime(call, *parent, [&] { return next(call, op); });
   if (reply) ++kept_;
   if (!reply && !is_uncertain(reply.error())) discard(*kept);
   return reply;
+}
+
+Result<Setxattr::Reply> Recycle::fop(Call& call, Setxattr& op) {
+  const auto to_make = op.dict.get_bytes(make_directory_xattr);
+  const auto to_finish = op.dict.get_bytes(finish_directory_xattr);
+  if (!to_make && !to_finish) return next(call, op);
+  if (!op.loc.inode) return raise(Errno::inval);
+  if (to_make) TRY_VOID(directories_.make(call, op.loc.inode, *to_make));
+  if (to_finish) TRY_VOID(directories_.finish(call, op.loc.inode, *to_finish));
+  return Setxattr::Reply{};
+}
+
+/// A user's object can have the name of the bin if it is older than the reservation of that name.
+bool Recycle::is_listed_bin(const DirEntry& entry) {
+  if (entry.name != root_name) return false;
+  if (entry.stat.is_valid()) return is_bin(entry.stat.gfid);
+  Call own = bin_.own_call();
+  Lookup look{.loc = Loc::of(inodes().root(), root_name)};
+  const Result<Lookup::Reply> found = next(own, look);
+  return !found || is_bin(found->stat.gfid);
 }
 
 /// Hides the bin. If it was the only entry of a page, reads on, because an empty page is the end.
@@ -298,7 +407,7 @@ Result<Readdir::Reply> Recycle::list(Call& call, F& op) {
     TRY(Readdir::Reply reply, next(call, page));
     if (reply.entries.empty()) return reply;
     offset = reply.entries.back().d_off;
-    std::erase_if(reply.entries, [](const DirEntry& entry) { return entry.name == root_name; });
+    std::erase_if(reply.entries, [&](const DirEntry& entry) { return is_listed_bin(entry); });
     if (!reply.entries.empty() || reply.at_end) return reply;
   }
 }
@@ -307,18 +416,9 @@ Result<Getxattr::Reply> Recycle::fop(Call& call, Getxattr& op) {
   if (!op.name_.starts_with(path_xattr_prefix)) return next(call, op);
   const std::optional<Gfid> gfid = Gfid::parse(op.name_.substr(path_xattr_prefix.size()));
   if (!gfid || gfid->is_null()) return raise(Errno::inval);
-  const auto paths = [&]() -> Result<std::string> {
-    Call own = bin_.own_call();
-    Lookup look{.loc = Loc::of(inodes().intern(*gfid))};
-    TRY(const Lookup::Reply found, next(own, look));
-    Getxattr ask{.loc = Loc::of(inodes().intern(found.stat)), .name_ = "glusterfs.gfidtopath"};
-    TRY(const Getxattr::Reply reply, next(own, ask));
-    return std::string(reply.dict.get_text("glusterfs.gfidtopath").value_or(""));
-  }();
-  if (!paths && !is_missing(paths.error()) && paths.error() != Errno::nodata)
-    return std::unexpected(paths.error());
+  TRY(std::string path, searchable_path(*this, bin_.own_call(), call, *gfid));
   Getxattr::Reply reply;
-  reply.dict.set_bytes(DictKey(op.name_), paths.value_or(""));
+  reply.dict.set_bytes(DictKey(op.name_), std::move(path));
   return reply;
 }
 
