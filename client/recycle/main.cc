@@ -253,10 +253,10 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
                      .top = place.top,
                      .is_for_other_user = request.uid != ::geteuid()};
   if (!request.to.empty()) {
-    TRY(plan.elsewhere, Directory::open(request.to));
     const Result<Place> target = locate(request.to);
     if (!target || target->mount_path != place.mount_path)
       return fail(Errno::xdev, {}, "--to must name a directory on the same mount");
+    TRY(plan.elsewhere, Directory::open_or_create(request.to));
   }
   const Restore::Counts counts = Restore(place.mount, contents, std::move(plan))
                                      .run(request.has_since ? items : runs_of(items).back());
