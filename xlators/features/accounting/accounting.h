@@ -74,6 +74,10 @@ class Accounting final : public EveryFopXlator<Accounting> {
   Result<Void> check(const Call& call, const Dict& xdata, const Charge& before,
                      const Charge& after);
 
+  // kept_files.cc
+  Result<Void> check_kept_file(const Call& call, const Dict& xdata, const InodePtr& inode,
+                               Charge before, Charge after);
+
   // names.cc
   template <MakesObject F>
   Result<typename F::Reply> track(Call& call, F& op);

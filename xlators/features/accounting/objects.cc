@@ -111,8 +111,9 @@ Result<typename F::Reply> Accounting::track(Call& call, F& op) {
   else
     inode = op.loc.inode ? op.loc.inode : find_named(op.loc);
   if (!inode) return next(call, op);  // the child rejects it
-  Change change(tracker(), std::move(inode));
+  Change change(tracker(), inode);
   const Charge grown = grown_by(op, change.charge());
+  TRY_VOID(check_kept_file(call, op.xdata, inode, change.charge(), grown));
   if (grown.usage().bytes > change.charge().usage().bytes) {
     TRY_VOID(check(call, op.xdata, change.charge(), grown));
     change.expect(grown);
