@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/services/brick_directory.h"
@@ -71,7 +72,8 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
     return Json{{"is_marked", offload([&] { return has_volume_id(first.path); })},
                 {"is_on_root", offload([&] { return is_on_root_file_system(first.path); })}};
   if (remote_op.action == brick_action::has_shards)
-    return Json{{"has_shards", offload([&] { return has_shards(remote_op.bricks); })}};
+    return Json{{"has_shards", offload([&] { return has_shards(remote_op.bricks); })},
+                {"taken_names", offload([&] { return taken_names(remote_op.bricks); })}};
   if (remote_op.action == brick_action::check) {
     TRY_VOID(services.bricks.check_start_local(volume, remote_op.force));
   } else if (remote_op.action == brick_action::start) {

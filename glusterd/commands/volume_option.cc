@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "glusterd/commands/checks/option_rules.h"
+#include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/commands/shared_storage.h"
 #include "glusterd/commands/spares/safety.h"
@@ -59,6 +60,7 @@ Outcome<Change> change_options(Services& services, const Command& command, const
         !is_enabled(after, "storage.gfid2path"))
       return refuse(
           "quota needs storage.gfid2path to find a file's directory; disable quota first");
+    TRY_VOID(check_taken_names(services, before, after));
     if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
   }
   services.hooks.before(event, hook_arguments);

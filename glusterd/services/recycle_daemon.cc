@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <sys/xattr.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -13,11 +14,6 @@
 
 namespace ashlar::glusterd {
 namespace {
-
-bool keeps_deletions(const Volume& volume) {
-  const auto days = volume.options.find("features.recycle-days");
-  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
-}
 
 /// Whether this local brick has a recycle bin. Suspends.
 bool has_recycle_bin(const Brick& brick) {
@@ -30,6 +26,11 @@ bool has_recycle_bin(const Brick& brick) {
 }
 
 }  // namespace
+
+bool keeps_deletions(const Volume& volume) {
+  const auto days = volume.options.find("features.recycle-days");
+  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
+}
 
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
   const auto names = [&settings](const std::string& volume) -> ServiceNames {
@@ -48,6 +49,9 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
   const auto is_wanted = [&bricks](const Volume& volume) {
     // The bin of a geo-replication secondary follows that of its primary.
     if (is_enabled(volume, "features.read-only")) return false;
+    // A brick that was down may lack the bin, so each node with a part of it helps to empty it.
+    if (volume.options.contains("features.recycle-days") && !keeps_deletions(volume))
+      return std::ranges::any_of(bricks.local_bricks(volume), has_recycle_bin);
     const std::vector<Brick> reachable = bricks.reachable_bricks(volume);
     return !reachable.empty() && bricks.is_local(reachable.front()) &&
            (keeps_deletions(volume) || has_recycle_bin(reachable.front()));

@@ -6,8 +6,11 @@
 
 namespace ashlar::glusterd {
 
-/// It runs on the node of the first reachable brick, while the bin is on or still exists. The
-/// arguments must outlive the result.
+/// Whether the recycle bin is on.
+bool keeps_deletions(const Volume& volume);
+
+/// It runs on the node of the first reachable brick, while the bin is on or still exists. A bin
+/// that is to be emptied has a daemon on each of its nodes. The arguments must outlive the result.
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks);
 
 }  // namespace ashlar::glusterd
