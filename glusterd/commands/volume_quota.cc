@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/volume_options.h"
 
@@ -140,9 +141,11 @@ Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fi
   return commit_limits(services, record.volume, {limit});
 }
 
-/// Also drops the limits of removed directories, which is safe once all bricks have answered.
+/// Also drops the limits of removed directories, which is safe once all bricks have answered. With
+/// the recycle bin on, the directories may come back.
 Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record) {
   TRY_VOID(services.quotas.recount(record.volume));
+  if (keeps_deletions(record.volume)) return Void{};
   TRY(const auto targets, limited_targets(services, record.volume, record.quota_limits));
   std::vector<QuotaLimit> removed;
   for (std::size_t i = 0; i < targets.size(); ++i)
@@ -209,6 +212,7 @@ Outcome<std::vector<QuotaTarget>> listed_targets(Services& services, const Volum
 Outcome<Json> list_quota(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const bool is_objects, fields.boolean("objects"));
+  TRY_VOID(services.quotas.follow_restores(name));
   TRY(const VolumeRecord record, services.quotas.record_of(name));
   TRY(const auto targets, listed_targets(services, record, fields, is_objects));
   quota::UsageTable accounts;

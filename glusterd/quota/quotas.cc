@@ -117,6 +117,13 @@ Outcome<Survey> Quotas::collect(const std::string& volume, quota::UsageTable acc
   TRY(VolumeRecord record, record_of(volume));
   Survey survey{
       .volume = std::move(record.volume), .limits = std::move(record.quota_limits), .bricks = {}};
+  TRY(survey, ask_for_usage(std::move(survey), accounts, caller));
+  if (!move_to_successors(survey, caller)) return survey;
+  return ask_for_usage({.volume = survey.volume, .limits = survey.limits, .bricks = {}},
+                       std::move(accounts), caller);
+}
+
+Outcome<Survey> Quotas::ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller) {
   for (const QuotaLimit& limit : survey.limits) accounts[account_of(limit)] = {};
   Json question = {{field(quota_keys::request), "report"},
                    {field(quota_keys::accounts), quota::encode(accounts)}};

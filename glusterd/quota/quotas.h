@@ -39,6 +39,9 @@ class Quotas {
   }
   /// Sends every brick the limits and the usage on the other bricks.
   Outcome<Void> exchange(const std::string& volume);
+  /// Moves the limits of directories that have been restored from the recycle bin, without waiting
+  /// for the next exchange.
+  Outcome<Void> follow_restores(const std::string& volume);
   /// Starts a count on every brick.
   /// errors  also if some brick does not answer
   Outcome<Void> recount(const Volume& volume);
@@ -58,6 +61,9 @@ class Quotas {
   bool is_supervised(const Volume& volume) const;
   void run_due_exchange(const std::string& volume);
   Outcome<Survey> collect(const std::string& volume, quota::UsageTable accounts, Caller caller);
+  Outcome<Survey> ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller);
+  std::vector<QuotaLimit> moves_to_successors(const Survey& survey, Caller caller);
+  bool move_to_successors(Survey& survey, Caller caller);
   void distribute(const Survey& survey, Caller caller);
   Outcome<std::vector<QuotaLimit>> read_classic_limits(const Volume& volume);
   /// `question(i)` is the request for brick i, or null if there is none.

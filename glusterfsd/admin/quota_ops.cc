@@ -4,15 +4,20 @@
 
 #include <endian.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <sstream>
 #include <string>
+#include <vector>
 
 #include "glusterfsd/admin/brick_files.h"
 #include "protocol/quota_keys.h"
+#include "protocol/recycle/restore.h"
 
 namespace ashlar {
 namespace {
@@ -63,11 +68,42 @@ Result<Json> read_limit_xattrs(Graph& graph, const Json& question) {
   return found;
 }
 
+/// Finds the directories that have the lineage of one in the question, and maps their gfids to the
+/// gfid in the question. All their handles are in one directory of the brick.
+Result<Json> find_lineages(Graph& graph, const Json& question) {
+  const auto storage = std::ranges::find(graph.spec(), "storage/posix", &XlatorSpec::type);
+  if (storage == graph.spec().end()) return fail(Errno::opnotsupp, "brick", "it has no storage");
+  const std::filesystem::path handles = storage->options.at("directory") + "/.glusterfs";
+  Json found = Json::object();
+  std::istringstream names(question.at("directories").get<std::string>());
+  for (std::string name; names >> name;) {
+    const std::optional<Gfid> removed = Gfid::parse(name);
+    if (!removed) return fail(Errno::inval, "brick", name + " is not a gfid");
+    std::vector<std::string> candidates;
+    std::error_code error;
+    offload([&] {
+      std::filesystem::directory_iterator at(handles / name.substr(0, 2) / name.substr(2, 2),
+                                             error);
+      for (; !error && at != std::filesystem::directory_iterator(); at.increment(error))
+        if (const std::optional<Gfid> gfid = Gfid::parse(at->path().filename().string()))
+          if (recycle::is_same_lineage(*gfid, *removed)) candidates.push_back(gfid->text());
+    });
+    if (error && error != std::errc::no_such_file_or_directory)
+      return fail(static_cast<Errno>(error.value()), "brick", "cannot list the handles of " + name);
+    for (const std::string& gfid : candidates) {
+      TRY(const auto path, read_directory_xattr(graph, gfid, "glusterfs.gfidtopath"));
+      if (path) found[gfid] = name;
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 Result<Json> answer_quota_question(Graph& graph, const Json& question) {
   if (question.at("request") == "resolve") return resolve_directories(graph, question);
   if (question.at("request") == "xattrs") return read_limit_xattrs(graph, question);
+  if (question.at("request") == "lineages") return find_lineages(graph, question);
   for (const auto& xlator : graph.xlators()) {
     if (xlator->type() != "features/accounting") continue;
     Call call;
