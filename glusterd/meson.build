@@ -73,6 +73,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
   'snapshots/alignment.cc',
   'quota/soft_limit_alerts.cc',
+  'commands/checks/taken_names.cc', 'quota/successors.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

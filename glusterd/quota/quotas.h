@@ -40,6 +40,9 @@ class Quotas {
   Outcome<Survey> survey(const std::string& volume, const quota::UsageTable& more_accounts = {});
   /// Sends every brick the limits and the usage on the other bricks.
   Outcome<Void> exchange(const std::string& volume);
+  /// Moves the limits of directories that have been restored from the recycle bin, without waiting
+  /// for the next exchange.
+  Outcome<Void> follow_restores(const std::string& volume);
   /// Starts a count on every brick, and returns a warning for each that does not answer.
   /// errors  also if no brick of some set answers
   Outcome<std::vector<std::string>> recount(const Volume& volume);
@@ -60,6 +63,9 @@ class Quotas {
   void run_due_exchange(const std::string& volume);
   void post_alerts(const Survey& survey);
   Outcome<Survey> collect(const std::string& volume, quota::UsageTable accounts, Caller caller);
+  Outcome<Survey> ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller);
+  std::vector<QuotaLimit> moves_to_successors(const Survey& survey, Caller caller);
+  bool move_to_successors(Survey& survey, Caller caller);
   void distribute(const Survey& survey, Caller caller);
   Outcome<std::vector<QuotaLimit>> read_classic_limits(const Volume& volume);
   /// `question(i)` is the request for brick i, or null if there is none.

@@ -98,6 +98,10 @@ class Accounting final : public EveryFopXlator<Accounting> {
                      const Charge& after);
   void add_room(const InodePtr& inode, Dict& xdata);
 
+  // kept_files.cc
+  Result<Void> check_kept_file(const Call& call, const Dict& xdata, const InodePtr& inode,
+                               Charge before, Charge after);
+
   // names.cc
   template <MakesObject F>
   Result<typename F::Reply> track(Call& call, F& op);

@@ -169,7 +169,8 @@ Result<typename F::Reply> Accounting::track(Call& call, F& op) {
   else
     inode = op.loc.inode ? op.loc.inode : find_named(op.loc);
   if (!inode) return next(call, op);  // the child rejects it
-  Change change(tracker(), std::move(inode));
+  Change change(tracker(), inode);
+  TRY_VOID(check_kept_file(call, op.xdata, inode, change.charge(), grown_by(op, change.charge())));
   TRY_VOID(admit(call, op, change));
   Result<typename F::Reply> reply = next(call, op);
   change.finish(reply ? charge_after(op, *reply, change.charge()) : std::nullopt);
