@@ -46,6 +46,7 @@ endif
 
 root_inc = include_directories('.')
 xlator_dir = get_option('libdir') / 'ashlar' / 'xlator'
+doc_dir = get_option('datadir') / 'doc' / 'ashlar'
 
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt')
@@ -75,6 +76,7 @@ subdir('glusterfsd')
 subdir('glusterd')
 subdir('cli')
 subdir('docs/man')
+install_subdir('docs', install_dir: doc_dir, exclude_directories: 'man')
 if get_option('tests')
   # What is tested is optimised. The tests themselves compile faster with little of it.
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.

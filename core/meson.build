@@ -1,4 +1,6 @@
 subdir('pch')
+configure_file(input: 'manual.h.in', output: 'manual.h',
+  configuration: {'DOC_DIR': get_option('prefix') / doc_dir})
 core_sources = files(
   'acl.cc', 'call.cc', 'check.cc', 'connected_client.cc', 'daemon.cc', 'dict.cc', 'fiber.cc', 'file_read.cc', 'gfid.cc',
   'graph.cc', 'iatt.cc', 'inode.cc', 'io_profile.cc', 'iobuf.cc', 'keys.cc', 'leaf_offset.cc', 'lent_lane.cc',

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/commands/command.h"
+#include "core/manual.h"
 
 namespace ashlar::cli {
 
@@ -9,7 +10,7 @@ Parsed parse_volume_create(Session& session, Args args);
 
 /// Asked before a volume gets two replicas and no arbiter.
 inline constexpr char replica_2_question[] =
-    "Replica 2 volumes are prone to split-brain. Use Arbiter or Replica 3 to avoid this. See: "
-    "docs/guide/heal-and-split-brain.md.\nDo you still want to continue?\n";
+    "Replica 2 volumes are prone to split-brain. Use Arbiter or Replica 3 to avoid this. "
+    "See: " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md.\nDo you still want to continue?\n";
 
 }  // namespace ashlar::cli

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "core/log.h"
+#include "core/manual.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
@@ -93,7 +94,7 @@ void check_split_brain(Services& services, const Volume& volume, Findings& findi
   findings.problem(
       "heals",
       fmt::format("volume {} has files in split brain: {}", volume.name, backlog->split_brains),
-      fmt::format("'gluster volume heal {} info split-brain' lists them, and "
+      fmt::format("'gluster volume heal {} info split-brain' lists them, and " ASHLAR_DOC_DIR
                   "docs/guide/heal-and-split-brain.md explains how to resolve them",
                   volume.name));
 }
@@ -106,7 +107,7 @@ std::string heal_advice(const Volume& volume) {
   if (volume.type == VolumeType::replicate)
     advice += fmt::format(
         ", unless they are in split brain: 'gluster volume heal {} info split-brain' lists those, "
-        "and docs/guide/heal-and-split-brain.md explains how to resolve them",
+        "and " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md explains how to resolve them",
         volume.name);
   return advice;
 }

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "core/manual.h"
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
@@ -64,7 +65,8 @@ void check_key(const std::string& path, Findings& findings) {
 void check_certificates(Services& services, Findings& findings) {
   const std::string pool = services.settings.working_directory + "/pool";
   offload([&] {
-    check_file(pool + "/node.pem", "Renew it with the same key, see docs/guide/security.md",
+    check_file(pool + "/node.pem",
+               "Renew it with the same key, see " ASHLAR_DOC_DIR "docs/guide/security.md",
                findings);
     check_file(pool + "/authorities.pem", "Get the authorities' new certificates", findings);
     for (const char* file : {"/etc/ssl/glusterfs.pem", "/etc/ssl/glusterfs.ca"})

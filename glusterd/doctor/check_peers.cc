@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "core/manual.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
@@ -75,10 +76,10 @@ void check_connections(Services& services, Findings& findings) {
 void check_peers(Services& services, Findings& findings) {
   const std::vector<Pool::Node> others = services.pool.others();
   if (others.empty() && !services.cluster.state().peers.empty()) {
-    findings.problem("peers",
-                     "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-                     "To move the pool to Ashlar, see docs/guide/moving-from-glusterfs.md. " +
-                         replace_advice("THIS-HOST"));
+    findings.problem(
+        "peers", "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
+        "To move the pool to Ashlar, see " ASHLAR_DOC_DIR "docs/guide/moving-from-glusterfs.md. " +
+            replace_advice("THIS-HOST"));
     return;
   }
   if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "core/manual.h"
 #include "glusterd/health/activity.h"
 #include "glusterd/health/problems.h"
 #include "glusterd/health/volume_health.h"
@@ -28,7 +29,7 @@ void judge_connections(const PoolMember& member, const std::vector<PoolMember>& 
   if (!member.report && member.report.error() == Errno::notconn)
     return add(fmt::format("node {} is not connected", member.name),
                "Check the host and its network, and run 'systemctl start glusterd' there. If it is "
-               "lost for good, see docs/guide/replacing-a-host.md");
+               "lost for good, see " ASHLAR_DOC_DIR "docs/guide/replacing-a-host.md");
   if (!member.report)
     return add(
         fmt::format("node {} does not report: {}", member.name, member.report.error().detail),

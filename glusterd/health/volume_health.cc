@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "core/manual.h"
 #include "glusterd/heal/progress.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
@@ -119,7 +120,8 @@ void VolumeJudge::judge_brick(const Brick& brick, const std::string& state) {
   if (state == "hung")
     report("the disk of " + name + " does not answer",
            fmt::format("Run 'dmesg' on {}. 'fsfreeze --unfreeze MOUNTPOINT' thaws a frozen file "
-                       "system; for a failed disk, see docs/guide/replacing-a-disk.md",
+                       "system; for a failed disk, see " ASHLAR_DOC_DIR
+                       "docs/guide/replacing-a-disk.md",
                        brick.host));
 }
 

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "core/manual.h"
 #include "glusterd/pool/inbound_connection.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"
@@ -114,7 +115,7 @@ std::string ways_to_consent(const std::string& host, const std::string& caller) 
       "- Run 'gluster peer accept {1}' on {0}, and repeat this command.\n"
       "- Run 'gluster peer accept' on {0}, then 'gluster peer probe {0} token TOKEN' here.\n"
       "- For Ansible and scripts, put one secret of 16 or more letters and digits into "
-      "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n"
+      "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n" ASHLAR_DOC_DIR
       "docs/guide/security.md compares these methods, and describes certificate authorities",
       host, caller);
 }

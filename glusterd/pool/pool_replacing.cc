@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "core/manual.h"
 #include "glusterd/pool/pool.h"
 
 namespace ashlar::glusterd {
@@ -12,7 +13,7 @@ namespace ashlar::glusterd {
 std::string replace_advice(const std::string& host) {
   return fmt::format(
       "If {0} was reinstalled, run 'gluster peer accept' on it, then 'gluster peer replace {0} "
-      "token TOKEN' on a node of the pool; see docs/guide/replacing-a-host.md",
+      "token TOKEN' on a node of the pool; see " ASHLAR_DOC_DIR "docs/guide/replacing-a-host.md",
       host);
 }
 

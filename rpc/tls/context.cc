@@ -17,6 +17,7 @@
 
 #include "core/check.h"
 #include "core/lane.h"
+#include "core/manual.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {
@@ -207,7 +208,8 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
         Errno::acces, "tls",
         loaded.error().detail +
             "; TLS is on (client.ssl, server.ssl) and needs a certificate of this host, its "
-            "key and the authorities, as docs/guide/tls.md says. Geo-replication always uses TLS");
+            "key and the authorities, as " ASHLAR_DOC_DIR
+            "docs/guide/tls.md says. Geo-replication always uses TLS");
   }
   TRY_VOID(context_->check_time());
   return context_;

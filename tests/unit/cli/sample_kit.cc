@@ -5,6 +5,7 @@
 
 #include "cli/program.h"
 #include "core/log.h"
+#include "core/manual.h"
 #include "tests/lib/places.h"
 
 namespace ashlar::cli::test {
@@ -137,7 +138,7 @@ Ran expect_sample(std::string_view file_name, std::deque<Answer> answers) {
   if (const std::size_t link = sample.printed.find("http://docs.gluster.org");
       link != std::string::npos)
     sample.printed.replace(link, sample.printed.find(".\n", link) - link,
-                           "docs/guide/heal-and-split-brain.md");
+                           ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md");
   Ran ran = run(sample.arguments, std::move(answers), sample.input);
   EXPECT_EQ(ran.printed(), sample.printed);
   EXPECT_EQ(ran.exit_code, sample.exit_code);

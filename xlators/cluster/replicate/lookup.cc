@@ -1,4 +1,5 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
+#include "core/manual.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
 #include "xlators/cluster/replicate/torn_layout.h"
@@ -155,7 +156,7 @@ Error Replicate::name_in_split_brain(const Loc& name) const {
   return raise(Errno::io,
                fmt::format("{}: the bricks have different objects of this name: resolve the gfid "
                            "split brain; if sizes or times are equal, use source-brick; if the "
-                           "types differ, see docs/guide/heal-and-split-brain.md",
+                           "types differ, see " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md",
                            describe(name)))
       .error();
 }

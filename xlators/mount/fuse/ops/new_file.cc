@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "core/manual.h"
 #include "protocol/caller_flags.h"
 
 namespace ashlar::fuse {
@@ -64,7 +65,8 @@ Result<NewFile> decode_new_file(std::string_view value) {
   if (in.is_short || !in.rest.empty() || file.gfid.is_null() || !is_name ||
       std::ranges::count(types, file.type) == 0)
     return fail(Errno::inval, "fuse",
-                "the value of glusterfs.gfid.newfile is malformed; see docs/guide/mounting.md");
+                "the value of glusterfs.gfid.newfile is malformed; see " ASHLAR_DOC_DIR
+                "docs/guide/mounting.md");
   return file;
 }
 
