@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "core/report.h"
 #include "protocol/caller_flags.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
@@ -91,6 +92,15 @@ Result<Void> Server::check_request(const Dict& dict, Xlator*& brick) const {
   return Void{};
 }
 
+void Server::post_client_event(const char* event, const Connection& connection,
+                               const Session& session) const {
+  post_event(lane(), event,
+             {{"client_uid", session.client->uid()},
+              {"client_identifier", connection.peer().text},
+              {"brick_path", session.brick->name()},
+              {"subdir_mount", session.subdir_path == "/" ? "(null)" : session.subdir_path}});
+}
+
 Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answer) {
   Xlator* brick = nullptr;
   TRY_VOID(check_request(dict, brick));
@@ -106,8 +116,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->process_name = text(dict, "process-name");
   session->version = text(dict, "client-version");
   session->op_version = dict.get_int("opversion").value_or(0);
-  if (!authorize(connection, *session, auth_name(*brick)))
+  if (!authorize(connection, *session, auth_name(*brick))) {
+    post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
+  }
   session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
   TRY_VOID(find_subdir(*session));
@@ -119,6 +131,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_uint(DictKey("clnt-lk-version"), 0);
   log_.info("accepted client {} from {} (version: {}) with subvol {}", session->client->uid(),
             connection.peer().text, session->version, brick->name());
+  post_client_event("CLIENT_CONNECT", connection, *session);
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
   answer.set_int(caller_keys::accepts_groups, 1);
   answer.set_int(trace::accepts_context, 1);

@@ -139,6 +139,7 @@ void Server::check_sessions_again() {
     if (authorize(*connection, *session, auth_name(*session->brick))) continue;
     log_.warning("client {} from {} is not allowed any more, disconnecting", session->client->uid(),
                  connection->peer().text);
+    post_client_event("CLIENT_AUTH_REJECT", *connection, *session);
     connection->close(Error(Errno::acces, name(), "the auth options changed"));
   }
 }
@@ -171,6 +172,7 @@ void Server::lost(Connection& connection) {
        pause = std::min(2 * pause, pause_max))
     this_fiber::sleep_for(pause);
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);
+  post_client_event("CLIENT_DISCONNECT", connection, *session);
   graph().client_gone(*session->client);
   for (FdPtr& fd : session->fds.take_all()) {
     if (!fd->inode()->is_dir()) {

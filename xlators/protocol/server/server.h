@@ -90,6 +90,8 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   bool authorize(const Connection& connection, Session& session, std::string_view brick) const;
+  void post_client_event(const char* event, const Connection& connection,
+                         const Session& session) const;
   void check_sessions_again();
   void refuse_plain_connections();
   template <class M>

@@ -17,6 +17,16 @@ using std::chrono::seconds;
 
 constexpr seconds reserve_interval{5};
 
+/// The fields of the event BITROT_BAD_FILE. "path" is missing if no name is recorded. Blocks.
+std::map<std::string, std::string> bad_file_fields(const Brick& brick, const Gfid& gfid) {
+  std::map<std::string, std::string> fields = {{"brick", brick.path()}, {"gfid", gfid.text()}};
+  struct stat st;
+  if (::lstat(brick.handle_path(gfid).c_str(), &st) != 0) return fields;
+  if (const auto paths = gfid_to_path(brick, brick.handle(gfid), st, gfid, {"\0", 1}))
+    fields["path"] = paths->substr(0, paths->find('\0'));
+  return fields;
+}
+
 /// True if the free space has shrunk to storage.reserve.
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   struct statvfs st;
@@ -69,9 +79,9 @@ Result<Void> Posix::init() {
 }
 
 void Posix::start_background() {
-  brick_->checksums().on_corrupt = [own = &lane(), path = brick_->path()](const Gfid& gfid) {
-    own->post([own, path, gfid] {
-      post_event(*own, "BITROT_BAD_FILE", {{"brick", path}, {"gfid", gfid.text()}});
+  brick_->checksums().on_corrupt = [own = &lane(), brick = brick_.get()](const Gfid& gfid) {
+    own->post([own, fields = bad_file_fields(*brick, gfid)] {
+      post_event(*own, "BITROT_BAD_FILE", fields);
     });
   };
   nursery_.spawn([this] { notify_parents(ChildUp{}); });

@@ -1,7 +1,6 @@
 // The self-heal daemon's schedule, its statistics, and its full crawl.
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
-#include "core/report.h"
 #include "protocol/index_keys.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/heal/brick_verification.h"
@@ -253,8 +252,6 @@ void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome,
       return;
     case Healed::split_brain:
       ++crawl.split_brain;
-      post_event(group_.lane(), "AFR_SPLIT_BRAIN",
-                 {{"subvol", group_.domain()}, {"gfid", gfid.text()}});
       group_.log().warning(
           "<gfid:{}> is in split brain: choose the copy that is right (gluster volume heal VOLNAME "
           "split-brain)",

@@ -7,6 +7,7 @@
 #include <array>
 #include <climits>
 
+#include "core/report.h"
 #include "protocol/quota_keys.h"
 
 namespace ashlar::distribute {
@@ -26,8 +27,24 @@ void Placement::refresh_space(Call& call, const InodePtr& parent) {
   op.xdata.set_int(dht_keys::ignore_quota, 1);
   Call own = as_root(call);
   const Answers<Statfs> answers = at_all(own, op);
-  for (const Child child : all_)
-    space_[child] = answers[child] ? Space::of(answers[child]->statfs) : Space{};
+  for (const Child child : all_) {
+    const Space now = answers[child] ? Space::of(answers[child]->statfs) : Space{};
+    report_if_filled(child, std::exchange(space_[child], now));
+  }
+}
+
+void Placement::report_if_filled(Child child, const Space& before) const {
+  const Space& now = space_[child];
+  const auto post = [&](const char* event, double available_percent) {
+    post_event(lane(), event,
+               {{"subvol", child_name(child)},
+                {"usage", fmt::format("{:.2f} %", 100 - available_percent)}});
+  };
+  if (!now.is_known) return;
+  if (!limits_.has_disk(now) && (!before.is_known || limits_.has_disk(before)))
+    post("DHT_DISK_USAGE", now.available_percent);
+  if (!limits_.has_inodes(now) && (!before.is_known || limits_.has_inodes(before)))
+    post("DHT_INODES_USAGE", now.available_inode_percent);
 }
 
 Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Layout& layout,

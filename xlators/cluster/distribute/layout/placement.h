@@ -42,6 +42,8 @@ class Placement : Component {
     std::string path_info;
   };
   bool is_full(Child child) const;
+  /// Posts an event if the subvolume has fallen below a limit since `before`.
+  void report_if_filled(Child child, const Space& before) const;
   bool is_local(Child child);
 
   const bool prefers_local_ = xlator().type() == "cluster/nufa";

@@ -129,6 +129,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
                                                        plan.seen, group_.all() - group_.arbiters(),
                                                        self_accused(plan.before, ChangeType::data));
     outcome = Healed::split_brain;
+    if (!winner) post_split_brain(*inode, "data");
     if (!winner) return std::nullopt;
     if (!commit_source(call, inode, *winner, plan)) return std::nullopt;
   } else {

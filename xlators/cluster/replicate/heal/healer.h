@@ -223,7 +223,11 @@ class Healer final : public HealWork {
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  void report_conflict(const Loc& place, const Inspection& directory, std::string_view what);
+  void report_conflict(const Loc& place, const Inspection& found, const Inspection& directory,
+                       std::string_view what);
+  /// Post AFR_SPLIT_BRAIN, in the self-heal daemon only. `type` is "data" or "metadata".
+  void post_split_brain(const Inode& inode, const char* type) const;
+  void post_split_brain(const Loc& place, const Inspection& found) const;
   Result<Void> record_name(Call& call, const Loc& place, const Inspection& directory);
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);

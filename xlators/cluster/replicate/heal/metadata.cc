@@ -98,6 +98,7 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
       winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
                            unfinished, ChangeType::metadata);
     outcome = Healed::split_brain;
+    if (!winner) post_split_brain(*inode, "metadata");
     if (!winner) return std::nullopt;
     if (!make_source(call, inode, ChangeType::metadata, *winner, found.witnesses))
       return std::nullopt;

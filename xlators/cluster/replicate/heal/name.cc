@@ -95,7 +95,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     const Iatt& stat = found.seen[child]->stat;
     TRY(const bool is_removed, remove_if_empty(call, child, place, stat));
     if (is_removed) continue;
-    report_conflict(place, directory,
+    report_conflict(place, found, directory,
                     "a brick has content without a gfid under this name; move it away");
     // The replicas with a gfid can still be served, unless even the type is in doubt.
     return stat.type() == found.seen[made.front()]->stat.type() ? Healed::incomplete
@@ -112,7 +112,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     source = rest.empty() ? made.front() : choose_object(found, rest, request);
   }
   if (!source) {
-    report_conflict(place, directory, "the bricks have different objects of this name");
+    report_conflict(place, found, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
   }
   return propagate_object(call, place, found, *source, present, without_gfid);
@@ -187,7 +187,9 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
 }
 
 /// Makes heal info list the directory as in split brain. cost  0 or 1 round trip. Suspends.
-void Healer::report_conflict(const Loc& place, const Inspection& directory, std::string_view what) {
+void Healer::report_conflict(const Loc& place, const Inspection& found, const Inspection& directory,
+                             std::string_view what) {
+  post_split_brain(place, found);
   group_.log().warning("{} is in split brain: {}", describe(place), what);
   mark_fault(group_, place.parent, ChangeType::entry, directory.witnesses);
 }
