@@ -70,6 +70,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'doctor/check_georep.cc', 'monitor/georep_metrics.cc',
   'rebalance/node_state.cc', 'rebalance/rebalance.cc',
   'rebalance/process.cc', 'rebalance/node_jobs.cc', 'rebalance/task.cc',
+  'events/process_events.cc', 'snapshots/capture_events.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -13,6 +13,7 @@
 #include <mutex>
 
 #include "core/manual.h"
+#include "core/report.h"
 #include "glusterd/pool/inbound_connection.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"
@@ -310,6 +311,7 @@ Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transpor
   if (is_accepted && from.port < IPPORT_RESERVED) return Void{};
   log_.warning("rejected a probe from {} without a valid join token; see 'gluster peer accept'",
                from.text);
+  post_event(lane_, "PEER_REJECT", {{"peer", from.text}});
   if (!replaced_in(args).is_null())
     return refuse(fmt::format("{} has not agreed. {}", host, replace_advice(host)), EACCES);
   if (is_accepted)

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "core/report.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -19,6 +20,18 @@ constexpr Nanos job_reply_timeout = seconds(5);
 // How long an unresponsive node is awaited when no other job is running.
 constexpr Nanos silent_node_timeout = seconds(10);
 constexpr Nanos stop_wait = seconds(60);
+
+// The command that stops a task posts the event for that.
+void post_end_of_task(const Lane& lane, const std::string& volume, const RebalanceTask& task) {
+  if (task.status == RebalanceStatus::stopped) return;
+  const std::uint64_t failures = task.total().failures;
+  const bool has_failed = task.status == RebalanceStatus::failed || failures > 0;
+  const std::map<std::string, std::string> fields = {{"volume", volume},
+                                                     {"failures", std::to_string(failures)}};
+  post_event(lane, has_failed ? "VOLUME_REBALANCE_FAILED" : "VOLUME_REBALANCE_COMPLETE", fields);
+  if (has_failed && task.op == RebalanceOp::remove_brick)
+    post_event(lane, "VOLUME_REMOVE_BRICK_FAILED", fields);
+}
 
 }  // namespace
 
@@ -155,6 +168,7 @@ Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
   } else if (Result<Void> started = process_of(volume).start(); !started) {
     entry.task.status = RebalanceStatus::failed;
     save(volume, entry.task);
+    post_end_of_task(lane_, volume, entry.task);
     return refuse(started.error());
   }
   return Void{};
@@ -173,6 +187,7 @@ bool Rebalances::ask(const std::string& volume, bool stops) {
   task.counts = process.progress().counts;
   if (task.is_running()) return true;
   save(volume, task);
+  post_end_of_task(lane_, volume, task);
   // A finished process must exit, or it would start over with the next graph change.
   process.end();
   return true;

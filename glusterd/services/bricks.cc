@@ -6,11 +6,24 @@
 #include <array>
 #include <mutex>
 
+#include "core/report.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
+namespace {
+
+void post_start_failure(const Lane& lane, const Volume& volume, const Brick& brick,
+                        const CommandError& error) {
+  post_event(lane, "BRICK_START_FAILED",
+             {{"peer", brick.host},
+              {"volume", volume.name},
+              {"brick", brick.path},
+              {"error", error.text}});
+}
+
+}  // namespace
 
 BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
   const auto found = processes_.find({volume, brick_name(brick)});
@@ -45,7 +58,9 @@ Outcome<Void> Bricks::check_start_local(const Volume& volume, bool force) {
       if (force) continue;
       return restored;
     }
-    TRY_VOID(offload([&] { return check_brick_start(volume, brick, force); }));
+    const Outcome<bool> checked = offload([&] { return check_brick_start(volume, brick, force); });
+    if (!checked) post_start_failure(lane_, volume, brick, checked.error());
+    TRY_VOID(checked);
   }
   return Void{};
 }
@@ -75,6 +90,7 @@ Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>
     if (outcomes[i]) continue;
     log_.error("volume {}: brick {} is not started: {}", volume.name, brick_name(bricks[i]),
                outcomes[i].error().text);
+    post_start_failure(lane_, volume, bricks[i], outcomes[i].error());
     if (!force && first_failure) first_failure = outcomes[i];
   }
   return first_failure;

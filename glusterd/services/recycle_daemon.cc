@@ -40,7 +40,8 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
             .pid_file = pid_file,
             .socket = service_socket(settings.run_directory, pid_file),
             .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
-            .identity = {{"--volfile-id", volume}, {"--process-name", name}}};
+            .identity = {{"--volfile-id", volume}, {"--process-name", name}},
+            .daemon_of = volume};
   };
   const auto arguments = [](const Volume&) {
     return std::vector{fmt::format("--client-pid={}", pids::translator)};

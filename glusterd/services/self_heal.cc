@@ -31,7 +31,8 @@ ServiceNames names_of_healer(const Settings& settings, const std::string& volume
           .pid_file = pid_file,
           .socket = service_socket(settings.run_directory, pid_file),
           .log_file = settings.log_directory + "/glustershd.log",
-          .identity = {{"--volfile-id", "shd/" + volume}, {"--process-name", "glustershd"}}};
+          .identity = {{"--volfile-id", "shd/" + volume}, {"--process-name", "glustershd"}},
+          .daemon_of = volume};
 }
 
 bool is_self_heal_compatible(const Volume& volume) { return volume.type != VolumeType::distribute; }

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "core/log_settings.h"
+#include "core/report.h"
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
 
@@ -90,16 +91,29 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
         return run_program(words, start_wait);
       }));
   if (status != 0) {
-    return fail(Errno::io, "glusterd",
-                fmt::format("the process of {} ended with status {}; see {}", service_.label,
-                            status, service_.log_file));
+    return fail_to_start(Errno::io, fmt::format("the process of {} ended with status {}; see {}",
+                                                service_.label, status, service_.log_file));
   }
   if (client_ == nullptr) connect();
   client_->retry_now();
   if (wait_online(connect_wait)) return Void{};
-  return fail(Errno::timedout, "glusterd",
-              fmt::format("{} started but does not answer on {}; see {}", service_.label,
-                          service_.socket, service_.log_file));
+  return fail_to_start(Errno::timedout,
+                       fmt::format("{} started but does not answer on {}; see {}", service_.label,
+                                   service_.socket, service_.log_file));
+}
+
+std::unexpected<Error> ServiceProcess::fail_to_start(Errno code, const std::string& reason) const {
+  if (!service_.daemon_of.empty())
+    post_event(lane_, "SVC_MANAGER_FAILED",
+               {{"svc_name", service_.name}, {"volume", service_.daemon_of}, {"error", reason}});
+  return fail(code, "glusterd", reason);
+}
+
+void ServiceProcess::announce(bool is_connected) {
+  if (std::exchange(is_announced_, is_connected) == is_connected || service_.daemon_of.empty())
+    return;
+  post_event(lane_, is_connected ? "SVC_CONNECTED" : "SVC_DISCONNECTED",
+             {{"svc_name", service_.name}, {"volume", service_.daemon_of}});
 }
 
 void ServiceProcess::connect() {
@@ -107,10 +121,12 @@ void ServiceProcess::connect() {
   hooks.find = [this]() -> Result<Endpoint> { return Endpoint::unix_socket(service_.socket); };
   hooks.up = [this](Connection& connection) {
     connection.trust();  // answers may be long
+    announce(true);
     changed_.notify_all();
   };
   hooks.down = [this](const Error& error) {
     log_.warning("{} is offline: {}", service_.label, describe(error));
+    announce(false);
     changed_.notify_all();
     if (down_) down_();
   };
@@ -141,6 +157,7 @@ void ServiceProcess::stop() {
                                                           request, lane_.now() + terminate_wait);
     if (!reply) log_.debug("terminate {}: {}", service_.name, describe(reply.error()));
   }
+  announce(false);
   disconnect();
   if (pid && !wait_gone(*pid, terminate_wait)) {
     ::kill(*pid, SIGTERM);
@@ -161,6 +178,7 @@ void ServiceProcess::stop() {
 void ServiceProcess::disconnect() {
   if (client_ == nullptr) return;
   const std::unique_ptr<RpcClient> client = std::move(client_);
+  is_announced_ = false;  // the process keeps running, so there is no event
   client->stop();
 }
 

@@ -29,6 +29,8 @@ struct ServiceNames {
   std::vector<std::pair<std::string, std::string>> identity;
   /// How long the process may take to stop before it is killed.
   Nanos stop_wait = std::chrono::seconds(5);
+  /// The volume of a daemon that has the events SVC_*. Empty for any other process.
+  std::string daemon_of = {};
 };
 
 /// The path of the control socket of the process with that pid file.
@@ -67,6 +69,8 @@ class ServiceProcess {
 
  private:
   void connect();
+  void announce(bool is_connected);
+  std::unexpected<Error> fail_to_start(Errno code, const std::string& reason) const;
   bool wait_online(Nanos time);
   bool wait_gone(pid_t pid, Nanos time);
 
@@ -75,6 +79,7 @@ class ServiceProcess {
   const Log log_{"management"};
   std::unique_ptr<RpcClient> client_;
   std::function<void()> down_;
+  bool is_announced_ = false;  // the last event was SVC_CONNECTED
   Condition changed_;
 };
 

@@ -23,7 +23,8 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
             .pid_file = pid_file,
             .socket = service_socket(settings.run_directory, pid_file),
             .log_file = fmt::format("{}/snaps/{}/snapd.log", settings.log_directory, volume),
-            .identity = {{"--volfile-id", "snapd/" + volume}, {"--brick-name", name}}};
+            .identity = {{"--volfile-id", "snapd/" + volume}, {"--brick-name", name}},
+            .daemon_of = volume};
   };
   const auto arguments = [&settings, &portmap](const Volume& volume) {
     const std::uint64_t start = Lane::current().random();

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "glusterd/snapshots/capture_events.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "protocol/snapshot.h"
@@ -53,6 +54,8 @@ void SnapshotCaptures::run(const Snapshot& snapshot) {
   if (!copied) (void)nodes_.send(snapshot, capture::requests::abort);
   const Outcome<Change> finished = copied ? finish(snapshot) : std::unexpected(copied.error());
   if (!finished) log_.error("cannot create {}: {}", snapshot.name, finished.error().text);
+  if (!finished) post_capture_failure(lane_, cluster_.state(), snapshot, finished.error().text);
+  if (finished) post_capture_success(lane_, cluster_.state(), snapshot);
   // If this commit fails, reconcile() repeats it.
   if (!finished || snapshot.is_clone()) (void)cluster_.commit(EndCapture{snapshot.id});
   Job& job = jobs_[snapshot.id];
@@ -143,6 +146,9 @@ void SnapshotCaptures::end_if_orphaned(const Snapshot& snapshot) {
   if (lane_.now() < due) return;
   due = lane_.now() + coordinator_grace;
   log_.warning("the creation of {} was interrupted", snapshot.name);
+  // This node has already reported a capture that it ran to its end.
+  if (is_own ? job == jobs_.end() : pool_.is_leader())
+    post_capture_failure(lane_, cluster_.state(), snapshot, "the capture was interrupted");
   nursery_.spawn([this, id = snapshot.id] {
     if (const Outcome<Change> ended = cluster_.commit(EndCapture{id}); !ended)
       log_.warning("cannot clean up after an interrupted snapshot: {}", ended.error().text);
@@ -152,10 +158,13 @@ void SnapshotCaptures::end_if_orphaned(const Snapshot& snapshot) {
 void SnapshotCaptures::run_schedule(const std::string& volume, std::int64_t interval_s) {
   const auto take = [&]() -> Outcome<Void> {
     const std::int64_t now_s = lane_.wall_time().sec;
-    TRY(const Gfid id, begin({.name = with_time_stamp("auto-" + volume, now_s),
-                              .created_s = now_s,
-                              .origin = {.name = volume},
-                              .is_scheduled = true}));
+    const Snapshot wanted{.name = with_time_stamp("auto-" + volume, now_s),
+                          .created_s = now_s,
+                          .origin = {.name = volume},
+                          .is_scheduled = true};
+    const Outcome<Gfid> begun = begin(wanted);
+    if (!begun) post_capture_failure(lane_, cluster_.state(), wanted, begun.error().text);
+    TRY(const Gfid id, begun);
     if (ended_.wait_until([&] { return jobs_[id].progress.is_done; }) == Wake::canceled)
       return Void{};
     TRY_VOID(await(id));
