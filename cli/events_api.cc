@@ -29,7 +29,7 @@ constexpr int failed = 1, usage = 2, all_nodes_failed = 3, some_nodes_failed = 4
 
 constexpr std::string_view events_usage = R"(usage: gluster-eventsapi COMMAND [--json]
 
-  status                                    list the webhooks and the nodes
+  status                                    list the webhooks, and the failures on each node
   webhook-add URL [-t TOKEN] [-s SECRET]    post all events to URL
   webhook-mod URL [-t TOKEN] [-s SECRET]    change the token or the secret
   webhook-del URL                           stop posting to URL
@@ -54,7 +54,7 @@ struct EventsCommand {
 
 const EventsCommand* find_events_command(std::string_view word) {
   static const std::vector<EventsCommand> commands = {
-      {"status", op::events_status, "", {}, {}, "GLUSTEREVENTSD STATUS"},
+      {"status", op::events_status, "deliveries", {}, {}, "GLUSTEREVENTSD STATUS"},
       {"sync", op::events_status, "", {}, {}, "SYNC STATUS"},
       {"reload", op::events_status, "", {}, {}, "RELOAD STATUS"},
       {"config-get", op::events_status, "", {}, {"name"}, ""},
@@ -94,7 +94,10 @@ std::expected<Json, std::string> read_events_arguments(const EventsCommand& comm
       return std::unexpected(fmt::format("{} needs a value", flag));
     std::optional<std::string> value =
         equals == std::string::npos ? words[i] : word.substr(equals + 1);
-    if (value == "-") value = console.ask("");
+    if (value == "-") {
+      value = console.ask("");
+      if (value && value->ends_with('\r')) value->pop_back();
+    }
     if (!value) return std::unexpected(fmt::format("standard input has no value for {}", flag));
     args[name] = *value;
   }
@@ -155,8 +158,10 @@ Output show_event_nodes(const EventsCommand& command, const Json& data, bool is_
   Json nodes = Json::array();
   std::size_t failures = 0;
   for (const Json& node : list(data, "nodes")) {
-    const std::string failure = flag(node, "is_up") ? text(node, "failure") : "N/A";
+    std::string failure = flag(node, "is_up") ? text(node, "failure") : "N/A";
     if (!failure.empty()) ++failures;
+    // As in GlusterFS, a webhook that fails does not change the exit status.
+    if (failure.empty()) failure = optional_text(node, "delivery_failure");
     rows.push_back({text(node, "node"), flag(node, "is_up") ? "UP" : "DOWN",
                     failure.empty() ? "OK" : "NOT OK: " + failure});
     nodes.push_back(

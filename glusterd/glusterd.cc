@@ -50,8 +50,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
       store_(disk_, settings.working_directory),
       cluster_(store_),
       events_(lane),
-      webhooks_(lane, cluster_),
-      reports_(lane, cluster_, events_),
+      webhooks_(lane, cluster_, settings.webhook_http),
+      reports_(lane, cluster_, events_, settings.trace_http),
       journal_(disk_, settings.working_directory),
       node_(settings.bind_address),
       pool_(lane, settings, cluster_, disk_, node_),
@@ -76,6 +76,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .cluster = cluster_,
                 .events = events_,
                 .webhooks = webhooks_,
+                .reports = reports_,
                 .pool = pool_,
                 .journal = journal_,
                 .orphan_rollback = orphan_rollback_,
@@ -195,7 +196,7 @@ Result<Void> Glusterd::bring_up() {
   events_.on_post([this](const NodeEvent& event) { webhooks_.deliver(event); });
   monitor_.add_metrics([this](MetricsText& out) {
     add_report_metrics(out, health_.pool(Health::Age::recent));
-    add_pool_metrics(out, services_, reports_);
+    add_pool_metrics(out, services_);
   });
   forward_hooks();
   listen_to_signals();

@@ -63,6 +63,36 @@ Result<bool> set_port(Settings& settings, const std::string& key, const std::str
   return true;
 }
 
+Result<bool> set_http_option(Settings& settings, const std::string& key, const std::string& value) {
+  const std::pair<std::string_view, std::string*> targets[] = {
+      {"webhook-ca-file", &settings.webhook_http.ca_file},
+      {"webhook-proxy", &settings.webhook_http.proxy},
+      {"webhook-no-proxy", &settings.webhook_http.no_proxy},
+      {"trace-ca-file", &settings.trace_http.ca_file},
+      {"trace-proxy", &settings.trace_http.proxy},
+      {"trace-no-proxy", &settings.trace_http.no_proxy},
+      {"trace-headers-file", &settings.trace_http.headers_file}};
+  for (const auto& [name, target] : targets) {
+    if (name != key) continue;
+    TRY(*target, key.ends_with("-file") ? directory_value(key, value) : Result<std::string>(value));
+    return true;
+  }
+  return false;
+}
+
+/// Splits at commas and blanks. An empty value is the address that stands for all.
+std::vector<std::string> address_list(const std::string& value) {
+  std::vector<std::string> addresses;
+  for (std::size_t at = value.find_first_not_of(", "); at != std::string::npos;) {
+    const std::size_t end = value.find_first_of(", ", at);
+    std::string address = value.substr(at, end - at);
+    if (std::ranges::count(addresses, address) == 0) addresses.push_back(std::move(address));
+    at = value.find_first_not_of(", ", end);
+  }
+  if (addresses.empty()) addresses.emplace_back();
+  return addresses;
+}
+
 /// The KEY and VALUE of `--xlator-option NAME.KEY=VALUE`. NAME may be a pattern.
 struct Override {
   std::string key;
@@ -168,10 +198,12 @@ Result<Void> set_management_option(Settings& settings, const std::string& key,
   if (is_directory_key) return Void{};
   TRY(const bool is_port, set_port(settings, key, value));
   if (is_port) return Void{};
+  TRY(const bool is_http_key, set_http_option(settings, key, value));
+  if (is_http_key) return Void{};
   if (key == "transport.socket.bind-address") {
     settings.bind_address = value;
   } else if (key == "monitoring-address") {
-    settings.monitoring_address = value;
+    settings.monitoring_addresses = address_list(value);
   } else if (key == "transport.address-family") {
     TRY(settings.family, parse_address_family(value));
   } else if (key == "transport-type" && value != "socket" && value != "socket,rdma") {

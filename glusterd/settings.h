@@ -11,6 +11,14 @@
 
 namespace ashlar::glusterd {
 
+/// How glusterd reaches one kind of HTTP server. An empty string means that a setting is not used.
+struct HttpSettings {
+  std::string ca_file;       // authorities that are trusted in addition to the system's
+  std::string proxy;         // a URL
+  std::string no_proxy;      // the hosts that are reached directly, separated by commas
+  std::string headers_file;  // further request headers, one on each line
+};
+
 struct Settings {
   std::string working_directory = "/var/lib/glusterd";
   std::string run_directory = "/var/run/gluster";
@@ -21,7 +29,8 @@ struct Settings {
   std::uint16_t base_port = 49152;  // the port range for bricks
   std::uint16_t max_port = 60999;
   std::uint16_t monitoring_port = 0;  // 0: serve metrics on the unix socket only
-  std::string monitoring_address = "127.0.0.1";
+  std::vector<std::string> monitoring_addresses = {"127.0.0.1"};
+  HttpSettings webhook_http, trace_http;
   AddressFamily family = AddressFamily::any;
   std::string pid_file;
   std::string log_file;  // empty: glusterd.log in the log directory

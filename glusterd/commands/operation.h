@@ -12,6 +12,7 @@
 #include "glusterd/commands/orphan_rollback.h"
 #include "glusterd/commands/spares/spares.h"
 #include "glusterd/events/event_log.h"
+#include "glusterd/events/report_program.h"
 #include "glusterd/events/webhooks.h"
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/monitor/monitor.h"
@@ -41,6 +42,7 @@ struct Services {
   Cluster& cluster;
   EventLog& events;
   Webhooks& webhooks;
+  ReportProgram& reports;
   Pool& pool;
   CreationJournal& journal;
   OrphanRollback& orphan_rollback;

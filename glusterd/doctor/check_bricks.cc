@@ -114,9 +114,10 @@ std::string heal_advice(const Volume& volume) {
 
 }  // namespace
 
-void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings) {
+void check_brick_directories(Services& services, const NodeFacts& facts, Findings& all) {
   const auto records = services.cluster.state().volumes;  // a copy, because the checks suspend
   for (const auto& [name, record] : records) {
+    Findings findings = all.about(name);
     check_volume(services, record.volume, findings);
     for (const BrickFacts& one : facts.bricks)
       if (const Brick* brick = find_brick(record.volume, one.name); brick != nullptr && one.disk)

@@ -7,11 +7,12 @@
 
 namespace ashlar::glusterd {
 
-void check_checksums(const NodeFacts& facts, Findings& findings) {
+void check_checksums(const NodeFacts& facts, Findings& all) {
   bool has_any = false;
   for (const BrickFacts& brick : facts.bricks) {
     if (!brick.checksums) continue;
     has_any = true;
+    Findings findings = all.about(brick.volume);
     const ChecksumFacts& found = *brick.checksums;
     const auto run = [&](const char* words) {
       return fmt::format("'gluster volume bitrot {} {}'", brick.volume, words);
@@ -51,7 +52,7 @@ void check_checksums(const NodeFacts& facts, Findings& findings) {
                                    found.unprotected_files, brick.name),
                        "Its log has the reason. Remove that, then run " + run("scrub ondemand"));
   }
-  if (has_any) findings.otherwise_good("checksums", "no brick knows of a corrupted block");
+  if (has_any) all.otherwise_good("checksums", "no brick knows of a corrupted block");
 }
 
 }  // namespace ashlar::glusterd

@@ -10,11 +10,12 @@
 
 namespace ashlar::glusterd {
 
-void check_georep(Services& services, Findings& findings) {
+void check_georep(Services& services, Findings& all) {
   constexpr const char* topic = "geo-replication";
   constexpr std::uint64_t lag_max_s = 900;
   const std::vector<nlohmann::json> rows = georep_status(services);
   for (const nlohmann::json& row : rows) {
+    Findings findings = all.about(text_in(row, "volume"));
     const std::string state = text_in(row, "state");
     const std::string words = text_in(row, "volume") + ' ' + text_in(row, "secondary");
     const std::string session = "the session " + words;
@@ -36,10 +37,10 @@ void check_georep(Services& services, Findings& findings) {
   }
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (const std::string problem = services.georep.receiver_problem(name); !problem.empty())
-      findings.problem(
+      all.about(name).problem(
           topic, fmt::format("the receiver of volume {} does not run: {}", name, problem),
           fmt::format("See {}/georep-{}.receiver.log", services.settings.log_directory, name));
-  if (!rows.empty()) findings.otherwise_good(topic, "all sessions are running");
+  if (!rows.empty()) all.otherwise_good(topic, "all sessions are running");
 }
 
 }  // namespace ashlar::glusterd

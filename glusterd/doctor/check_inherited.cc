@@ -49,8 +49,9 @@ void check_inherited_options(const ClusterState& state, Findings& findings) {
 }
 
 void check_inherited_features(const ClusterState& state, const VolumeRecord& record,
-                              const std::string& topic, Findings& findings) {
+                              const std::string& topic, Findings& all) {
   const Volume& volume = record.volume;
+  Findings findings = all.about(volume.name);
   for (const auto& [key, value] : volume.options) {
     if (is_user_key(key)) continue;
     if (const VolumeOption* option = find_option(key))

@@ -7,12 +7,13 @@
 
 namespace ashlar::glusterd {
 
-void check_journals(const NodeFacts& facts, Findings& findings) {
+void check_journals(const NodeFacts& facts, Findings& all) {
   constexpr std::uint64_t day_s = std::uint64_t{24} * 3600;
   bool has_any = false;
   for (const BrickFacts& brick : facts.bricks) {
     if (!brick.journal) continue;
     has_any = true;
+    Findings findings = all.about(brick.volume);
     const JournalFacts& journal = *brick.journal;
     if (journal.is_failing)
       findings.problem("journal",
@@ -27,7 +28,7 @@ void check_journals(const NodeFacts& facts, Findings& findings) {
                       "the brick",
                       brick.volume));
   }
-  if (has_any) findings.otherwise_good("journal", "all bricks write their change journals");
+  if (has_any) all.otherwise_good("journal", "all bricks write their change journals");
 }
 
 }  // namespace ashlar::glusterd

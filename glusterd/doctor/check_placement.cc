@@ -15,10 +15,11 @@ void check_failure_domains(const ClusterState& state, Findings& findings) {
   for (const auto& [name, record] : state.volumes)
     for (const std::span<const Brick> set : brick_sets(record.volume))
       if (const Outcome<Void> spread = check_set_domains(state, record.volume, set); !spread)
-        findings.warning("placement", fmt::format("volume {}: {}", name, spread.error().text),
-                         fmt::format("Check the labels with 'gluster peer label', and move a brick "
-                                     "to another {} with 'gluster volume replace-brick'",
-                                     kind));
+        findings.about(name).warning(
+            "placement", fmt::format("volume {}: {}", name, spread.error().text),
+            fmt::format("Check the labels with 'gluster peer label', and move a brick "
+                        "to another {} with 'gluster volume replace-brick'",
+                        kind));
   findings.otherwise_good("placement", fmt::format("no {} holds too many bricks of a set", kind));
 }
 

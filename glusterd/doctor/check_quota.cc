@@ -1,6 +1,7 @@
 // Doctor checks of quota: usage that is uncertain, and limits that are reached.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -32,9 +33,18 @@ void check_quota_survey(const Survey& survey, Findings& findings) {
   }
 }
 
+/// Suspends.
+bool has_online_brick(Services& services, const std::string& name) {
+  const VolumeRecord* record = services.cluster.state().find(name);
+  if (record == nullptr) return false;
+  const std::vector<Brick> bricks = services.bricks.reachable_bricks(record->volume);
+  return std::ranges::any_of(
+      bricks, [&](const Brick& brick) { return services.bricks.is_online(name, brick); });
+}
+
 }  // namespace
 
-void check_quota(Services& services, Findings& findings) {
+void check_quota(Services& services, Findings& all) {
   std::vector<std::string> names;
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (record.volume.status == VolumeStatus::started &&
@@ -44,15 +54,17 @@ void check_quota(Services& services, Findings& findings) {
   const auto surveys =
       parallel(names, [&](const std::string& name) { return services.quotas.survey(name); });
   for (std::size_t i = 0; i < names.size(); ++i) {
+    Findings findings = all.about(names[i]);
     if (surveys[i])
       check_quota_survey(*surveys[i], findings);
-    else
+    else if (has_online_brick(services, names[i]))  // other checks report bricks that are down
       findings.problem(
           "quota",
           fmt::format("the usage of volume {} is unknown: {}", names[i], surveys[i].error().text),
           "Bricks enforce their last known limits until this is fixed");
   }
-  findings.otherwise_good("quota", "usage is known, and below the soft limits");
+  if (std::ranges::all_of(surveys, [](const auto& survey) { return survey.has_value(); }))
+    all.otherwise_good("quota", "usage is known, and below the soft limits");
 }
 
 }  // namespace ashlar::glusterd

@@ -5,8 +5,9 @@
 
 namespace ashlar::glusterd {
 
-void check_recycle(const NodeFacts& facts, Findings& findings) {
+void check_recycle(const NodeFacts& facts, Findings& all) {
   for (const RecycleFacts& bin : facts.recycle_bins) {
+    Findings findings = all.about(bin.volume);
     if (!bin.is_up || !bin.error.empty())
       findings.problem("recycle",
                        fmt::format("the recycle bin of volume {} does not expire: {}", bin.volume,
@@ -21,7 +22,7 @@ void check_recycle(const NodeFacts& facts, Findings& findings) {
           "Free space or add bricks, or lower features.recycle-min-free");
   }
   if (!facts.recycle_bins.empty())
-    findings.otherwise_good("recycle", "deleted files stay for their full time");
+    all.otherwise_good("recycle", "deleted files stay for their full time");
 }
 
 }  // namespace ashlar::glusterd

@@ -52,12 +52,13 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
 
 }  // namespace
 
-void check_snapshots(Services& services, Findings& findings) {
+void check_snapshots(Services& services, Findings& all) {
   const ClusterState& state = services.cluster.state();
   const SnapshotCatalog& catalog = state.snapshot_catalog;
   if (catalog.list.empty() && catalog.schedules.empty()) return;
   const SnapshotSettings settings(state.options);
   for (const auto& [name, record] : state.volumes) {
+    Findings findings = all.about(name);
     if (const auto schedule = catalog.schedules.find(name); schedule != catalog.schedules.end())
       check_snapshot_schedule(services, record.volume, schedule->second, findings);
     if (snapshot_count(state, name) >= settings.hard_limit_of(record.volume))
@@ -65,10 +66,12 @@ void check_snapshots(Services& services, Findings& findings) {
                        fmt::format("volume {} has reached its snap-max-hard-limit", name),
                        "Delete snapshots, or raise the limit with 'gluster snapshot config'");
   }
-  for (const Snapshot& snapshot : catalog.list)
+  for (const Snapshot& snapshot : catalog.list) {
+    Findings findings = all.about(snapshot.origin.name);
     for (const Brick& brick : services.bricks.local_bricks(snapshot.origin))
       check_snapshot_brick(services, snapshot, brick, findings);
-  findings.otherwise_good("snapshots", "no schedule is overdue, and no snapshot has failed here");
+  }
+  all.otherwise_good("snapshots", "no schedule is overdue, and no snapshot has failed here");
 }
 
 }  // namespace ashlar::glusterd

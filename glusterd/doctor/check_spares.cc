@@ -8,15 +8,16 @@
 
 namespace ashlar::glusterd {
 
-void check_spares(Services& services, Findings& findings) {
+void check_spares(Services& services, Findings& all) {
   const ClusterState state = services.cluster.state();
   // The health report shows this advice on other nodes too.
   const std::vector<std::string> names = services.pool.own_contact().hostnames;
   if (state.settings.of_node(state.node).is_in_maintenance)
-    findings.warning("spares", "this node is in maintenance, so no spare replaces its bricks",
-                     fmt::format("When the work is done, run 'gluster peer maintenance {} off'",
-                                 names.empty() ? "localhost" : names.front()));
+    all.warning("spares", "this node is in maintenance, so no spare replaces its bricks",
+                fmt::format("When the work is done, run 'gluster peer maintenance {} off'",
+                            names.empty() ? "localhost" : names.front()));
   for (const auto& [name, record] : state.volumes) {
+    Findings findings = all.about(name);
     const std::vector<Brick> spares = state.settings.spares_of(name);
     if (spares.empty() && spare_after(record.volume).count() > 0)
       findings.warning("spares", fmt::format("volume {} has no spare left", name),
@@ -35,7 +36,7 @@ void check_spares(Services& services, Findings& findings) {
     }
   }
   if (!state.settings.spares.empty())
-    findings.otherwise_good("spares", "the spares on this node are usable");
+    all.otherwise_good("spares", "the spares on this node are usable");
 }
 
 }  // namespace ashlar::glusterd

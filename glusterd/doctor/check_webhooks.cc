@@ -1,4 +1,4 @@
-// Doctor check of webhooks.
+// Doctor checks of webhooks, trace collectors and the monitoring port.
 #include <fmt/format.h>
 
 #include <string>
@@ -18,6 +18,30 @@ void check_webhooks(const Services& services, Findings& findings) {
           fmt::format("the last post to {} failed: {}", host_of_url(webhook.url), failure),
           "Check the server with 'gluster-eventsapi webhook-test URL'");
   if (!webhooks.empty()) findings.otherwise_good("webhooks", "no post is failing");
+}
+
+void check_trace_collectors(const Services& services, Findings& findings) {
+  bool has_any = false;
+  for (const auto& [name, record] : services.cluster.state().volumes) {
+    const std::string url = trace_url_of(record.volume);
+    if (url.empty()) continue;
+    has_any = true;
+    if (const std::string failure = services.reports.trace_failure_of(url); !failure.empty())
+      findings.about(name).warning(
+          "tracing",
+          fmt::format("the last post of traces of volume {} to {} failed: {}", name,
+                      host_of_url(url), failure),
+          "Check the collector, and the options diagnostics.trace-url and "
+          "diagnostics.trace-format of the volume");
+  }
+  if (has_any) findings.otherwise_good("tracing", "no post is failing");
+}
+
+void check_monitoring(const Services& services, Findings& findings) {
+  for (const std::string& failure : services.monitor.listen_failures())
+    findings.warning("monitoring", "metrics and the dashboard are not served: " + failure,
+                     "Stop the program that uses the port, or correct monitoring-port and "
+                     "monitoring-address in glusterd.vol. glusterd retries every few seconds");
 }
 
 }  // namespace ashlar::glusterd

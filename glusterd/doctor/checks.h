@@ -40,6 +40,10 @@ void check_failure_domains(const ClusterState& state, Findings& findings);
 void check_spares(Services& services, Findings& findings);
 /// Checks that the last post to each webhook has succeeded.
 void check_webhooks(const Services& services, Findings& findings);
+/// Checks that the last post to the collector of each traced volume has succeeded.
+void check_trace_collectors(const Services& services, Findings& findings);
+/// Checks that glusterd listens at all of its monitoring addresses.
+void check_monitoring(const Services& services, Findings& findings);
 /// Checks that peers are connected and form a majority.
 void check_connections(Services& services, Findings& findings);
 /// Checks that peers run this release and that their clocks agree.

@@ -14,10 +14,20 @@ struct Finding {
   State state = State::good;
   std::string text;
   std::string remedy = {};
+  std::string volume = {};  // empty if the finding is not about one volume
 };
 
 class Findings {
  public:
+  /// Returns a view that adds its findings to this object, as findings about `volume`. The view
+  /// must not outlive this object.
+  Findings about(std::string volume) {
+    Findings view;
+    view.owner_ = owner_ == nullptr ? this : owner_;
+    view.volume_ = std::move(volume);
+    return view;
+  }
+
   void problem(std::string topic, std::string text, std::string remedy) {
     add({std::move(topic), Finding::State::problem, std::move(text), std::move(remedy)});
   }
@@ -29,14 +39,19 @@ class Findings {
   }
   /// Adds a "good" finding, unless the topic already has a finding.
   void otherwise_good(std::string topic, std::string text) {
-    for (const Finding& one : list_)
+    for (const Finding& one : list())
       if (one.topic == topic) return;
     good(std::move(topic), std::move(text));
   }
-  void add(Finding one) { list_.push_back(std::move(one)); }
-  const std::vector<Finding>& list() const { return list_; }
+  void add(Finding one) {
+    if (one.volume.empty()) one.volume = volume_;
+    (owner_ == nullptr ? list_ : owner_->list_).push_back(std::move(one));
+  }
+  const std::vector<Finding>& list() const { return owner_ == nullptr ? list_ : owner_->list_; }
 
  private:
+  Findings* owner_ = nullptr;  // set in a view
+  std::string volume_;
   std::vector<Finding> list_;
 };
 

@@ -3,10 +3,15 @@
 
 #include <curl/curl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 
+#include <algorithm>
 #include <cstddef>
+#include <sstream>
+#include <vector>
 
 #include "core/lane.h"
+#include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -36,6 +41,30 @@ int abort_if_canceled(void* flag, curl_off_t, curl_off_t, curl_off_t, curl_off_t
   return static_cast<const std::atomic<bool>*>(flag)->load() ? 1 : 0;
 }
 
+/// Reads the lines "NAME: VALUE" of a file that holds credentials. It is read for each post, so new
+/// credentials need no restart. No error quotes its content. Blocks.
+Result<std::vector<std::string>> read_header_lines(const std::string& path) {
+  std::vector<std::string> lines;
+  if (path.empty()) return lines;
+  const Result<std::string> text = read_file(path);
+  if (!text) return fail(Errno::notconn, "glusterd", describe(text.error()));
+  struct stat status{};
+  if (::stat(path.c_str(), &status) != 0 || (status.st_mode & 077) != 0)
+    return fail(Errno::notconn, "glusterd", path + " must have mode 600");
+  std::istringstream in(*text);
+  for (std::string line; std::getline(in, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    if (line.empty()) continue;
+    const std::size_t colon = line.find(':');
+    if (colon == 0 || colon == std::string::npos || line.find(' ') < colon ||
+        !std::ranges::all_of(line, [](char c) { return c >= ' ' && c <= '~'; }))
+      return fail(Errno::notconn, "glusterd",
+                  path + " must consist of lines such as 'Authorization: Bearer TOKEN'");
+    lines.push_back(std::move(line));
+  }
+  return lines;
+}
+
 }  // namespace
 
 Result<Void> check_url(const std::string& url) {
@@ -59,13 +88,15 @@ Result<Void> HttpClient::post(const HttpPost& request) {
   static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
   if (handle_ == nullptr && initialized == CURLE_OK)
     handle_.reset(curl_easy_init(), curl_easy_cleanup);
-  if (handle_ == nullptr) return fail(Errno::again, "glusterd", "cannot initialize libcurl");
+  if (handle_ == nullptr) return fail(Errno::notconn, "glusterd", "cannot initialize libcurl");
   return offload([&] { return perform(request); });
 }
 
 Result<Void> HttpClient::perform(const HttpPost& request) {
+  TRY(const std::vector<std::string> header_lines, read_header_lines(settings_.headers_file));
   curl_slist* list = curl_slist_append(nullptr, "Content-Type: application/json");
   list = curl_slist_append(list, "Expect:");
+  for (const std::string& line : header_lines) list = curl_slist_append(list, line.c_str());
   if (!request.bearer_token.empty())
     list = curl_slist_append(list, ("Authorization: Bearer " + request.bearer_token).c_str());
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(list, curl_slist_free_all);
@@ -77,7 +108,10 @@ Result<Void> HttpClient::perform(const HttpPost& request) {
   set(CURLOPT_URL, request.url.c_str());
   set(CURLOPT_PROTOCOLS_STR, "http,https");
   set(CURLOPT_FOLLOWLOCATION, 0L);
-  set(CURLOPT_PROXY, "");
+  set(CURLOPT_PROXY, settings_.proxy.c_str());
+  set(CURLOPT_NOPROXY, settings_.no_proxy.c_str());
+  // libcurl still searches the system's directory of authorities.
+  if (!settings_.ca_file.empty()) set(CURLOPT_CAINFO, settings_.ca_file.c_str());
   set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_TIMEOUT, 10L);
   set(CURLOPT_USERAGENT, "Ashlar/" ASHLAR_VERSION);
@@ -91,7 +125,7 @@ Result<Void> HttpClient::perform(const HttpPost& request) {
   if (code == CURLE_OK) code = curl_easy_perform(handle);
   long status = 0;
   if (code == CURLE_OK) code = curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);
-  if (code != CURLE_OK) return fail(Errno::again, "glusterd", curl_easy_strerror(code));
+  if (code != CURLE_OK) return fail(Errno::notconn, "glusterd", curl_easy_strerror(code));
   if (status / 100 == 2) return Void{};
   const bool may_pass = status >= 500 || status == 408 || status == 429;
   return fail(may_pass ? Errno::again : Errno::perm, "glusterd",

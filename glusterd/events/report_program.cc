@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "glusterd/events/process_events.h"
 #include "protocol/monitoring/trace.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volfile_names.h"
@@ -16,10 +17,21 @@
 namespace ashlar::glusterd {
 namespace {
 
-constexpr std::string_view events_of_processes[] = {
-    "AFR_QUORUM_FAIL",      "AFR_QUORUM_MET",  "AFR_SUBVOLS_DOWN",          "AFR_SUBVOL_UP",
-    "AFR_SPLIT_BRAIN",      "BITROT_BAD_FILE", "POSIX_HEALTH_CHECK_FAILED", "BRICK_SLOW",
-    "EC_MIN_BRICKS_NOT_UP", "EC_MIN_BRICKS_UP"};
+constexpr std::string_view events_of_processes[] = {"AFR_QUORUM_FAIL",
+                                                    "AFR_QUORUM_MET",
+                                                    "AFR_SUBVOLS_DOWN",
+                                                    "AFR_SUBVOL_UP",
+                                                    "AFR_SPLIT_BRAIN",
+                                                    "BITROT_BAD_FILE",
+                                                    "POSIX_HEALTH_CHECK_FAILED",
+                                                    "BRICK_SLOW",
+                                                    "EC_MIN_BRICKS_NOT_UP",
+                                                    "EC_MIN_BRICKS_UP",
+                                                    "CLIENT_CONNECT",
+                                                    "CLIENT_DISCONNECT",
+                                                    "CLIENT_AUTH_REJECT",
+                                                    "DHT_DISK_USAGE",
+                                                    "DHT_INODES_USAGE"};
 
 std::string host_of_sender(const PeerAddress& sender) {
   return sender.host.empty() ? "localhost" : sender.host;
@@ -37,6 +49,11 @@ std::optional<Report> report_within_limits(const msg::ReportBody& body) {
 
 }  // namespace
 
+std::string trace_url_of(const Volume& volume) {
+  if (parse_integer(effective_value(volume, "diagnostics.trace-sample")) <= 0) return "";
+  return effective_value(volume, "diagnostics.trace-url");
+}
+
 void ReportProgram::serve(IncomingCall& call) {
   if (call.procedure() != msg::post_reports)
     return call.refuse(onc::AcceptStatus::procedure_unavailable);
@@ -49,6 +66,7 @@ void ReportProgram::serve(IncomingCall& call) {
 
 void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& sender) {
   const Result<VolfileId> id = parse_volfile_id(request.volfile_id);
+  if (id && !id->snapshot.empty()) return;  // only volumes have events, so nothing is lost
   const VolumeRecord* record = id ? cluster_.state().find(id->volume) : nullptr;
   dropped_ += request.dropped;
   if (record == nullptr || request.volfile_id.size() > msg::report_text_bytes_max ||
@@ -60,7 +78,7 @@ void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& s
   for (const msg::ReportBody& body : request.reports) {
     std::optional<Report> report = report_within_limits(body);
     if (report && report->name != trace::span_report) {
-      if (!take_event(*std::move(report), record->volume, sender)) ++dropped_;
+      if (!take_event(*std::move(report), record->volume, *id, sender)) ++dropped_;
     } else if (auto span = report ? read_span(*report, record->volume) : std::nullopt) {
       spans.push_back(*std::move(span));
     } else {
@@ -80,8 +98,8 @@ void ReportProgram::take(const msg::ReportRequest& request, const PeerAddress& s
 
 void ReportProgram::export_spans(const Volume& volume, const std::string& service,
                                  const std::vector<FinishedSpan>& spans) {
-  HttpPost post{.url = effective_value(volume, "diagnostics.trace-url"), .body = ""};
-  if (post.url.empty() || parse_integer(effective_value(volume, "diagnostics.trace-sample")) <= 0) {
+  HttpPost post{.url = trace_url_of(volume), .body = ""};
+  if (post.url.empty()) {
     dropped_ += spans.size();
     return;
   }
@@ -90,10 +108,15 @@ void ReportProgram::export_spans(const Volume& volume, const std::string& servic
   traces_.push([post = std::move(post)] { return post; });
 }
 
-bool ReportProgram::take_event(Report report, const Volume& volume, const PeerAddress& sender) {
+bool ReportProgram::take_event(Report report, const Volume& volume, const VolfileId& id,
+                               const PeerAddress& sender) {
   if (std::ranges::find(events_of_processes, report.name) == std::end(events_of_processes))
     return false;
-  if (!(sender.is_privileged ? from_root_ : from_others_).admit(lane_.now())) return false;
+  RateLimit& limit = !sender.is_privileged                ? from_others_
+                     : report.name.starts_with("CLIENT_") ? about_clients_
+                                                          : from_root_;
+  if (!limit.admit(lane_.now())) return false;
+  add_classic_fields(report, cluster_, volume, id);
   report.fields["volume"] = volume.name;
   report.fields["client"] = host_of_sender(sender);
   events_.post(std::move(report.name), std::move(report.fields));

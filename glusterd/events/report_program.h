@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/report.h"
@@ -16,6 +17,7 @@
 #include "glusterd/store/cluster.h"
 #include "rpc/codec/reports.h"
 #include "rpc/connection.h"
+#include "volfiles/volfile_names.h"
 
 namespace ashlar::glusterd {
 
@@ -36,14 +38,19 @@ class RateLimit {
   Nanos due_{};
 };
 
+/// The URL of the volume's trace collector, or an empty string if the volume is not traced.
+std::string trace_url_of(const Volume& volume);
+
 class ReportProgram final : public Program {
  public:
-  /// The arguments must outlive this object.
-  ReportProgram(Lane& lane, const Cluster& cluster, EventLog& events)
+  /// The references must outlive this object.
+  ReportProgram(Lane& lane, const Cluster& cluster, EventLog& events, HttpSettings trace_http = {})
       : Program(msg::report_program, "Ashlar Reports"),
         lane_(lane),
         cluster_(cluster),
-        events_(events) {}
+        events_(events),
+        traces_({.kind = "trace collector", .queued_max = 64, .retry_time = {}},
+                std::move(trace_http), trace_posts_) {}
 
   void serve(IncomingCall& call) override;
   /// Does not suspend.
@@ -51,11 +58,14 @@ class ReportProgram final : public Program {
   /// The reports that their senders or this program have discarded.
   std::uint64_t dropped() const { return dropped_; }
   const Outbox::Counts& trace_posts() const { return trace_posts_; }
+  /// Why the last post to the collector failed; empty if it did not.
+  std::string trace_failure_of(const std::string& url) const { return traces_.failure_of(url); }
   /// Suspends.
   void close() { traces_.close(); }
 
  private:
-  bool take_event(Report report, const Volume& volume, const PeerAddress& sender);
+  bool take_event(Report report, const Volume& volume, const VolfileId& id,
+                  const PeerAddress& sender);
   void export_spans(const Volume& volume, const std::string& service,
                     const std::vector<FinishedSpan>& spans);
 
@@ -64,11 +74,13 @@ class ReportProgram final : public Program {
   EventLog& events_;
   // Root on this node has a limit of its own, so that clients cannot crowd out its daemons.
   RateLimit from_root_{std::chrono::milliseconds(100), 1000};
+  // Clients can make a brick send CLIENT_* events at will, so these have another.
+  RateLimit about_clients_{std::chrono::milliseconds(10), 1000};
   RateLimit from_others_{std::chrono::seconds(1), 100};
   RateLimit span_batches_{std::chrono::milliseconds(5), 1000};
   std::uint64_t dropped_ = 0;
   Outbox::Counts trace_posts_;
-  Outbox traces_{{.kind = "trace collector", .queued_max = 64, .retries = false}, trace_posts_};
+  Outbox traces_;
 };
 
 }  // namespace ashlar::glusterd

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <string_view>
 #include <utility>
 
 #include "protocol/cli_protocol.h"
+#include "protocol/monitoring/trace.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -20,6 +22,22 @@ Json otlp_attributes(const std::map<std::string, std::string>& attributes) {
   for (const auto& [key, value] : attributes)
     list.push_back({{"key", key}, {"value", {{"stringValue", value}}}});
   return list;
+}
+
+/// Whether the errno answers the question that the fop asks, as ENOENT does for a lookup.
+bool is_ordinary_answer(std::string_view fop, Errno code) {
+  if (fop == "lookup") return code == Errno::noent || code == Errno::stale;
+  if (fop.ends_with("getxattr")) return code == Errno::nodata || code == Errno::opnotsupp;
+  if (fop.ends_with("removexattr")) return code == Errno::nodata;
+  if (fop.ends_with("lk") || fop == "lease") return code == Errno::again;
+  return code == Errno::nxio && fop == "seek";
+}
+
+// The upper bits of a span's id identify its process.
+FinishedSpan::Kind kind_of_span(std::string_view type, std::int64_t id, std::int64_t parent) {
+  if (parent > 0 && parent >> trace::span_bits != id >> trace::span_bits)
+    return FinishedSpan::Kind::server;
+  return type == "protocol/client" ? FinishedSpan::Kind::client : FinishedSpan::Kind::internal;
 }
 
 }  // namespace
@@ -44,9 +62,12 @@ std::optional<FinishedSpan> read_span(const Report& report, const Volume& volume
       .id = fmt::format("{:016x}", number("id")),
       .parent_id = number("parent") > 0 ? fmt::format("{:016x}", number("parent")) : "",
       .name = fmt::format("{} {}", text("fop"), text("type")),
+      .kind = kind_of_span(text("type"), number("id"), number("parent")),
       .start_ns = start,
       .duration_ns = duration,
-      .error = code == 0 ? "" : std::string(describe(static_cast<Errno>(code))),
+      .error = code == 0 || is_ordinary_answer(text("fop"), static_cast<Errno>(code))
+                   ? ""
+                   : std::string(describe(static_cast<Errno>(code))),
       .attributes = {}};
   const std::string own = "ashlar.";
   span.attributes[own + "volume"] = volume.name;
@@ -57,13 +78,14 @@ std::optional<FinishedSpan> read_span(const Report& report, const Volume& volume
 }
 
 std::string otlp_document(const std::string& service, const std::vector<FinishedSpan>& spans) {
-  constexpr int kind_internal = 1, status_error = 2;
+  constexpr int status_error = 2;
+  constexpr int kind_codes[] = {1, 3, 2};  // by FinishedSpan::Kind
   Json list = Json::array();
   for (const FinishedSpan& span : spans) {
     Json one = {{"traceId", span.trace_id},
                 {"spanId", span.id},
                 {"name", span.name},
-                {"kind", kind_internal},
+                {"kind", kind_codes[static_cast<std::size_t>(span.kind)]},
                 {"startTimeUnixNano", std::to_string(span.start_ns)},
                 {"endTimeUnixNano", std::to_string(span.start_ns + span.duration_ns)},
                 {"attributes", otlp_attributes(span.attributes)}};
@@ -92,6 +114,8 @@ std::string zipkin_document(const std::string& service, const std::vector<Finish
                 {"duration", std::max<std::int64_t>(span.duration_ns / 1000, 1)},
                 {"tags", span.attributes}};
     one["localEndpoint"]["serviceName"] = service;
+    if (span.kind != FinishedSpan::Kind::internal)
+      one["kind"] = span.kind == FinishedSpan::Kind::client ? "CLIENT" : "SERVER";
     if (!span.parent_id.empty()) one["parentId"] = span.parent_id;
     if (!span.error.empty()) one["tags"]["error"] = span.error;
     list.push_back(std::move(one));

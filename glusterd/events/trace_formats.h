@@ -13,10 +13,14 @@
 namespace ashlar::glusterd {
 
 struct FinishedSpan {
+  /// A client span sends a request to a brick, and a server span is the first one on that brick.
+  enum class Kind : std::uint8_t { internal, client, server };
+
   std::string trace_id, id, parent_id;  ///< Hexadecimal. A root has no parent_id.
   std::string name;
+  Kind kind = Kind::internal;
   std::int64_t start_ns = 0, duration_ns = 0;
-  std::string error;  ///< Empty if the fop has succeeded.
+  std::string error;  ///< Empty if the fop has succeeded, or its errno is an ordinary answer.
   std::map<std::string, std::string> attributes;
 };
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,19 @@ std::string signed_token(const std::string& secret, const std::string& event, st
   return content + '.' + base64url({digest.data(), size});
 }
 
+/// GlusterFS sends all fields as strings, except for these two.
+nlohmann::json event_message(const NodeEvent& event) {
+  nlohmann::json message = event.fields;
+  if (const auto force = event.fields.find("force"); force != event.fields.end())
+    message["force"] = force->second == "1";
+  if (!event.options.empty()) {
+    nlohmann::json& pairs = message["options"] = nlohmann::json::array();
+    for (const auto& [key, value] : event.options)
+      pairs.push_back(nlohmann::json::array({key, value}));
+  }
+  return message;
+}
+
 }  // namespace
 
 HttpPost webhook_post(const Webhook& webhook, const Gfid& node, const NodeEvent& event,
@@ -54,22 +68,23 @@ HttpPost webhook_post(const Webhook& webhook, const Gfid& node, const NodeEvent&
           .body = cli_protocol::to_text({{"nodeid", node.text()},
                                          {"ts", event.time_s},
                                          {"event", event.name},
-                                         {"message", event.fields}}),
+                                         {"message", event_message(event)}}),
           .bearer_token = webhook.secret.empty() ? webhook.token
                                                  : signed_token(webhook.secret, event.name, now_s)};
 }
 
 void Webhooks::deliver(const NodeEvent& event) {
-  constexpr Outbox::Policy policy{.kind = "webhook", .queued_max = 10'000, .retries = true};
+  constexpr Outbox::Policy policy{
+      .kind = "webhook", .queued_max = 10'000, .retry_time = std::chrono::hours(1)};
   const PoolSettings& settings = cluster_.state().settings;
   const auto quiet = settings.event_options.find("disable-events-log");
   if (quiet == settings.event_options.end() || quiet->second != "True")
-    log_.info("{} {}", event.name, cli_protocol::to_text(nlohmann::json(event.fields)));
+    log_.info("{} {}", event.name, cli_protocol::to_text(event_message(event)));
   if (is_closed_ || settings.webhooks.empty()) return;
   const auto shared = std::make_shared<const NodeEvent>(event);
   for (const Webhook& webhook : settings.webhooks) {
     std::shared_ptr<Target>& target = targets_[webhook.url];
-    if (target == nullptr) target.reset(new Target{webhook, Outbox(policy, counts_)});
+    if (target == nullptr) target.reset(new Target{webhook, Outbox(policy, http_, counts_)});
     target->outbox.push([this, shared, current = &target->webhook] {
       return webhook_post(*current, cluster_.state().node, *shared, lane_.wall_time().sec);
     });
@@ -102,7 +117,7 @@ void Webhooks::close() {
 
 std::string Webhooks::failure_of(const std::string& url) const {
   const auto found = targets_.find(url);
-  return found == targets_.end() ? "" : found->second->outbox.failure();
+  return found == targets_.end() ? "" : found->second->outbox.failure_of(url);
 }
 
 std::size_t Webhooks::queued() const {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "glusterd/events/event_log.h"
 #include "glusterd/events/outbox.h"
@@ -20,8 +21,9 @@ HttpPost webhook_post(const Webhook& webhook, const Gfid& node, const NodeEvent&
 /// Each webhook has its own queue, so one that hangs delays no other.
 class Webhooks {
  public:
-  /// The arguments must outlive this object.
-  Webhooks(Lane& lane, const Cluster& cluster) : lane_(lane), cluster_(cluster) {}
+  /// `lane` and `cluster` must outlive this object.
+  Webhooks(Lane& lane, const Cluster& cluster, HttpSettings http = {})
+      : lane_(lane), cluster_(cluster), http_(std::move(http)) {}
 
   /// Logs the event and queues it. Does not suspend.
   void deliver(const NodeEvent& event);
@@ -43,6 +45,7 @@ class Webhooks {
 
   Lane& lane_;
   const Cluster& cluster_;
+  const HttpSettings http_;
   const Log log_{"events"};
   Outbox::Counts counts_;
   std::map<std::string, std::shared_ptr<Target>> targets_;  // by URL

@@ -30,6 +30,7 @@ constexpr DashboardFile dashboard_files[] = {
     {"/main.js", "main.js", "text/javascript; charset=utf-8"},
     {"/views.js", "views.js", "text/javascript; charset=utf-8"},
     {"/charts.js", "charts.js", "text/javascript; charset=utf-8"},
+    {"/events.js", "events.js", "text/javascript; charset=utf-8"},
     {"/format.js", "format.js", "text/javascript; charset=utf-8"},
     {"/chart.min.js", "/usr/share/javascript/chart.js/chart.min.js",
      "text/javascript; charset=utf-8"},
@@ -101,8 +102,8 @@ HttpReply Dashboard::answer(const HttpRequest& request) const {
   const bool is_api = request.path == "/api/health";
   if (!is_api && file == std::end(dashboard_files))
     return {.status = 404, .body = "there are /, /api/health, /metrics and /healthz\n"};
-  const bool is_local = !request.is_over_tcp || (names_loopback(settings_.monitoring_address) &&
-                                                 names_loopback(host_without_port(request.host)));
+  const bool is_local = !request.address || (names_loopback(std::string(*request.address)) &&
+                                             names_loopback(host_without_port(request.host)));
   if (!is_local) {
     const Result<std::string> token = offload([this] { return read_token(); });
     if (!token) return {.status = 503, .body = describe(token.error()) + "\n"};

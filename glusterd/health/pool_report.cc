@@ -50,6 +50,7 @@ void merge_findings(const PoolMember& member, std::vector<Problem>& problems) {
         finding.state == Finding::State::problem ? Severity::degraded : Severity::warning;
     if (same == problems.end())
       same = problems.insert(same, {severity, finding.topic, finding.text, finding.remedy, "", {}});
+    if (same->volume.empty()) same->volume = finding.volume;  // an earlier release names none
     if (std::ranges::count(same->nodes, member.name) == 0) same->nodes.push_back(member.name);
   }
 }
@@ -116,9 +117,11 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
     size_bytes += nodes.back()["size_bytes"].get<std::uint64_t>();
     free_bytes += nodes.back()["free_bytes"].get<std::uint64_t>();
   }
+  std::vector<Problem> findings;
+  for (const PoolMember& member : members) merge_findings(member, findings);
   for (const auto& [name, record] : state.volumes)
-    volumes.push_back(volume_health(record.volume, members, problems));
-  for (const PoolMember& member : members) merge_findings(member, problems);
+    volumes.push_back(volume_health(record.volume, members, findings, problems));
+  problems.insert(problems.end(), findings.begin(), findings.end());
   std::ranges::stable_sort(problems, std::greater{}, &Problem::severity);
   for (const Problem& problem : problems)
     listed.push_back({{"severity", severity_name(problem.severity)},

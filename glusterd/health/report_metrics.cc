@@ -1,7 +1,7 @@
 // Turns the health report into gauges.
 #include "glusterd/health/report_metrics.h"
 
-#include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -11,14 +11,28 @@
 
 namespace ashlar::glusterd {
 
-void add_report_metrics(MetricsText& out, const nlohmann::json& report) {
+namespace {
+
+// Each problem counts in exactly one series, so a sum gives the total. A severity without problems
+// has a series with the value 0, so a query for it never comes back empty.
+void add_problem_counts(MetricsText& out, const nlohmann::json& report) {
   out.family("ashlar_pool_problems", "gauge", "Problems that gluster health lists.");
   for (const Severity severity : {Severity::warning, Severity::degraded, Severity::critical}) {
-    const auto count = std::ranges::count_if(list_in(report, "problems"), [&](const auto& problem) {
-      return text_in(problem, "severity") == severity_name(severity);
-    });
-    out.sample({{"severity", severity_name(severity)}}, static_cast<double>(count));
+    const char* name = severity_name(severity);
+    std::map<std::pair<std::string, std::string>, double> counts;
+    for (const nlohmann::json& problem : list_in(report, "problems"))
+      if (text_in(problem, "severity") == name)
+        ++counts[{text_in(problem, "topic"), text_in(problem, "volume")}];
+    if (counts.empty()) out.sample({{"severity", name}}, 0);
+    for (const auto& [key, count] : counts)
+      out.sample({{"severity", name}, {"topic", key.first}, {"volume", key.second}}, count);
   }
+}
+
+}  // namespace
+
+void add_report_metrics(MetricsText& out, const nlohmann::json& report) {
+  add_problem_counts(out, report);
   for (const char* member : {"size_bytes", "free_bytes"}) {
     out.family(std::string("ashlar_pool_") + member, "gauge", "Space of all bricks' file systems.");
     out.sample(static_cast<double>(number_in(report, member)));

@@ -12,6 +12,7 @@
 
 #include "core/manual.h"
 #include "glusterd/heal/progress.h"
+#include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
 #include "volfiles/volume_options.h"
@@ -71,12 +72,14 @@ class VolumeJudge {
   VolumeJudge(const Volume& volume, const std::vector<PoolMember>& members)
       : volume_(volume), members_(members) {}
 
-  Json judge();
+  /// `found` is the severity of what doctor has found about the volume.
+  Json judge(Severity found);
   std::vector<Problem> take_problems() { return std::move(problems_); }
 
  private:
   Json judge_set(std::span<const Brick> set, std::size_t number);
   void judge_brick(const Brick& brick, const std::string& state);
+  void judge_space(std::span<const Brick> set, std::size_t number);
   void judge_heals();
   Json judge_task();
   void add_capacity(std::span<const Brick> set);
@@ -145,6 +148,26 @@ void VolumeJudge::add_capacity(std::span<const Brick> set) {
   free_bytes_ += free * data_bricks;
 }
 
+// A full brick fails a write as an offline brick does, so the same quorum applies.
+void VolumeJudge::judge_space(std::span<const Brick> set, std::size_t number) {
+  std::vector<bool> is_writable;
+  std::size_t full = 0;
+  for (const Brick& brick : set) {
+    const BrickReport report = find_brick_report(members_, volume_, brick);
+    const bool is_full =
+        report.is_out_of_inodes || is_out_of_space(volume_, report.size_bytes, report.free_bytes);
+    full += is_full ? 1 : 0;
+    is_writable.push_back(report.state == "online" && !is_full);
+  }
+  if (redundancy_of_set(volume_, is_writable) >= 0) return;
+  add(Severity::critical, "space",
+      fmt::format("volume {} refuses writes to set {}: {} of its {} bricks are full", volume_.name,
+                  number, full, set.size()),
+      fmt::format("Delete files, or run 'gluster volume add-brick {0} …' and then 'gluster volume "
+                  "rebalance {0} start'",
+                  volume_.name));
+}
+
 Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json bricks = Json::array();
@@ -177,6 +200,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   has_uninspected_ = has_uninspected_ || uninspected > 0;
   redundancy_left_ = std::min(redundancy_left_, left);
   add_capacity(set);
+  if (left >= 0) judge_space(set, number);
   if (left < 0)
     add(Severity::critical, "quorum",
         fmt::format("volume {} {} the files of set {}: {} of its {} bricks are {}online",
@@ -239,7 +263,7 @@ Json VolumeJudge::judge_task() {
   return nullptr;
 }
 
-Json VolumeJudge::judge() {
+Json VolumeJudge::judge(Severity found) {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json sets = Json::array();
   for (const std::span<const Brick> set : brick_sets(volume_))
@@ -249,7 +273,8 @@ Json VolumeJudge::judge() {
   const Severity least = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;
   return {{"name", volume_.name},
           {"type", type_text(volume_)},
-          {"state", is_started ? severity_name(std::max(least, worst_of(problems_))) : "stopped"},
+          {"state",
+           is_started ? severity_name(std::max({least, found, worst_of(problems_)})) : "stopped"},
           {"bricks", volume_.bricks.size()},
           {"bricks_online", online_},
           {"redundancy_left", is_started ? Json(redundancy_left_) : Json()},
@@ -275,9 +300,12 @@ BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volu
 }
 
 Json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
-                   std::vector<Problem>& problems) {
+                   const std::vector<Problem>& findings, std::vector<Problem>& problems) {
+  Severity found = Severity::healthy;
+  for (const Problem& finding : findings)
+    if (finding.volume == volume.name) found = std::max(found, finding.severity);
   VolumeJudge judge(volume, members);
-  Json entry = judge.judge();
+  Json entry = judge.judge(found);
   for (Problem& problem : judge.take_problems()) problems.push_back(std::move(problem));
   return entry;
 }

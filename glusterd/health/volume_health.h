@@ -15,7 +15,8 @@ BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volu
                               const Brick& brick);
 
 /// Returns the volume's entry in the pool report, and appends its problems.
+/// Those of doctor's `findings` that name the volume count towards its state.
 nlohmann::json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
-                             std::vector<Problem>& problems);
+                             const std::vector<Problem>& findings, std::vector<Problem>& problems);
 
 }  // namespace ashlar::glusterd

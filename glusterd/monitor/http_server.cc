@@ -98,7 +98,8 @@ HttpServer::HttpServer(Lane& lane, Answer answer)
       pending_connections_(lane, "management",
                            {.count_max = requests_max, .timeout = request_time}) {}
 
-std::string HttpServer::reply_to(std::string_view request, bool is_over_tcp) const {
+std::string HttpServer::reply_to(std::string_view request,
+                                 std::optional<std::string_view> address) const {
   if (request.size() > request_bytes_max) return print_error(431, "the request is too long");
   const std::string_view line = request.substr(0, request.find("\r\n"));
   const std::size_t first = line.find(' ');
@@ -112,27 +113,26 @@ std::string HttpServer::reply_to(std::string_view request, bool is_over_tcp) con
   return print(answer_({.path = target.substr(0, target.find('?')),
                         .host = header_value(request, "host:"),
                         .authorization = header_value(request, "authorization:"),
-                        .is_over_tcp = is_over_tcp}),
+                        .address = address}),
                method == "GET");
 }
 
 Result<Void> HttpServer::listen(const Endpoint& endpoint) {
   TRY(std::unique_ptr<Listener> listener, listen_transport(lane_, endpoint, {}));
   if (nursery_.size() == 0) nursery_.spawn([this] { pending_connections_.watch(); });
-  nursery_.spawn([this, listener = std::move(listener),
-                  is_over_tcp = endpoint.kind != Endpoint::Kind::unix_socket] {
-    accept_all(*listener, is_over_tcp);
-  });
+  std::optional<std::string> address;
+  if (endpoint.kind != Endpoint::Kind::unix_socket) address = endpoint.host;
+  nursery_.spawn(
+      [this, listener = std::move(listener), address] { accept_all(*listener, address); });
   return Void{};
 }
 
-void HttpServer::accept_all(Listener& listener, bool is_over_tcp) {
+void HttpServer::accept_all(Listener& listener, const std::optional<std::string>& address) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
     if (accepted) {
-      nursery_.spawn([this, transport = std::move(*accepted), is_over_tcp] {
-        serve(*transport, is_over_tcp);
-      });
+      nursery_.spawn(
+          [this, transport = std::move(*accepted), address] { serve(*transport, address); });
       continue;
     }
     if (accepted.error() == Errno::canceled) return;
@@ -142,7 +142,7 @@ void HttpServer::accept_all(Listener& listener, bool is_over_tcp) {
 }
 
 // Incomplete requests have a limit of their own. Only complete ones count against answers_max.
-void HttpServer::serve(Transport& transport, bool is_over_tcp) {
+void HttpServer::serve(Transport& transport, std::optional<std::string_view> address) {
   PendingConnections::TicketPtr ticket = pending_connections_.admit(transport);
   const Result<std::string> request = receive_request(transport);
   if (!request || request->empty()) return;
@@ -151,7 +151,7 @@ void HttpServer::serve(Transport& transport, bool is_over_tcp) {
   const Deadline deadline(transport, is_crowded ? refusal_time : answer_time);
   ++answering_;
   send_all(transport, is_crowded ? print_error(503, "too many requests at once")
-                                 : reply_to(*request, is_over_tcp));
+                                 : reply_to(*request, address));
   --answering_;
 }
 

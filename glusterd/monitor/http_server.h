@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,7 +17,8 @@ namespace ashlar::glusterd {
 struct HttpRequest {
   std::string_view path;  // without the query string
   std::string_view host, authorization;
-  bool is_over_tcp = true;
+  /// The address that the server listens at. There is none for a unix socket.
+  std::optional<std::string_view> address;
 };
 
 struct HttpReply {
@@ -40,11 +42,12 @@ class HttpServer {
   void stop() { nursery_.close(); }
 
   /// Returns the full response to a request header. May suspend.
-  std::string reply_to(std::string_view request, bool is_over_tcp = true) const;
+  std::string reply_to(std::string_view request,
+                       std::optional<std::string_view> address = "") const;
 
  private:
-  void accept_all(Listener& listener, bool is_over_tcp);
-  void serve(Transport& transport, bool is_over_tcp);
+  void accept_all(Listener& listener, const std::optional<std::string>& address);
+  void serve(Transport& transport, std::optional<std::string_view> address);
 
   Lane& lane_;
   const Answer answer_;

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <mutex>
 
+#include "glusterd/monitor/brick_space.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/monitoring/traffic_json.h"
 #include "volfiles/volume_options.h"
@@ -23,6 +24,7 @@ constexpr Nanos disk_timeout = seconds(2);
 // A hung disk gets no further probe until this time has passed.
 constexpr Nanos probe_timeout = std::chrono::hours(1);
 constexpr Nanos brick_timeout = seconds(1);
+constexpr Nanos listen_retry_interval = seconds(3);
 
 ProfileFacts profile_of(const Json& answer) {
   const Json stats = object_in(answer, "cumulative");
@@ -70,13 +72,47 @@ Result<Void> Monitor::listen() {
     ::unlink(path.c_str());  // left by a glusterd that was killed
     return Void{};
   }));
-  TRY_VOID(server_.listen(Endpoint::unix_socket(path)));
-  if (settings_.monitoring_port == 0) return Void{};
-  return server_.listen(Endpoint::tcp(settings_.monitoring_address, settings_.monitoring_port));
+  std::vector<Endpoint> endpoints = {Endpoint::unix_socket(path)};
+  if (settings_.monitoring_port != 0)
+    for (const std::string& address : settings_.monitoring_addresses)
+      endpoints.push_back(Endpoint::tcp(address, settings_.monitoring_port));
+  for (const Endpoint& endpoint : endpoints) {
+    if (try_to_listen(endpoint)) continue;
+    listen_retries_.spawn([this, endpoint] {
+      while (this_fiber::sleep_for(listen_retry_interval) != Wake::canceled)
+        if (try_to_listen(endpoint)) return;
+    });
+  }
+  return Void{};
+}
+
+bool Monitor::try_to_listen(const Endpoint& endpoint) {
+  const std::string name = describe(endpoint);
+  const Result<Void> listening = server_.listen(endpoint);
+  if (listening) {
+    if (listen_failures_.erase(name) > 0) log_.info("metrics are now served at {}", name);
+    return true;
+  }
+  const std::string failure = describe(listening.error());
+  if (std::exchange(listen_failures_[name], failure) != failure)
+    log_.error("cannot serve metrics at {}, and will retry: {}", name, failure);
+  return false;
+}
+
+std::vector<std::string> Monitor::listen_failures() const {
+  std::vector<std::string> failures;
+  failures.reserve(listen_failures_.size());
+  for (const auto& [name, failure] : listen_failures_) failures.push_back(failure);
+  return failures;
+}
+
+void Monitor::stop_serving() {
+  listen_retries_.close();
+  server_.stop();
 }
 
 void Monitor::close() {
-  server_.stop();
+  stop_serving();
   disks_.close();
 }
 
@@ -177,7 +213,15 @@ void Monitor::collect_disks(NodeFacts& facts) {
                                 (probed.error() != Errno::io && probed.error() != Errno::timedout);
                        }});
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(queries, disk_timeout);
-  for (std::size_t i = 0; i < disks.size(); ++i) facts.bricks[i].disk = disks[i];
+  for (std::size_t i = 0; i < disks.size(); ++i) {
+    BrickFacts& brick = facts.bricks[i];
+    brick.disk = disks[i];
+    const VolumeRecord* record = cluster_.state().find(brick.volume);
+    if (!brick.disk || record == nullptr) continue;
+    const FileSystemFacts& space = brick.disk->space;
+    brick.is_out_of_space = is_out_of_space(record->volume, space.bytes_total, space.bytes_free);
+    brick.is_out_of_inodes = space.inodes_total > 0 && space.inodes_free == 0;
+  }
 }
 
 void Monitor::ask_for_traffic(NodeFacts& facts) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,11 +35,14 @@ class Monitor {
   /// Also reports on these recycle daemons, which must outlive this object.
   void watch_recycle(const VolumeDaemons& daemons) { recycle_daemons_ = &daemons; }
 
-  /// Listens on the unix socket, and on the TCP port if the settings have one. Suspends.
-  /// errors  as listen_transport
+  /// Listens on the unix socket, and on the TCP port if the settings have one. An address that is
+  /// unavailable is retried in the background, because bricks must start without it. Suspends.
+  /// errors  the run directory cannot be created
   Result<Void> listen();
+  /// The reason for each address at which the monitor does not listen yet.
+  std::vector<std::string> listen_failures() const;
   /// Ends the HTTP requests in progress and accepts no more. Suspends.
-  void stop_serving() { server_.stop(); }
+  void stop_serving();
   /// Suspends.
   void close();
 
@@ -46,6 +50,7 @@ class Monitor {
   NodeFacts collect(Nanos max_age = std::chrono::seconds(1));
 
  private:
+  bool try_to_listen(const Endpoint& endpoint);
   HttpReply answer(const HttpRequest& request);
   std::string metrics();
   void collect_volumes(NodeFacts& facts);
@@ -71,7 +76,10 @@ class Monitor {
   std::function<void(MetricsText&)> more_metrics_;
   HttpServer::Answer pages_;
   DiskWatch disks_;
+  const Log log_{"management"};
   HttpServer server_;
+  std::map<std::string, std::string> listen_failures_;  // by endpoint
+  Nursery listen_retries_;
   Mutex collecting_;
   NodeFacts latest_;
   Nanos collected_at_ = never;  // `never` before the first collection

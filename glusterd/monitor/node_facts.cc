@@ -200,6 +200,8 @@ std::vector<std::string> problems_of(const NodeFacts& facts) {
           fmt::format("brick {} of volume {} does not run", brick.name, brick.volume));
     if (!brick.disk)
       problems.push_back(fmt::format("the disk of brick {} does not answer", brick.name));
+    if (brick.is_out_of_space || brick.is_out_of_inodes)
+      problems.push_back(fmt::format("brick {} of volume {} is full", brick.name, brick.volume));
   }
   for (const VolumeFacts& volume : facts.volumes)
     if (volume.is_self_heal_up && !*volume.is_self_heal_up)

@@ -51,6 +51,7 @@ struct BrickFacts {
   bool is_up = false;
   bool is_held = false;       // stopped because server quorum is not met
   bool is_responsive = true;  // false if the process runs but does not reply within two seconds
+  bool is_out_of_space = false, is_out_of_inodes = false;
   std::optional<DiskFacts> disk;
   std::optional<Traffic> traffic;
   std::optional<ProfileFacts> profile;

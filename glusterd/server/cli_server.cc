@@ -106,8 +106,7 @@ Reply CliServer::answer(const Request& typed, bool is_remote) {
     reply = is_read ? run(*operation, request, is_remote) : execute(*operation, request);
   }
   name_rebalancing_nodes(services_, request, reply);
-  // A probe of a node that is already in the pool succeeds with an op_errno.
-  if (reply.op_ret == 0 && reply.op_errno == 0) post_command_event(services_.events, request);
+  post_command_event(services_.events, request, reply);
   if (operation->is_recorded) history_.record(recorded_words(request), reply);
   return reply;
 }

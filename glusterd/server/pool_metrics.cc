@@ -9,7 +9,8 @@
 
 namespace ashlar::glusterd {
 
-void add_pool_metrics(MetricsText& out, const Services& services, const ReportProgram& reports) {
+void add_pool_metrics(MetricsText& out, const Services& services) {
+  const ReportProgram& reports = services.reports;
   const ClusterState& state = services.cluster.state();
   out.family("ashlar_node_maintenance", "gauge", "Whether this node is in maintenance.");
   out.sample(state.settings.of_node(state.node).is_in_maintenance);
@@ -29,7 +30,8 @@ void add_pool_metrics(MetricsText& out, const Services& services, const ReportPr
   };
   add("ashlar_webhook_events_sent_total", "Events that a webhook has accepted.",
       services.webhooks.counts().sent);
-  add("ashlar_webhook_events_dropped_total", "Events that were rejected, or found the queue full.",
+  add("ashlar_webhook_events_dropped_total",
+      "Events that were rejected, given up, or found the queue full.",
       services.webhooks.counts().dropped);
   add("ashlar_webhook_events_queued", "Events that wait for a webhook.",
       services.webhooks.queued());

@@ -5,9 +5,8 @@
 
 namespace ashlar::glusterd {
 
-class ReportProgram;
 struct Services;
 
-void add_pool_metrics(MetricsText& out, const Services& services, const ReportProgram& reports);
+void add_pool_metrics(MetricsText& out, const Services& services);
 
 }  // namespace ashlar::glusterd

@@ -32,8 +32,9 @@ def eventsapi(node, *words, **options):
     return node.run([node.product.program("gluster-eventsapi"), *words], **options)
 
 
-def await_event(receiver, name):
-    return wait_for(name, lambda: next((post for post in receiver.at("/hook") if post.body["event"] == name), None))
+def await_event(receiver, name, timeout_s=30):
+    return wait_for(name, lambda: next((post for post in receiver.at("/hook") if post.body["event"] == name), None),
+                    timeout_s=timeout_s)
 
 
 def claims_of(post):
@@ -50,10 +51,10 @@ def test_events_arrive_signed_while_another_webhook_hangs(box):
     node = box.node()
     with Receiver(node) as receiver:
         assert eventsapi(node, "webhook-add", receiver.url("/hang")).stdout == TABLE
-        eventsapi(node, "webhook-add", receiver.url("/hook"), "--secret", "-", stdin=SECRET + "\n")
+        eventsapi(node, "webhook-add", receiver.url("/hook"), "--secret", "-", stdin=SECRET + "\r\n")
         volume = Volume.create(node)
         started = await_event(receiver, "VOLUME_START")
-        assert started.body["message"] == {"name": "vol", "volume": "vol", "force": "0"}
+        assert started.body["message"] == {"name": "vol", "volume": "vol", "force": False}
         assert started.body["nodeid"] == node.gluster("system", "uuid", "get").stdout.split()[-1]
         await_event(receiver, "BRICK_CONNECTED")
         volume.kill_brick()
@@ -153,13 +154,15 @@ def test_bricks_and_the_self_heal_daemon_report_damage(box):
         bitrot.enable(volume)
         bitrot.flip(volume.bricks[0] / "corrupt", 100)
         bitrot.scrub(volume)
-        assert await_event(receiver, "BITROT_BAD_FILE").body["message"]["brick"] == str(volume.bricks[0])
+        bad = await_event(receiver, "BITROT_BAD_FILE").body["message"]
+        assert (bad["brick"], bad["path"]) == (str(volume.bricks[0]), "/corrupt")
 
         gfid = uuid.UUID(bytes=os.getxattr(volume.brick / "split", "trusted.gfid"))
         for index, brick in enumerate(volume.bricks):
             os.setxattr(brick / "split", f"trusted.afr.vol-client-{1 - index}", bytes([0, 0, 0, 1]) + bytes(8))
         node.gluster("volume", "heal", "vol", "full")
-        assert await_event(receiver, "AFR_SPLIT_BRAIN").body["message"]["gfid"] == str(gfid)
+        split = await_event(receiver, "AFR_SPLIT_BRAIN").body["message"]
+        assert [split[key] for key in ("gfid", "file", "type", "client-pid")] == [str(gfid), str(gfid), "data", "-6"]
 
         stamp = volume.bricks[1] / ".glusterfs/health_check"
         wait_for("the first health check", stamp.exists)
@@ -178,8 +181,11 @@ def test_snapshots_cause_events(box):
         snapshot(node, "deactivate", "first")
         volume.stop()
         snapshot(node, "restore", "first")
+        created = await_event(receiver, "SNAPSHOT_CREATED").body["message"]
         for name in ("ACTIVATED", "DEACTIVATED", "RESTORED", "DELETED"):
-            assert await_event(receiver, f"SNAPSHOT_{name}").body["message"]["snapshot_name"] == "first"
+            message = await_event(receiver, f"SNAPSHOT_{name}").body["message"]
+            assert (message["snapshot_name"], message["snapshot_uuid"]) == ("first", created["snapshot_uuid"]), name
+        assert await_event(receiver, "SNAPSHOT_RESTORED").body["message"]["volume_name"] == "vol"
 
 
 @timeout(180)
@@ -191,6 +197,13 @@ def test_geo_replication_causes_events(box):
         session.set_up()
         assert await_event(receiver, "GEOREP_START").body["message"]["secondary_volume"] == session.secondary.name
         await_event(receiver, "GEOREP_ACTIVE")
+        url = await_event(receiver, "GEOREP_START").body["message"]["secondary"]
+        node.gluster("volume", "geo-replication", session.primary.name, url, "config", "checkpoint", "now")
+        assert await_event(receiver, "GEOREP_CONFIG_SET").body["message"]["option"] == "checkpoint"
+        reached = await_event(receiver, "GEOREP_CHECKPOINT_COMPLETED", timeout_s=90).body["message"]
+        assert int(reached["checkpoint_completion_time"]) >= int(reached["checkpoint_time"]) > 0
         session.secondary.node.gluster("volume", "stop", session.secondary.name, "force")
         (session.source / "file").write_text("data")
-        await_event(receiver, "GEOREP_FAULTY")
+        faulty = await_event(receiver, "GEOREP_FAULTY").body["message"]
+        assert (faulty["primary_volume"], faulty["brick_path"]) == (session.primary.name, str(session.primary.brick))
+        assert f"{faulty['secondary_host']}::{faulty['secondary_volume']}" == url

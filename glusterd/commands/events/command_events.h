@@ -7,7 +7,8 @@
 
 namespace ashlar::glusterd {
 
-/// Posts the event of a request that has succeeded, if it has one.
-void post_command_event(EventLog& events, const cli_protocol::Request& request);
+/// Posts the event for the success or the failure of a request, if there is one.
+void post_command_event(EventLog& events, const cli_protocol::Request& request,
+                        const cli_protocol::Reply& reply);
 
 }  // namespace ashlar::glusterd

@@ -9,6 +9,7 @@
 
 #include "glusterd/commands/operation.h"
 #include "glusterd/events/http_client.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -29,9 +30,39 @@ Json connection_rows(const Services& services) {
   return Json{{"nodes", std::move(rows)}};
 }
 
-Outcome<Json> events_status(Services& services, const Fields&) {
+/// Describes this node's webhooks whose last post has failed.
+std::string delivery_failures(const Services& services) {
+  std::string failures;
+  for (const Webhook& webhook : services.cluster.state().settings.webhooks)
+    if (const std::string failure = services.webhooks.failure_of(webhook.url); !failure.empty())
+      failures += (failures.empty() ? "" : "; ") + without_password(webhook.url) + ": " + failure;
+  return failures;
+}
+
+/// Like connection_rows(), with the failed deliveries of each node. Suspends.
+Json delivery_rows(Services& services) {
+  const cli_protocol::Request request{
+      .op = std::string(pool_op::run_local),
+      .args = {{"op", cli_protocol::op::events_status}, {"args", Json::object()}},
+      .command = ""};
+  Json rows(parallel(services.pool.others(), [&](const Pool::Node& node) {
+    Json row = node_row(node.name(), node.is_connected, "");
+    if (!node.is_connected) return row;
+    const auto reply = services.pool.ask(node, request, std::chrono::seconds(5));
+    row["delivery_failure"] = reply ? text_in(reply->data, "delivery_failure")
+                                    : "the node does not reply: " + describe(reply.error());
+    return row;
+  }));
+  rows.push_back(node_row("localhost", true, ""));
+  rows.back()["delivery_failure"] = delivery_failures(services);
+  return Json{{"nodes", std::move(rows)}};
+}
+
+Outcome<Json> events_status(Services& services, const Fields& fields) {
+  const bool asks_peers = fields.text("action").value_or("") == "deliveries";
+  Json data = asks_peers ? delivery_rows(services) : connection_rows(services);
+  data["delivery_failure"] = delivery_failures(services);
   const PoolSettings& settings = services.cluster.state().settings;
-  Json data = connection_rows(services);
   data["webhooks"] = Json::array();
   for (const Webhook& webhook : settings.webhooks)
     data["webhooks"].push_back(without_password(webhook.url));
@@ -81,7 +112,8 @@ Outcome<Json> test_webhook_here(Services& services, const Fields& fields) {
     webhook = *known;
   const std::int64_t now_s = services.lane.wall_time().sec;
   const NodeEvent event{.time_s = now_s, .name = "TEST", .fields = {}};
-  const Result<Void> posted = HttpClient().post(webhook_post(webhook, state.node, event, now_s));
+  const Result<Void> posted = HttpClient(services.settings.webhook_http)
+                                  .post(webhook_post(webhook, state.node, event, now_s));
   if (!posted) return refuse(posted.error().detail);
   return Json::object();
 }

@@ -14,6 +14,7 @@
 #include "glusterd/health/dashboard.h"
 #include "glusterd/health/load.h"
 #include "glusterd/health/pool_report.h"
+#include "glusterd/health/report_metrics.h"
 #include "glusterd/monitor/cached.h"
 
 namespace ashlar::glusterd {
@@ -145,6 +146,62 @@ TEST(PoolReport, ListsAFindingOfSeveralNodesOnce) {
   EXPECT_FALSE(read_node_report({{"volumes", 7}}));
 }
 
+TEST(PoolReport, AFindingSetsTheStateOfItsVolumeOnly) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  const auto report_with = [&](const char* volume) {
+    Findings findings;
+    findings.about(volume).problem("checksums", "corrupted", "Scrub");
+    NodeReport sent = *pool.members[1].report;
+    sent.findings = findings.list();
+    pool.members[1].report = read_node_report(node_report_json(sent));
+    return pool.report();
+  };
+  EXPECT_EQ(report_with("other")["volumes"][0]["state"], "healthy");
+  EXPECT_EQ(report_with("v")["volumes"][0]["state"], "degraded");
+  EXPECT_EQ(report_with("v")["problems"][0]["volume"], "v");
+}
+
+TEST(PoolReport, AVolumeIsCriticalIfTooFewBricksHaveRoom) {
+  struct Case {
+    VolumeType type;
+    std::uint32_t size, full;
+    const char* state;
+  };
+  using enum VolumeType;
+  for (const Case& one : std::vector<Case>{{replicate, 3, 1, "healthy"},
+                                           {replicate, 3, 2, "critical"},
+                                           {disperse, 6, 2, "healthy"},
+                                           {disperse, 6, 3, "critical"},
+                                           {distribute, 2, 1, "critical"}}) {
+    ReportedPool bytes(one.type, one.size), inodes(one.type, one.size);
+    for (std::size_t node = 0; node < one.full; ++node) {
+      bytes.brick_on(node).free_bytes = 10;
+      inodes.brick_on(node).is_out_of_inodes = true;
+    }
+    EXPECT_EQ(bytes.report()["volumes"][0]["state"], one.state) << bytes.report();
+    EXPECT_EQ(inodes.report()["volumes"][0]["state"], one.state) << inodes.report();
+  }
+  ReportedPool pool(replicate, 3);
+  for (const auto& [reserve, verdict] :
+       {std::pair{"39", "healthy"}, {"40%", "critical"}, {"399", "healthy"}, {"1KB", "critical"}}) {
+    pool.volume.options = {{"storage.reserve", reserve}};
+    EXPECT_EQ(pool.report()["verdict"], verdict) << reserve;
+  }
+}
+
+TEST(PoolReport, EachProblemCountsInOneSeriesOfTheMetric) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.brick_on(0).state = pool.brick_on(1).state = "offline";
+  MetricsText out;
+  add_report_metrics(out, pool.report());
+  const std::string text = std::move(out).take();
+  EXPECT_TRUE(text.contains(R"(
+ashlar_pool_problems{severity="warning"} 0
+ashlar_pool_problems{severity="degraded",topic="bricks",volume="v"} 2
+ashlar_pool_problems{severity="critical",topic="quorum",volume="v"} 1
+#)")) << text;
+}
+
 TEST(LoadMeter, GivesRatesAndSurvivesARestart) {
   LoadMeter meter;
   const auto reads_per_s = [&](std::uint64_t time_s, std::uint64_t reads) {
@@ -167,8 +224,9 @@ TEST(Dashboard, NeedsTheTokenUnlessListenerAndHostAreLoopback) {
   SimLane lane(1);
   const Dashboard dashboard(settings, [] { return std::string("{}"); });
   const HttpServer server(lane, [&](const HttpRequest& one) { return dashboard.answer(one); });
-  const auto status = [&](const std::string& headers, bool is_over_tcp = true) {
-    return server.reply_to("GET /api/health HTTP/1.1\r\n" + headers + "\r\n\r\n", is_over_tcp)
+  std::optional<std::string_view> address = "127.0.0.1";
+  const auto status = [&](const std::string& headers) {
+    return server.reply_to("GET /api/health HTTP/1.1\r\n" + headers + "\r\n\r\n", address)
         .substr(9, 3);
   };
   lane.spawn([&] {
@@ -177,9 +235,10 @@ TEST(Dashboard, NeedsTheTokenUnlessListenerAndHostAreLoopback) {
       EXPECT_EQ(status(host), "200") << host;
     for (const char* host : {"Host: a.example", "Host: 127.0.0.1.example", "Host:", "X: y"})
       EXPECT_EQ(status(host), "401") << host;
-    settings.monitoring_address = "0.0.0.0";
+    address = std::nullopt;
+    EXPECT_EQ(status("Host: x"), "200");
+    address = "0.0.0.0";
     EXPECT_EQ(status("Host: localhost"), "401");
-    EXPECT_EQ(status("Host: x", false), "200");
     std::ofstream(token) << "0123456789abcdef\n";
     EXPECT_EQ(status("Authorization: Bearer 0123456789abcdef"), "200");
     EXPECT_EQ(status("Authorization: Basic dTowMTIzNDU2Nzg5YWJjZGVm"), "200");

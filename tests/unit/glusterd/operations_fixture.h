@@ -35,6 +35,7 @@ struct Parts {
         cluster(store),
         events(lane),
         webhooks(lane, cluster),
+        reports(lane, cluster, events),
         journal(disk, settings.working_directory),
         node(""),
         pool(lane, settings, cluster, disk, node),
@@ -57,6 +58,7 @@ struct Parts {
                  .cluster = cluster,
                  .events = events,
                  .webhooks = webhooks,
+                 .reports = reports,
                  .pool = pool,
                  .journal = journal,
                  .orphan_rollback = orphan_rollback,
@@ -96,6 +98,7 @@ struct Parts {
   Cluster cluster;
   EventLog events;
   Webhooks webhooks;
+  ReportProgram reports;
   CreationJournal journal;
   const ThisNode node;
   Pool pool;
