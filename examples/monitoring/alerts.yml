@@ -86,6 +86,20 @@ groups:
         annotations:
           summary: "Brick {{ $labels.brick }} is over 90% full"
           description: "Delete files, or add bricks to volume {{ $labels.volume }} and rebalance it."
+      - alert: AshlarBrickInodesLow
+        expr: ashlar_brick_free_inodes / (ashlar_brick_inodes > 0) < 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Brick {{ $labels.brick }} has used over 90% of its inodes"
+          description: "Delete files, or add bricks to volume {{ $labels.volume }} and rebalance it."
+      - alert: AshlarVolumeFull
+        expr: max by (job, volume) (ashlar_pool_problems{severity="critical", topic="space"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} refuses writes because bricks are full"
+          description: "Delete files, or add bricks and rebalance the volume. 'gluster health' lists the full bricks."
       - alert: AshlarCorruptedFiles
         expr: ashlar_brick_corrupted_files > 0
         for: 15m
@@ -99,6 +113,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} on volume {{ $labels.volume }} is over its soft limit"
+          description: "Remove files, or raise the limit."
+      - alert: AshlarQuotaObjectsSoftLimit
+        expr: ashlar_quota_used_objects > ashlar_quota_soft_limit_objects
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} on volume {{ $labels.volume }} is over its soft limit of objects"
           description: "Remove files, or raise the limit."
       - alert: AshlarSnapshotOverdue
         expr: >-
@@ -116,10 +137,22 @@ groups:
         annotations:
           summary: "{{ $labels.secondary }} does not keep up with volume {{ $labels.volume }}"
           description: "See 'gluster volume geo-replication {{ $labels.volume }} {{ $labels.secondary }} status detail'."
+      # The last two rules cover every problem that 'gluster health' lists, including those that have no rule of their own.
       - alert: AshlarPoolDegraded
-        expr: max by (job) (ashlar_pool_problems{severity!="warning"}) > 0
+        expr: max by (job, topic, volume) (ashlar_pool_problems{severity!="warning"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The pool has had a problem for an hour"
-          description: "'gluster health' lists it. This rule also covers the checks that have no rule of their own."
+          summary: >-
+            {{ with $labels.volume }}Volume {{ . }}{{ else }}The pool{{ end }} has had a problem
+            {{- with $labels.topic }} with {{ . }}{{ end }} for an hour
+          description: "'gluster health' lists it with its remedy."
+      - alert: AshlarPoolWarning
+        expr: max by (job, topic, volume) (ashlar_pool_problems{severity="warning"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ with $labels.volume }}Volume {{ . }}{{ else }}The pool{{ end }} has had a warning
+            {{- with $labels.topic }} about {{ . }}{{ end }} for an hour
+          description: "'gluster health' lists it with its remedy."

@@ -59,8 +59,17 @@ export function record(report) {
   while (samples[0].time < time - WINDOW_S) samples.shift();
 }
 
+// A chart keeps the colors that it was made with. After this, draw() makes new charts.
+export function discardCharts() {
+  for (const plot of PLOTS) {
+    plot.chart?.destroy();
+    plot.chart = null;
+  }
+}
+
 export function draw(scope) {
   const newest = samples.at(-1);
+  if (!newest) return;
   for (const plot of PLOTS) {
     const valueOf = (sample, kinds) => {
       const load = total(sample, scope, kinds);

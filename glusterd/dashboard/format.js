@@ -12,4 +12,6 @@ export const count = (value) => scaled(value, 1000, ['', 'k', 'M', 'G']);
 export const latency = (seconds) => scaled(seconds * 1e6, 1000, [' µs', ' ms', ' s']);
 export const duration = (seconds) => scaled(seconds, 60, [' s', ' min', ' h']);
 export const clock = (seconds) => new Date(seconds * 1000).toLocaleTimeString();
+export const dateAndTime = (seconds) =>
+  new Date(seconds * 1000).toLocaleString(undefined, {dateStyle: 'medium', timeStyle: 'medium'});
 export const plural = (number, noun) => `${number.toLocaleString()} ${noun}${number === 1 ? '' : 's'}`;

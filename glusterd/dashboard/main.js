@@ -1,5 +1,5 @@
 // Polls the health report and keeps the page current.
-import {draw, record} from './charts.js';
+import {discardCharts, draw, record} from './charts.js';
 import {clock} from './format.js';
 import {views} from './views.js';
 
@@ -49,4 +49,8 @@ async function poll() {
 }
 
 byId('scope').addEventListener('change', () => draw(byId('scope').value));
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
+  discardCharts();
+  draw(byId('scope').value);
+});
 poll();

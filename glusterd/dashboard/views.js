@@ -1,6 +1,7 @@
 // Turns a health report (docs/reference/health-report.md) into elements. Strings become text nodes and are never
 // parsed as HTML, because names come from users.
-import {bytes, byteRate, clock, count, duration, plural} from './format.js';
+import {sentence} from './events.js';
+import {bytes, byteRate, count, dateAndTime, duration, plural} from './format.js';
 
 function element(tag, className, ...children) {
   const made = document.createElement(tag);
@@ -101,8 +102,7 @@ function tasks(one) {
 const client = (one) => item(row(strong(one.name), element('span', '', byteRate(one.bytes))),
     row(muted(one.volume), muted(`${count(one.requests)} requests/s`)));
 
-const event = (one) => item(row(strong(one.name), muted(clock(one.time))),
-    muted([one.node, ...Object.entries(one.fields).map(([name, value]) => `${name} ${value}`)].join(' · ')));
+const event = (one) => item(element('p', '', sentence(one)), row(muted(one.node), muted(dateAndTime(one.time))));
 
 // Returns the children of each container, by its id.
 export function views(report) {
