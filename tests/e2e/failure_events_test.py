@@ -5,6 +5,7 @@ import shutil
 import signal
 import ssl
 import subprocess
+import uuid
 
 from e2e.events_test import await_event, eventsapi
 from lib.case import timeout
@@ -85,6 +86,26 @@ def test_snapshots_report_their_limits_and_failures(box):
         snapshot(node, "clone", "copy", "first")
         cloned = message_of(receiver, "SNAPSHOT_CLONED")
         assert (cloned["snapshot_name"], cloned["clone_name"]) == ("first", "copy")
+
+
+@timeout(180)
+def test_a_split_brain_of_a_name_describes_both_objects(box):
+    node = box.node()
+    volume = Volume.create(node, form=("replica", "2"), bricks=2, options=[("cluster.self-heal-daemon", "off")])
+    for index in (0, 1):
+        volume.kill_brick(index=index)
+        mount = node.mount(node, "vol", name=f"side{index}")
+        (mount / "name").write_text(f"without brick {index}")
+        mount.unmount()
+        volume.restart_brick()
+    with Receiver(node) as receiver:
+        eventsapi(node, "webhook-add", receiver.url("/hook"))
+        volume.set("cluster.self-heal-daemon", "on")
+        split = await_event(receiver, "AFR_SPLIT_BRAIN", timeout_s=60).body["message"]
+    assert (split["type"], split["file"], split["count"]) == ("gfid", f"<gfid:{uuid.UUID(int=1)}>/name", "2")
+    for index, brick in enumerate(volume.bricks):
+        assert split[f"child-{index}"] == f"vol-client-{index}"
+        assert split[f"gfid-{index}"] == str(uuid.UUID(bytes=os.getxattr(brick / "name", "trusted.gfid")))
 
 
 def test_a_name_that_is_not_utf_8_reaches_the_webhook(box):
