@@ -74,6 +74,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'snapshots/alignment.cc',
   'quota/soft_limit_alerts.cc',
   'commands/checks/taken_names.cc', 'quota/successors.cc',
+  'events/process_events.cc', 'snapshots/capture_events.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "core/log.h"
+#include "core/manual.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
@@ -93,7 +94,7 @@ void check_split_brain(Services& services, const Volume& volume, Findings& findi
   findings.problem(
       "heals",
       fmt::format("volume {} has files in split brain: {}", volume.name, backlog->split_brains),
-      fmt::format("'gluster volume heal {} info split-brain' lists them, and "
+      fmt::format("'gluster volume heal {} info split-brain' lists them, and " ASHLAR_DOC_DIR
                   "docs/guide/heal-and-split-brain.md explains how to resolve them",
                   volume.name));
 }
@@ -106,16 +107,17 @@ std::string heal_advice(const Volume& volume) {
   if (volume.type == VolumeType::replicate)
     advice += fmt::format(
         ", unless they are in split brain: 'gluster volume heal {} info split-brain' lists those, "
-        "and docs/guide/heal-and-split-brain.md explains how to resolve them",
+        "and " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md explains how to resolve them",
         volume.name);
   return advice;
 }
 
 }  // namespace
 
-void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings) {
+void check_brick_directories(Services& services, const NodeFacts& facts, Findings& all) {
   const auto records = services.cluster.state().volumes;  // a copy, because the checks suspend
   for (const auto& [name, record] : records) {
+    Findings findings = all.about(name);
     check_volume(services, record.volume, findings);
     for (const BrickFacts& one : facts.bricks)
       if (const Brick* brick = find_brick(record.volume, one.name); brick != nullptr && one.disk)

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "core/manual.h"
 #include "glusterd/health/activity.h"
 #include "glusterd/health/problems.h"
 #include "glusterd/health/volume_health.h"
@@ -28,7 +29,7 @@ void judge_connections(const PoolMember& member, const std::vector<PoolMember>& 
   if (!member.report && member.report.error() == Errno::notconn)
     return add(fmt::format("node {} is not connected", member.name),
                "Check the host and its network, and run 'systemctl start glusterd' there. If it is "
-               "lost for good, see docs/guide/replacing-a-host.md");
+               "lost for good, see " ASHLAR_DOC_DIR "docs/guide/replacing-a-host.md");
   if (!member.report)
     return add(
         fmt::format("node {} does not report: {}", member.name, member.report.error().detail),
@@ -49,6 +50,7 @@ void merge_findings(const PoolMember& member, std::vector<Problem>& problems) {
         finding.state == Finding::State::problem ? Severity::degraded : Severity::warning;
     if (same == problems.end())
       same = problems.insert(same, {severity, finding.topic, finding.text, finding.remedy, "", {}});
+    if (same->volume.empty()) same->volume = finding.volume;  // an earlier release names none
     if (std::ranges::count(same->nodes, member.name) == 0) same->nodes.push_back(member.name);
   }
 }
@@ -115,9 +117,11 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
     size_bytes += nodes.back()["size_bytes"].get<std::uint64_t>();
     free_bytes += nodes.back()["free_bytes"].get<std::uint64_t>();
   }
+  std::vector<Problem> findings;
+  for (const PoolMember& member : members) merge_findings(member, findings);
   for (const auto& [name, record] : state.volumes)
-    volumes.push_back(volume_health(record.volume, members, problems));
-  for (const PoolMember& member : members) merge_findings(member, problems);
+    volumes.push_back(volume_health(record.volume, members, findings, problems));
+  problems.insert(problems.end(), findings.begin(), findings.end());
   std::ranges::stable_sort(problems, std::greater{}, &Problem::severity);
   for (const Problem& problem : problems)
     listed.push_back({{"severity", severity_name(problem.severity)},

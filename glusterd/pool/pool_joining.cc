@@ -12,6 +12,8 @@
 #include <algorithm>
 #include <mutex>
 
+#include "core/manual.h"
+#include "core/report.h"
 #include "glusterd/pool/inbound_connection.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"
@@ -114,7 +116,7 @@ std::string ways_to_consent(const std::string& host, const std::string& caller) 
       "- Run 'gluster peer accept {1}' on {0}, and repeat this command.\n"
       "- Run 'gluster peer accept' on {0}, then 'gluster peer probe {0} token TOKEN' here.\n"
       "- For Ansible and scripts, put one secret of 16 or more letters and digits into "
-      "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n"
+      "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n" ASHLAR_DOC_DIR
       "docs/guide/security.md compares these methods, and describes certificate authorities",
       host, caller);
 }
@@ -309,6 +311,7 @@ Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transpor
   if (is_accepted && from.port < IPPORT_RESERVED) return Void{};
   log_.warning("rejected a probe from {} without a valid join token; see 'gluster peer accept'",
                from.text);
+  post_event(lane_, "PEER_REJECT", {{"peer", from.text}});
   if (!replaced_in(args).is_null())
     return refuse(fmt::format("{} has not agreed. {}", host, replace_advice(host)), EACCES);
   if (is_accepted)
