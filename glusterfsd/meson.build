@@ -16,7 +16,7 @@ glusterfsd_lib = static_library('ashlar-glusterfsd',
   'admin/brick_monitor.cc', 'admin/brick_qos.cc',
   places_h,
   override_options: jumbo,
-  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, dependency('nlohmann_json')])
+  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, json_bytes_dep])
 glusterfsd_dep = declare_dependency(link_with: glusterfsd_lib, dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep])
 
 glusterfs = executable('glusterfs', 'main.cc', dependencies: glusterfsd_dep, cpp_args: pic_args,

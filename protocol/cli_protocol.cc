@@ -2,6 +2,8 @@
 // file that instantiates the JSON parser takes seconds longer to compile.
 #include "protocol/cli_protocol.h"
 
+#include "protocol/json_bytes.h"
+
 namespace ashlar::cli_protocol {
 
 Result<std::string> encode_frame(std::string_view message) {
@@ -31,41 +33,22 @@ Result<std::optional<std::string>> take_frame(std::string& received) {
   return message;
 }
 
-nlohmann::json parse_json(std::string_view text) {
-  constexpr int depth_max = 64;  // valid messages need fewer than ten levels
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char one = text[i];
-    if (is_quoted && one == '\\') {
-      ++i;
-    } else if (one == '"') {
-      is_quoted = !is_quoted;
-    } else if (!is_quoted && (one == '[' || one == '{')) {
-      if (++depth > depth_max) return nlohmann::json::value_t::discarded;
-    } else if (!is_quoted && (one == ']' || one == '}')) {
-      --depth;
-    }
-  }
-  return nlohmann::json::parse(text, nullptr, false);
-}
+nlohmann::json parse_json(std::string_view text) { return json_bytes::parse(text); }
 
-std::string to_text(const nlohmann::json& document) {
-  return document.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
+std::string to_text(const nlohmann::json& document) { return json_bytes::print(document); }
 
 std::string encode(const Request& request) {
-  return to_text({{"version", version},
-                  {"op", request.op},
-                  {"args", request.args},
-                  {"command", request.command}});
+  return json_bytes::encode({{"version", version},
+                             {"op", request.op},
+                             {"args", request.args},
+                             {"command", request.command}});
 }
 
 std::string encode(const Reply& reply) {
-  return to_text({{"op_ret", reply.op_ret},
-                  {"op_errno", reply.op_errno},
-                  {"op_errstr", reply.op_errstr},
-                  {"data", reply.data}});
+  return json_bytes::encode({{"op_ret", reply.op_ret},
+                             {"op_errno", reply.op_errno},
+                             {"op_errstr", reply.op_errstr},
+                             {"data", reply.data}});
 }
 
 Result<Request> decode_request(std::string_view message) {

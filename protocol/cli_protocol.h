@@ -152,11 +152,11 @@ Result<std::string> encode_frame(std::string_view message);
 /// Removes the first complete message from `received`. Returns nothing if more bytes are needed.
 /// errors  fbig: the peer announces more than message_bytes_max; drop the connection
 Result<std::optional<std::string>> take_frame(std::string& received);
-/// Parses JSON. Returns a discarded value if the text is invalid, or nested so deeply that copying
-/// it would overflow the stack.
+/// Parses JSON as json_bytes::parse does. Returns a discarded value if the text is invalid, or
+/// nested so deeply that copying it would overflow the stack.
 nlohmann::json parse_json(std::string_view text);
-/// Serializes JSON. File names may contain any bytes, so invalid UTF-8 becomes U+FFFD instead of
-/// causing an exception.
+/// Serializes JSON for users and their programs, as json_bytes::print does. Text that another of
+/// Ashlar's processes reads needs json_bytes::encode instead.
 std::string to_text(const nlohmann::json& document);
 std::string encode(const Request& request);
 std::string encode(const Reply& reply);

@@ -6,10 +6,14 @@ protocol_sources = files('heal.cc', 'local_file.cc')
 # Bricks and clients must evaluate permissions alike.
 permissions_sources = files('permissions.cc')
 
+# JSON with names that are not UTF-8.
+json_bytes_lib = static_library('ashlar-json-bytes', 'json_bytes.cc', dependencies: [core_dep, nlohmann_json_dep])
+json_bytes_dep = declare_dependency(link_with: json_bytes_lib, dependencies: [core_dep, nlohmann_json_dep])
+
 # The requests and replies between the gluster command and glusterd.
 cli_protocol_lib = static_library('ashlar-cli-protocol', 'cli_protocol.cc', override_options: off_data_path,
-  dependencies: [core_dep, nlohmann_json_dep])
-cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies: [core_dep, nlohmann_json_dep])
+  dependencies: json_bytes_dep)
+cli_protocol_dep = declare_dependency(link_with: cli_protocol_lib, dependencies: json_bytes_dep)
 
 # What bricks and glusterd both know about quota.
 quota_protocol_lib = static_library('ashlar-quota-protocol', 'quota.cc', 'quota_charge.cc', override_options: jumbo,

@@ -50,7 +50,7 @@ std::int64_t count_of(const Json& findings, std::string_view state) {
 
 std::string one_line(std::string text) {
   std::ranges::replace(text, '\n', ' ');
-  return text;
+  return name_text::for_terminal(text);
 }
 
 std::string findings_text(const Json& findings) {
@@ -60,7 +60,7 @@ std::string findings_text(const Json& findings) {
       if (text(one, "state") != state) continue;
       lines +=
           fmt::format("{:<8} {}: {}\n", state, text(one, "topic"), one_line(text(one, "text")));
-      const std::string& remedy = text(one, "remedy");
+      const std::string remedy = shown_name(one, "remedy");
       if (!remedy.empty()) lines += fmt::format("{:<8} {}.\n", "", remedy);
     }
   }

@@ -147,10 +147,10 @@ Output show_split_brain(const HealWords& words, const Json& data, bool xml) {
   for (const Json& file : list(data, "files")) {
     const std::string failure = optional_text(file, "failure");
     if (failure.empty()) {
-      output.out += fmt::format("Healed {}.\n", text(file, "name"));
+      output.out += fmt::format("Healed {}.\n", shown_name(file, "name"));
       ++healed;
     } else {
-      output.out += fmt::format("Healing {} failed: {}.\n", text(file, "name"), failure);
+      output.out += fmt::format("Healing {} failed: {}.\n", shown_name(file, "name"), failure);
     }
   }
   if (is_whole_brick) {

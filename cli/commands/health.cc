@@ -14,6 +14,7 @@
 #include "cli/commands/patterns.h"
 #include "cli/render/fields.h"
 #include "cli/shell/session.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar::cli {
 namespace {
@@ -24,7 +25,7 @@ constexpr int health_unknown = 3;  // the exit status when there is no report
 
 /// With `--watch`, each document takes one line.
 std::string health_json(const Json& document, bool is_watching) {
-  return document.dump(is_watching ? -1 : 2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_bytes::print(document, is_watching ? -1 : 2) + "\n";
 }
 
 Output no_health_report(const Options& options, int op_errno, const std::string& reason,

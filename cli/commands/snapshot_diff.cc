@@ -13,6 +13,7 @@
 
 #include "cli/libexec_dir.h"
 #include "cli/shell/session.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar::cli {
 namespace {
@@ -21,8 +22,7 @@ Output diff_failure(const Session& session, const std::string& why) {
   if (!session.options().json)
     return {.err = "snapshot diff: failed: " + why + "\n", .exit_code = 1};
   const nlohmann::json document = {{"opRet", -1}, {"opErrno", EINVAL}, {"opErrstr", why}};
-  return {.out = document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n",
-          .exit_code = 1};
+  return {.out = json_bytes::print(document, 2) + "\n", .exit_code = 1};
 }
 
 /// The name of the volume of an active snapshot, or why there is none.

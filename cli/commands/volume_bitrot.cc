@@ -144,7 +144,7 @@ std::string scrub_node_text(const nlohmann::json& node) {
     progress += "\n\n";
     for (const nlohmann::json& file : field(brick, "files"))
       out += fmt::format("{} ==> BRICK: {}\n path: {}\n\n", text(file, "gfid"), text(brick, "path"),
-                         text(file, "path"));
+                         shown_name(file, "path"));
   }
   return fmt::format(
       "{}Repaired blocks: {}\n\nFiles without checksums: {}\n\n{}", out, total.repaired,

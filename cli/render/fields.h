@@ -6,6 +6,8 @@
 #include <stdexcept>
 #include <string>
 
+#include "core/name_text.h"
+
 namespace ashlar::cli {
 
 /// A reply lacks a field that the protocol promises: a broken invariant between our own programs.
@@ -26,6 +28,11 @@ inline const std::string& text(const nlohmann::json& object, const char* name) {
   const nlohmann::json& value = field(object, name);
   if (!value.is_string()) throw BadReply(name, "a text");
   return value.get_ref<const std::string&>();
+}
+
+/// A name or another text that a user has chosen, for text output.
+inline std::string shown_name(const nlohmann::json& object, const char* name) {
+  return name_text::for_terminal(text(object, name));
 }
 
 /// As text; empty when the field is absent.

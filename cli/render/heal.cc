@@ -46,7 +46,7 @@ std::string status_of(const Json& brick, const BrickHeals& heals) {
 }
 
 std::string entry_line(const Json& entry, bool only_split_brain) {
-  const std::string& path = text(entry, "path");
+  const std::string path = shown_name(entry, "path");
   const std::string& state = text(entry, "state");
   if (only_split_brain) return path + "\n";
   if (state == "split-brain") return path + " - Is in split-brain\n";

@@ -10,6 +10,9 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "core/name_text.h"
+#include "protocol/json_bytes.h"
+
 namespace ashlar::cli {
 namespace {
 
@@ -246,7 +249,7 @@ std::string_view text_of(const xmlChar* text) {
 
 std::string content_of(const xmlNode* node) {
   const std::unique_ptr<xmlChar, void (*)(void*)> content(xmlNodeGetContent(node), xmlFree);
-  return std::string(text_of(content.get()));
+  return name_text::from_unicode(text_of(content.get()));
 }
 
 bool has_elements(const xmlNode* node) {
@@ -273,7 +276,8 @@ Ordered value_of(const xmlNode* node, const std::string& path) {  // NOLINT(misc
   Ordered object = Ordered::object();
   for (const xmlAttr* one = node->properties; one != nullptr; one = one->next) {
     const std::string_view value = one->children == nullptr ? "" : text_of(one->children->content);
-    object[std::string(text_of(one->name))] = leaf(text_of(one->name), std::string(value));
+    object[std::string(text_of(one->name))] =
+        leaf(text_of(one->name), name_text::from_unicode(value));
   }
   for (const xmlNode* child = node->children; child != nullptr; child = child->next) {
     if (child->type != XML_ELEMENT_NODE) continue;
@@ -295,9 +299,7 @@ Ordered value_of(const xmlNode* node, const std::string& path) {  // NOLINT(misc
   return object;
 }
 
-std::string print(const Ordered& document) {
-  return document.dump(2, ' ', false, Ordered::error_handler_t::replace) + "\n";
-}
+std::string print(const Ordered& document) { return json_bytes::print(document, 2) + "\n"; }
 
 Ordered envelope(int op_ret, int op_errno, std::string_view reason) {
   return {{"opRet", op_ret}, {"opErrno", op_errno}, {"opErrstr", reason}};

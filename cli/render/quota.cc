@@ -65,15 +65,16 @@ std::string quota_heading(const std::string& kind, bool is_objects) {
 
 std::string quota_line(const QuotaRow& row, bool is_objects) {
   const std::string soft = row.has_limit ? fmt::format("({})", row.soft) : "";
+  const std::string name = name_text::for_terminal(row.name);
   if (is_objects)
-    return fmt::format("{:40} {:>9} {:>9}{} {:10} {:9} {:>11} {:>15} {:>20}\n", row.name, row.hard,
+    return fmt::format("{:40} {:>9} {:>9}{} {:10} {:9} {:>11} {:>15} {:>20}\n", name, row.hard,
                        row.percent, soft, row.files, row.directories, row.available,
                        row.is_over_soft, row.is_over_hard);
   if (!row.has_limit)
-    return fmt::format("{0:40} {1:>6} {1:>10} {2:>14} {1:>9} {1:>15} {1:>18}\n", row.name, "N/A",
+    return fmt::format("{0:40} {1:>6} {1:>10} {2:>14} {1:>9} {1:>15} {1:>18}\n", name, "N/A",
                        quota_size_text(row.bytes));
-  return fmt::format("{:40} {:>7} {:>7}{} {:>8} {:>7} {:>15} {:>20}\n", row.name, row.hard,
-                     row.percent, soft, quota_size_text(row.bytes), row.available, row.is_over_soft,
+  return fmt::format("{:40} {:>7} {:>7}{} {:>8} {:>7} {:>15} {:>20}\n", name, row.hard, row.percent,
+                     soft, quota_size_text(row.bytes), row.available, row.is_over_soft,
                      row.is_over_hard);
 }
 
@@ -133,7 +134,7 @@ Output show_quota_list(const Exchange& exchange) {
   xml.begin("volQuota");
   for (const nlohmann::json& data : rows) {
     if (is_missing(data))
-      output.err += fmt::format("{:40} {}\n", text(data, "name"), text(data, "error"));
+      output.err += fmt::format("{:40} {}\n", shown_name(data, "name"), text(data, "error"));
     else if (exchange.xml)
       add_quota_row(xml, quota_row(data, is_objects, false), kind, is_objects);
     else
@@ -163,7 +164,7 @@ Output show_quota(const Exchange& exchange) {
               : success(exchange.xml ? quota_envelope(exchange.reply) : "volume quota : success\n");
   if (exchange.reply.data.contains("warnings"))
     for (const nlohmann::json& warning : list(exchange.reply.data, "warnings"))
-      output.err += fmt::format("Warning: {}\n", as_text(warning));
+      output.err += fmt::format("Warning: {}\n", name_text::for_terminal(as_text(warning)));
   return output;
 }
 

@@ -138,7 +138,7 @@ std::string snapshot_text(const Json& snapshot, bool is_of_one_volume) {
   };
   add("Snapshot", text(snapshot, "name"));
   add("Snap UUID", text(snapshot, "uuid"));
-  add("Description", text(snapshot, "description"));
+  add("Description", shown_name(snapshot, "description"));
   add("Created", creation_time(snapshot));
   if (!is_of_one_volume) {
     lines += "Snap Volumes:\n\n";

@@ -29,7 +29,7 @@ std::string performance_files(const Json& brick) {
   std::string lines = fmt::format("{:>4} {:<48}{:<26}\n{:>4} {:<48}{:<26}\n", "MBps", "Filename",
                                   "Time", "====", "========", "====");
   for (const Json& file : list(brick, "files"))
-    lines += fmt::format("{:>4} {:<48}{:<26}\n", number(file, "count"), text(file, "name"),
+    lines += fmt::format("{:>4} {:<48}{:<26}\n", number(file, "count"), shown_name(file, "name"),
                          optional_text(file, "time"));
   return lines;
 }
@@ -37,7 +37,7 @@ std::string performance_files(const Json& brick) {
 std::string counted_files(const Json& brick) {
   std::string lines = fmt::format("Count\t\tfilename\n{:=>23}\n", "");
   for (const Json& file : list(brick, "files"))
-    lines += fmt::format("{}\t\t{}\n", number(file, "count"), text(file, "name"));
+    lines += fmt::format("{}\t\t{}\n", number(file, "count"), shown_name(file, "name"));
   return lines;
 }
 

@@ -2,24 +2,12 @@
 #include "cli/render/xml.h"
 
 #include "core/check.h"
+#include "core/name_text.h"
 
 namespace ashlar::cli {
 namespace {
 
 const xmlChar* as_xml(const char* text) { return reinterpret_cast<const xmlChar*>(text); }
-
-/// XML 1.0 cannot carry most control characters, not even escaped.
-std::string without_controls(std::string_view text) {
-  std::string clean;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 || c == '\t' || c == '\n' || c == '\r')
-      clean.push_back(c);
-    else
-      clean += "\uFFFD";
-  }
-  return clean;
-}
 
 }  // namespace
 
@@ -49,12 +37,12 @@ void XmlDocument::end() {
 
 void XmlDocument::attribute(const char* name, std::string_view value) {
   check(current_ != nullptr, "an element is open for attributes");
-  xmlNewProp(current_, as_xml(name), as_xml(without_controls(value).c_str()));
+  xmlNewProp(current_, as_xml(name), as_xml(name_text::to_unicode(value).c_str()));
 }
 
 void XmlDocument::raw_text(std::string_view content) {
   check(current_ != nullptr, "an element is open for text");
-  xmlNodeAddContent(current_, as_xml(without_controls(content).c_str()));
+  xmlNodeAddContent(current_, as_xml(name_text::to_unicode(content).c_str()));
 }
 
 void XmlDocument::element(const char* name, std::string_view content) {

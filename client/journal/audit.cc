@@ -20,6 +20,8 @@
 #include "client/journal/audit_trail.h"
 #include "client/journal/connection.h"
 #include "client/journal/volume_tree.h"
+#include "core/name_text.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar::journal {
 namespace {
@@ -126,14 +128,12 @@ Result<Void> collect(std::span<const std::string> words, AuditReport& report) {
 
 std::string shown_path(const std::string& path) { return '/' + path; }
 
-/// Users choose names, so these must not be able to forge a line or to control the terminal.
+/// Two blanks separate the columns, so a name must not contain them either.
 std::string printable(std::string_view text) {
   std::string shown;
-  for (const char letter : text) {
-    const auto code = static_cast<unsigned char>(letter);
-    const bool follows_space = letter == ' ' && shown.ends_with(' ');
-    if (code < 0x20 || code == 0x7f || letter == '\\' || follows_space)
-      shown += fmt::format("\\{:03o}", code);
+  for (const char letter : name_text::for_terminal_reversibly(text)) {
+    if (letter == ' ' && shown.ends_with(' '))
+      shown += "\\040";
     else
       shown += letter;
   }
@@ -169,7 +169,7 @@ void print_json(const AuditReport& report, const Result<Void>& outcome) {
                          {"opErrno", outcome ? 0 : static_cast<int>(outcome.error().code)},
                          {"opErrstr", outcome ? "" : error_text(outcome.error())},
                          {"volAudit", {{"event", std::move(events)}, {"gap", std::move(gaps)}}}};
-  fmt::print("{}\n", document.dump(2, ' ', false, Json::error_handler_t::replace));
+  fmt::print("{}\n", json_bytes::print(document, 2));
 }
 
 int audit_main(const std::vector<std::string>& words) {

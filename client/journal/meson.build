@@ -6,6 +6,6 @@ journal_tools_lib = static_library('ashlar-journal-tools', 'audit_trail.cc', 'ch
 executable('glusterfind', 'glusterfind.cc', link_with: journal_tools_lib, dependencies: journal_tools_deps,
   cpp_args: pic_args + ['-DASHLAR_SBINDIR="@0@"'.format(get_option('prefix') / get_option('sbindir'))],
   override_options: off_data_path, install: true, install_rpath: get_option('prefix') / get_option('libdir'))
-executable('audit', 'audit.cc', link_with: journal_tools_lib, dependencies: [journal_tools_deps, nlohmann_json_dep],
+executable('audit', 'audit.cc', link_with: journal_tools_lib, dependencies: [journal_tools_deps, json_bytes_dep],
   cpp_args: pic_args, override_options: off_data_path,
   install: true, install_dir: get_option('libexecdir') / 'ashlar', install_rpath: get_option('prefix') / get_option('libdir'))

@@ -22,7 +22,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/name_text.h"
 #include "core/result.h"
+#include "protocol/json_bytes.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {
@@ -163,16 +165,6 @@ std::vector<Change> compare(const Tree& before, const Tree& after) {
   return changes;
 }
 
-std::string escaped(const std::string& path) {
-  std::string shown;
-  for (const char c : path) {
-    const auto byte = static_cast<unsigned char>(c);
-    shown +=
-        byte < ' ' || c == '\\' || c == '\x7f' ? fmt::format("\\{:03o}", byte) : std::string(1, c);
-  }
-  return shown;
-}
-
 void print_json(const Result<std::vector<Change>>& changes) {
   nlohmann::json document = {{"opRet", changes ? 0 : -1},
                              {"opErrno", changes ? 0 : EIO},
@@ -184,7 +176,7 @@ void print_json(const Result<std::vector<Change>>& changes) {
       if (change.kind == 'R') list.back()["newPath"] = change.new_path;
     }
   }
-  fmt::print("{}\n", document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+  fmt::print("{}\n", json_bytes::print(document, 2));
 }
 
 int run(char** words) {
@@ -200,8 +192,9 @@ int run(char** words) {
     fmt::print(stderr, "snapshot diff: failed: {}\n", changes.error().detail);
   } else {
     for (const Change& change : *changes)
-      fmt::print("{} {}{}{}\n", change.kind, escaped(change.path), change.kind == 'R' ? " -> " : "",
-                 escaped(change.new_path));
+      fmt::print("{} {}{}{}\n", change.kind, name_text::for_terminal_reversibly(change.path),
+                 change.kind == 'R' ? " -> " : "",
+                 name_text::for_terminal_reversibly(change.new_path));
   }
   return changes && std::fflush(stdout) == 0 ? 0 : 1;
 }

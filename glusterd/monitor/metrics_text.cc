@@ -3,21 +3,16 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <nlohmann/json.hpp>
-
-#include "protocol/cli_protocol.h"
+#include "core/name_text.h"
 
 namespace ashlar::glusterd {
 namespace {
 
-// Replaces invalid UTF-8, because one invalid byte makes Prometheus reject the whole page.
+// One byte that is not UTF-8 makes Prometheus reject the whole page, and different names must give
+// different labels.
 std::string escaped(const std::string& value) {
-  const bool is_ascii = std::ranges::all_of(value, [](unsigned char c) { return c < 0x80; });
-  const std::string text =
-      is_ascii ? value : nlohmann::json::parse(cli_protocol::to_text(value)).get<std::string>();
   std::string result;
-  for (const char c : text) {
+  for (const char c : name_text::to_unicode(value)) {
     if (c == '\\' || c == '"') result += '\\';
     if (c == '\n')
       result += "\\n";

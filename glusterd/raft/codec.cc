@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/state/json_text.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar::raft {
 
@@ -47,7 +48,7 @@ std::uint64_t checksum(std::string_view text) {
 constexpr std::size_t checksum_digits = 16;
 
 std::string line_of(const Json& json) {
-  const std::string text = cli_protocol::to_text(json);
+  const std::string text = json_bytes::encode(json);
   return fmt::format("{:016x} {}\n", checksum(text), text);
 }
 

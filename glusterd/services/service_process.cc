@@ -10,6 +10,7 @@
 #include "core/log_settings.h"
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -170,7 +171,7 @@ Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
     return fail(Errno::notconn, "glusterd", fmt::format("{} is offline", service_.label));
   }
   msg::BrickOpRequest request{.name = service_.name};
-  request.input.dict.set_text(DictKey("question"), cli_protocol::to_text(question));
+  request.input.dict.set_text(DictKey("question"), json_bytes::encode(question));
   const ConnectionPtr connection = client_->connection();
   TRY(auto reply, connection->ask<msg::BrickOpReply>(msg::programs::brick_op, procedure, request,
                                                      lane_.now() + wait));

@@ -15,6 +15,7 @@
 #include "core/gfid.h"
 #include "core/result.h"
 #include "protocol/cli_protocol.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar {
 
@@ -72,7 +73,7 @@ Result<T> value_of_text(std::string_view text, std::string_view what) {
 
 template <class T>
 std::string text_of_value(const T& value) {
-  return cli_protocol::to_text(nlohmann::json(value));
+  return json_bytes::encode(nlohmann::json(value));
 }
 
 }  // namespace glusterd

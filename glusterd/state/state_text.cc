@@ -6,6 +6,7 @@
 #include <set>
 
 #include "glusterd/state/json_text.h"
+#include "protocol/json_bytes.h"
 
 namespace ashlar {
 
@@ -179,7 +180,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, opt
 
 std::string encode(const Command& command) {
   const Json fields = std::visit([](const auto& one) { return Json(one); }, command);
-  return cli_protocol::to_text({{"command", command_names[command.index()]}, {"fields", fields}});
+  return json_bytes::encode({{"command", command_names[command.index()]}, {"fields", fields}});
 }
 
 Result<Command> decode_command(std::string_view text) {

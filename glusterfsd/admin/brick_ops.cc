@@ -20,6 +20,7 @@
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
+#include "protocol/json_bytes.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {
@@ -29,7 +30,7 @@ using Json = nlohmann::json;
 
 Result<Json> question_of(const msg::BrickOpRequest& request) {
   const auto text = request.input.dict.get_text("question");
-  Json question = Json::parse(text.value_or(""), nullptr, false);
+  Json question = json_bytes::parse(text.value_or(""));
   if (question.is_object()) return question;
   return fail(Errno::inval, "brick", "the request has no question; is glusterd of this release?");
 }
@@ -100,9 +101,7 @@ void BrickOps::serve(IncomingCall& call) {
   }
   msg::BrickOpReply reply;
   if (Result<Json> json = is_terminate ? Json::object() : answer(call.procedure(), *request)) {
-    // File names may contain any bytes, so invalid UTF-8 is replaced.
-    reply.output.dict.set_text(DictKey("answer"),
-                               json->dump(-1, ' ', false, Json::error_handler_t::replace));
+    reply.output.dict.set_text(DictKey("answer"), json_bytes::encode(*json));
   } else {
     reply.op_ret = -1;
     reply.op_errno = static_cast<std::int32_t>(json.error().code);

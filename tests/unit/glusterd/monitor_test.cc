@@ -47,7 +47,7 @@ TEST(Metrics, EscapeNames) {
   out.family("m", "gauge", "help");
   out.sample({{"a", "x\"y\\z\nw\xff"}}, 0.5);
   EXPECT_EQ(std::move(out).take(),
-            "# HELP m help\n# TYPE m gauge\nm{a=\"x\\\"y\\\\z\\nw\uFFFD\"} 0.5\n");
+            "# HELP m help\n# TYPE m gauge\nm{a=\"x\\\"y\\\\z\\nw\U0010FCFF\"} 0.5\n");
 }
 
 TEST(Health, NamesWhatIsWrong) {
