@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <span>
 
+#include "glusterd/state/state_text.h"
+#include "protocol/json_bytes.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -57,6 +59,8 @@ bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting)
 
 // A command that is not listed here needs the newest version, so a new command is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
+  // Earlier versions would store another name in place of one that is not UTF-8.
+  if (json_bytes::has_escaped_bytes(encode(command))) return 3;
   if (const auto* set = std::get_if<SetOptions>(&command))
     return std::ranges::any_of(set->options, is_setting_of_version_2) ? 2 : 1;
   if (const auto* reset = std::get_if<ResetOptions>(&command))
@@ -65,6 +69,12 @@ std::uint32_t required_pool_version(const Command& command) {
                 Decommission, ReplaceBrick, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                 ResetUuid>(command))
     return 1;
+  if (is_one_of<RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone,
+                EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks,
+                ConfigureSnapshots, ScheduleSnapshots, SetBitrot, ChangeGeorep, SwitchQuota,
+                SetQuotaLimits, LabelNode, SetMaintenance, ForgetNode, AddSpare, RemoveSpare,
+                UseSpare, CatchUp, ChangeWebhook, SetEventOption, SetQosRule>(command))
+    return 2;
   return pool_version_max;
 }
 

@@ -155,6 +155,12 @@ TEST(PoolVersion, RefusesWhatAnOlderMemberCannotApply) {
   EXPECT_TRUE(check_pool_version(state, enable));
 }
 
+TEST(PoolVersion, OnlyNamesThatAreNotUtf8NeedVersion3) {
+  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xc3\xbcller"}}}), 1u);
+  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xfcller"}}}), 3u);
+  EXPECT_EQ(required_pool_version(SwitchQuota{}), 2u);
+}
+
 TEST(RaftCodec, RefusesWhatIsNoMessage) {
   for (const char* text : {"", "7", "{", R"({"term":"x"})", R"({"entries":7})", R"({"from":"me"})"})
     EXPECT_FALSE(raft::decode_message(text)) << text;
