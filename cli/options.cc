@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 
 #include "cli/commands/help.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -82,9 +82,8 @@ bool take_setting(std::string_view name, std::string_view value, Options& option
 }
 
 std::expected<void, OptionError> take_timeout(std::string_view value, Options& options) {
-  int seconds = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), seconds);
-  if (error != std::errc{} || end != value.data() + value.size() || seconds <= 0)
+  const std::int64_t seconds = units::parse_whole_seconds(value).value_or(0);
+  if (seconds <= 0 || seconds > INT32_MAX)
     return std::unexpected(OptionError{
         .out = "", .err = "timeout value should be a positive integer\n", .exit_code = 254});
   options.timeout = std::chrono::seconds(seconds);

@@ -54,7 +54,7 @@ int run_program(std::span<const std::string> arguments, const Environment& envir
   // Questions cannot be answered when the commands come from a pipe.
   if (is_session && !environment.is_terminal) options.script_mode = true;
   const std::unique_ptr<Server> server = environment.connect(options);
-  Session session(options, console, *server);
+  Session session(options, console, *server, environment.is_terminal);
   return is_session ? run_session(session, console, environment.is_terminal) : session.run(*words);
 }
 

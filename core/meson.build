@@ -6,7 +6,7 @@ core_sources = files(
   'processor_wait.cc', 'real_lane.cc', 'record_file.cc', 'result.cc', 'sim_lane.cc', 'sync.cc', 'wire_errno.cc',
   'report.cc',
   'xlator.cc',
-  'name_text.cc',
+  'name_text.cc', 'units.cc', 'units_time.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,
   override_options: jumbo,

@@ -12,6 +12,7 @@
 #include "client/places.h"
 #include "core/log_settings.h"
 #include "core/options.h"
+#include "core/units.h"
 #include "rpc/tls/secure_access.h"
 
 namespace ashlar {
@@ -56,13 +57,19 @@ Apply number(T MountOptions::* member, std::int64_t low, std::int64_t high) {
 
 Apply timeout(double MountOptions::* member) {
   return [member](Arguments& a, const std::string& value) -> Result<Void> {
-    char* end = nullptr;
-    const double seconds = std::strtod(value.c_str(), &end);
-    if (value.empty() || *end != '\0' || !(seconds >= 0))
-      return fail(Errno::inval, {}, "a number of seconds");
-    a.mount.*member = seconds;
+    const Result<double> seconds = units::parse_duration(value);
+    if (!seconds && value != "inf")
+      return fail(Errno::inval, {}, "a number of seconds, or " + seconds.error().detail);
+    a.mount.*member = seconds.value_or(std::numeric_limits<double>::infinity());
     return Void{};
   };
+}
+
+Result<Void> set_gid_timeout(Arguments& a, const std::string& value) {
+  TRY(const std::int64_t seconds, units::parse_whole_seconds(value));
+  if (seconds > (1 << 30)) return fail(Errno::inval, {}, "at most 1073741824 seconds");
+  a.mount.gid_timeout_s = static_cast<decltype(a.mount.gid_timeout_s)>(seconds);
+  return Void{};
 }
 
 Apply port(std::uint16_t Arguments::* member) {
@@ -265,7 +272,7 @@ const std::vector<Row>& rows() {
       {"negative-timeout", 0, one, "SECONDS", "Kernel keeps absent names [default: 0]",
        timeout(&MountOptions::negative_timeout_s)},
       {"gid-timeout", 0, one, "SECONDS", "Keep the groups of a process [default: 300]",
-       number(&MountOptions::gid_timeout_s, 0, 1 << 30)},
+       set_gid_timeout},
       {"background-qlen", 0, one, "N", "The kernel's queue of background requests",
        number(&MountOptions::background_qlen, 16, 65536)},
       {"congestion-threshold", 0, one, "N", "Where the kernel calls it congested",

@@ -2,7 +2,7 @@
 // file that instantiates the JSON parser takes seconds longer to compile.
 #include "protocol/cli_protocol.h"
 
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::cli_protocol {
 

@@ -7,7 +7,7 @@ protocol_sources = files('heal.cc', 'local_file.cc')
 permissions_sources = files('permissions.cc')
 
 # JSON with names that are not UTF-8.
-json_bytes_lib = static_library('ashlar-json-bytes', 'json_bytes.cc', dependencies: [core_dep, nlohmann_json_dep])
+json_bytes_lib = static_library('ashlar-json-bytes', 'json/bytes.cc', dependencies: [core_dep, nlohmann_json_dep])
 json_bytes_dep = declare_dependency(link_with: json_bytes_lib, dependencies: [core_dep, nlohmann_json_dep])
 
 # The requests and replies between the gluster command and glusterd.

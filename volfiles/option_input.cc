@@ -2,11 +2,16 @@
 #include "volfiles/option_input.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>
+#include <ranges>
 
+#include "core/units.h"
 #include "volfiles/lexer.h"
+#include "volfiles/option_lists.h"
+#include "volfiles/option_value.h"
 #include "volfiles/text_file.h"
 
 namespace ashlar {
@@ -18,32 +23,103 @@ std::string in_case(std::string_view text, int (*convert)(int)) {
   return converted;
 }
 
-/// "1g", "1 GiB" and "1Gi" become "1GB". All units are powers of 1024.
-std::string respell_size(std::string_view number, const std::string& unit) {
-  const bool is_unit = !unit.empty() && std::string_view("kmgtp").contains(unit.front()) &&
-                       (unit.size() == 1 || unit.substr(1) == "i" || unit.substr(1) == "ib");
-  return is_unit ? fmt::format("{}{}B", number, in_case(unit.substr(0, 1), ::toupper)) : "";
+/// What a value measures. Some options of the type integer count seconds, days or percent.
+enum class Measure : std::uint8_t { none, size, percent, duration, seconds, days, whole_percent };
+
+Measure measure_of(const VolumeOption& option, std::string_view value) {
+  if (option.type == OptionType::percent_or_size)
+    return value.ends_with('%') ? Measure::percent : Measure::size;
+  if (option.type == OptionType::size) return Measure::size;
+  if (option.type == OptionType::percent) return Measure::percent;
+  if (option.type == OptionType::time) return Measure::duration;
+  if (option.type != OptionType::integer || option.key.contains("sample")) return Measure::none;
+  if (option.key.ends_with("-days")) return Measure::days;
+  if (option.key.ends_with("-share")) return Measure::whole_percent;
+  for (const char* suffix : {"-timeout", "-time", "-interval", "-delay", "-sec", "-secs"})
+    if (option.key.ends_with(suffix)) return Measure::seconds;
+  return Measure::none;
 }
 
-/// "10 sec" and "10S" become "10s".
-std::string respell_time(std::string_view number, const std::string& unit) {
-  for (const std::string_view word :
-       {"seconds", "secs", "minutes", "mins", "hours", "hrs", "days", "weeks", "wk"})
-    if (!unit.empty() && word.starts_with(unit)) return fmt::format("{}{}", number, word.front());
-  return "";
+/// "1.5 GiB" becomes "1.5GB". The result keeps the number and the unit if it can.
+Result<std::string> stored_size(std::string_view value) {
+  TRY(const std::uint64_t bytes, units::parse_size(value));
+  const units::Quantity size = units::split(value);
+  const std::uint64_t unit = units::parse_size(fmt::format("1{}", size.rest)).value_or(1);
+  const std::string similar = std::string(size.number) + units::size_text(unit).substr(1);
+  return parse_size(similar) == bytes ? similar : units::size_text(bytes);
 }
 
-/// The spellings to try for a value that is not valid as typed.
-std::vector<std::string> other_spellings(const VolumeOption& option, std::string_view value) {
-  const std::size_t end = std::min(value.find_first_not_of("0123456789."), value.size());
-  const std::string_view number = value.substr(0, end);
-  const std::string unit = in_case(trim_blanks(value.substr(end)), ::tolower);
-  std::vector<std::string> spellings = {std::string(value), in_case(value, ::toupper),
-                                        in_case(value, ::tolower)};
-  if (option.type == OptionType::size || option.type == OptionType::percent_or_size)
-    spellings.push_back(respell_size(number, unit));
-  if (option.type == OptionType::time) spellings.push_back(respell_time(number, unit));
-  return spellings;
+/// errors  inval, with an example: the value is not of this measure
+Result<std::string> stored_notation(Measure measure, std::string_view value) {
+  if (measure == Measure::size) return stored_size(value);
+  if (measure == Measure::percent) {
+    TRY(const double percent, units::parse_percent(value));
+    return fmt::format("{}%", percent);
+  }
+  if (measure == Measure::whole_percent) {
+    TRY(const std::int64_t percent, units::parse_whole_percent(value));
+    return std::to_string(percent);
+  }
+  if (measure == Measure::days) {
+    const Result<std::int64_t> seconds = units::parse_whole_seconds(value, units::day_s);
+    if (!seconds || *seconds % units::day_s != 0)
+      return fail(Errno::inval, {}, "whole days, such as 7, 7d or 2w");
+    return std::to_string(*seconds / units::day_s);
+  }
+  TRY(const std::int64_t seconds, units::parse_whole_seconds(value));
+  return measure == Measure::seconds ? std::to_string(seconds) : units::duration_text(seconds);
+}
+
+/// Converts a value that is not valid as typed. If it is out of range, validation reports that.
+Result<std::string> respell_quantity(const VolumeOption& option, Measure measure,
+                                     std::string_view value, const Error& refusal) {
+  const Result<std::string> stored = stored_notation(measure, value);
+  if (!stored)
+    return fail(Errno::inval, "option",
+                fmt::format("{}; give {}", refusal.detail, stored.error().detail));
+  const bool is_plain_number = units::split(value).rest.empty();
+  return is_plain_number && !validate_option(option, *stored) ? std::string(value) : *stored;
+}
+
+/// Converts the sizes in "128KiB" or "*.img:1 MiB,*:128K". Clients of earlier releases read them.
+std::string respell_block_sizes(std::string_view value) {
+  std::vector<std::string> rules;
+  for (const auto part : std::views::split(value, ',')) {
+    const std::string_view rule = trim_blanks(std::string_view(part.begin(), part.end()));
+    const std::size_t start = rule.rfind(':') + 1;  // npos + 1 is 0
+    const std::string size(trim_blanks(rule.substr(start)));
+    rules.push_back(std::string(rule.substr(0, start)) +
+                    (units::has_basic_unit(size) ? size : stored_size(size).value_or(size)));
+  }
+  return fmt::format("{}", fmt::join(rules, ","));
+}
+
+/// Refuses a text that would mean something else without its blanks, which are not stored.
+Result<Void> check_blanks(const VolumeOption& option, std::string_view value) {
+  const bool is_path = option.type == OptionType::path || option.key.starts_with("ssl.");
+  if (is_path && value.starts_with('/') && value.contains(' ')) {
+    return fail(Errno::inval, "option",
+                fmt::format("option {}: '{}' contains a blank; use a path without blanks",
+                            option.key, printable(value)));
+  }
+  if (option.type != OptionType::string || option.support != OptionSupport::works ||
+      blanks_separate_items(option))
+    return Void{};
+  const bool has_patterns =
+      option.key == "features.recycle-exclude" || option.key == "cluster.stripe-block-size";
+  const std::string_view remedy =
+      has_patterns ? "separate patterns with a comma, and write a blank in a pattern as [[:blank:]]"
+      : option.key.ends_with("-regex") ? "write a blank as [[:blank:]]"
+      : option.key.ends_with("-path")  ? "separate paths with a comma, and use none with a blank"
+                                       : "give a value without blanks";
+  for (const auto part : std::views::split(value, ',')) {
+    const std::string_view item = trim_blanks(std::string_view(part.begin(), part.end()));
+    if (item.find_first_of(" \t") != std::string_view::npos)
+      return fail(
+          Errno::inval, "option",
+          fmt::format("option {}: '{}' contains a blank; {}", option.key, printable(item), remedy));
+  }
+  return Void{};
 }
 
 /// Removes a comment that follows a value. A user.* value is free text and has none.
@@ -69,15 +145,28 @@ Result<OptionSetting> respell_setting(std::string_view key, std::string_view val
   if (option == nullptr) return typed;
   typed.key = name;
   value = trim_blanks(value);
-  const bool is_path = option->type == OptionType::path || option->key.starts_with("ssl.");
-  if (is_path && value.starts_with('/') && value.contains(' ')) {
-    return fail(Errno::inval, "option",
-                fmt::format("option {}: '{}' contains a blank; use a path without blanks",
-                            option->key, printable(value)));
+  if (option->key == "cluster.stripe-block-size") {
+    typed.value = respell_block_sizes(value);
+    TRY_VOID(check_blanks(*option, typed.value));
+    return typed;
   }
-  if (validate_option(*option, typed.value)) return typed;
-  for (std::string& spelling : other_spellings(*option, value)) {
-    if (validate_option(*option, spelling)) return OptionSetting{typed.key, std::move(spelling)};
+  TRY_VOID(check_blanks(*option, value));
+  const Measure measure = measure_of(*option, value);
+  // An integer with a leading zero is octal, so 030 would keep deleted files for only 24 days.
+  if (measure == Measure::days && parse_integer(value) > 0 &&
+      units::parse_whole_seconds(value).value_or(0) > parse_integer(value))
+    return fail(Errno::inval, "option",
+                fmt::format("option {}: '{}' is ambiguous; give the days without a leading zero",
+                            option->key, printable(value)));
+  const Result<std::string> valid = validate_option(*option, typed.value);
+  if (valid) return typed;
+  if (measure != Measure::none && option->scope != OptionScope::command) {
+    TRY(typed.value, respell_quantity(*option, measure, value, valid.error()));
+    return typed;
+  }
+  for (const std::string& spelling :
+       {std::string(value), in_case(value, ::toupper), in_case(value, ::tolower)}) {
+    if (validate_option(*option, spelling)) return OptionSetting{typed.key, spelling};
   }
   return typed;
 }

@@ -17,9 +17,10 @@ namespace ashlar {
 inline constexpr std::size_t option_key_bytes_max = 255;
 inline constexpr std::size_t option_value_bytes_max = std::size_t{64} << 10;
 
-/// Rewrites "1G" as "1GB", "warning" as "WARNING" and the like. A setting that is valid as typed,
-/// or that no rewriting makes valid, stays as it is.
-/// errors  inval: the key or the value is too long, or a path contains a blank
+/// Rewrites "1G" as "1GB", "warning" as "WARNING" and the like. A setting that is valid as typed
+/// stays as it is. The result still needs validation.
+/// errors  inval: the key or the value is too long, a path or a pattern contains a blank, or the
+///         value is not the size, duration or percentage that the option needs
 Result<OptionSetting> respell_setting(std::string_view key, std::string_view value);
 
 /// Parses an option group: lines of KEY=VALUE, comments and blank lines.

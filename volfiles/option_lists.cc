@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <vector>
 
 namespace ashlar {
@@ -18,6 +19,10 @@ constexpr auto comma_lists = std::to_array<std::string_view>(
      "delay-gen.enable", "performance.xattr-cache-list"});
 // These values go to OpenSSL, which separates items with colons.
 constexpr auto colon_lists = std::to_array<std::string_view>({"ssl.cipher-list", "ssl.ec-curve"});
+
+bool is_among(std::span<const std::string_view> keys, const VolumeOption& option) {
+  return std::ranges::find(keys, option.key) != keys.end();
+}
 
 std::string_view without_leading(std::string_view text, std::string_view characters) {
   return text.substr(std::min(text.find_first_not_of(characters), text.size()));
@@ -86,12 +91,14 @@ Result<std::string> stored_addresses(const VolumeOption& option, std::string_vie
 
 }  // namespace
 
+bool blanks_separate_items(const VolumeOption& option) {
+  return is_among(comma_lists, option) || is_among(colon_lists, option) ||
+         option.type == OptionType::addresses;
+}
+
 Result<std::string> stored_form(const VolumeOption& option, std::string_view typed) {
-  const auto is_in = [&](const auto& keys) {
-    return std::ranges::find(keys, option.key) != keys.end();
-  };
-  if (is_in(comma_lists)) return rejoined(typed, list_separators, ",");
-  if (is_in(colon_lists)) return rejoined(typed, " \t,:", ":");
+  if (is_among(comma_lists, option)) return rejoined(typed, list_separators, ",");
+  if (is_among(colon_lists, option)) return rejoined(typed, " \t,:", ":");
   if (option.type == OptionType::addresses) return stored_addresses(option, typed);
   return rejoined(typed, blanks, "");
 }

@@ -9,6 +9,9 @@
 
 namespace ashlar {
 
+/// Whether the option is a list in which a blank separates items, as a comma does.
+bool blanks_separate_items(const VolumeOption& option);
+
 /// The value as it is stored. In a list, blanks separate items, so "a b" and "a, b" become "a,b"
 /// and "/dir (a b)" becomes "/dir(a|b)". Any other value loses its blanks: "32 MB" becomes "32MB".
 /// errors  inval: a list of addresses can be read in more than one way, or lacks a parenthesis

@@ -1,11 +1,12 @@
-// Parses booleans, integers, sizes, percentages and times in the notations of GlusterFS.
+// Parses booleans and integers, and restricts other values to the notations that are stored.
 #include "volfiles/option_value.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <string>
-#include <utility>
+
+#include "core/units.h"
 
 namespace ashlar {
 namespace {
@@ -18,22 +19,18 @@ bool equal_ignoring_case(std::string_view a, std::string_view b) {
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
-template <class Number, class... Base>
-std::optional<Number> whole(std::string_view text, Base... base) {
-  Number number{};
+std::optional<std::int64_t> whole(std::string_view text, int base) {
+  std::int64_t number = 0;
   const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number, base...);
+  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
   if (error != std::errc{} || stop != end) return std::nullopt;
   return number;
 }
 
-// A plain decimal like 4.5; no sign, exponent, "inf" or "nan", which from_chars would take.
-std::optional<double> decimal(std::string_view text) {
-  if (text.empty() || !is_digit(text.front())) return std::nullopt;
-  if (!std::ranges::all_of(text, [](char c) { return is_digit(c) || c == '.'; })) {
-    return std::nullopt;
-  }
-  return whole<double>(text);
+/// Whether the number is like 4.5, without a sign or an exponent.
+bool is_plain_decimal(std::string_view number) {
+  return !number.empty() && is_digit(number.front()) &&
+         std::ranges::all_of(number, [](char c) { return is_digit(c) || c == '.'; });
 }
 
 }  // namespace
@@ -59,66 +56,35 @@ std::optional<std::int64_t> parse_integer(std::string_view text) {
   } else if (text.size() > 1 && text.front() == '0') {
     base = 8;
   }
-  const std::optional<std::int64_t> number = whole<std::int64_t>(text, base);
+  const std::optional<std::int64_t> number = whole(text, base);
   return number && is_negative ? std::optional(-*number) : number;
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {
-  constexpr std::array<std::pair<std::string_view, int>, 6> units = {
-      {{"KB", 10}, {"MB", 20}, {"GB", 30}, {"TB", 40}, {"PB", 50}, {"B", 0}}};
-  int shift = 0;
-  for (const auto& [suffix, suffix_shift] : units) {
-    if (text.size() <= suffix.size()) continue;
-    if (!equal_ignoring_case(text.substr(text.size() - suffix.size()), suffix)) continue;
-    shift = suffix_shift;
-    text.remove_suffix(suffix.size());
-    break;
-  }
-  if (const std::optional<std::int64_t> number = parse_integer(text); number && *number >= 0) {
-    const auto bytes = static_cast<std::uint64_t>(*number);
-    if (bytes > (~std::uint64_t{0} >> shift)) return std::nullopt;
-    return bytes << shift;
-  }
-  const std::optional<double> number = decimal(text);
-  if (!number) return std::nullopt;
-  const double bytes = *number * static_cast<double>(std::uint64_t{1} << shift);
-  if (bytes >= 18446744073709551616.0) return std::nullopt;  // 2^64
-  return static_cast<std::uint64_t>(bytes);
+  constexpr std::array stored_units = {"", "B", "KB", "MB", "GB", "TB", "PB"};
+  const units::Quantity size = units::split(text);
+  const auto is_unit = [&](const char* unit) { return equal_ignoring_case(unit, size.rest); };
+  const Result<std::uint64_t> bytes = units::parse_size(text);
+  if (!bytes || std::ranges::none_of(stored_units, is_unit) ||
+      !(is_plain_decimal(size.number) || parse_integer(size.number)))
+    return std::nullopt;
+  return *bytes;
 }
 
 std::optional<double> parse_percent(std::string_view text) {
+  const Result<double> percent = units::parse_percent(text);
   if (text.ends_with('%')) text.remove_suffix(1);
-  return decimal(text);
+  if (!percent || !is_plain_decimal(text)) return std::nullopt;
+  return *percent;
 }
 
 std::optional<std::uint64_t> parse_time_s(std::string_view text) {
-  if (text.empty()) return std::nullopt;
-  std::uint64_t unit_s = 1;
-  switch (text.back()) {
-    case 's':
-      break;
-    case 'm':
-      unit_s = 60;
-      break;
-    case 'h':
-      unit_s = 60 * 60;
-      break;
-    case 'd':
-      unit_s = 24 * 60 * 60;
-      break;
-    case 'w':
-      unit_s = 7 * 24 * 60 * 60;
-      break;
-    default:
-      unit_s = 0;
-  }
-  if (unit_s != 0) text.remove_suffix(1);
-  unit_s = std::max<std::uint64_t>(unit_s, 1);
-  const std::optional<std::int64_t> number = parse_integer(text);
-  if (!number || *number < 0) return std::nullopt;
-  const auto count = static_cast<std::uint64_t>(*number);
-  if (count > ~std::uint64_t{0} / unit_s) return std::nullopt;
-  return count * unit_s;
+  const units::Quantity time = units::split(text);
+  const Result<std::int64_t> seconds = units::parse_whole_seconds(text);
+  if (!seconds || time.rest.size() > 1 || !std::string_view("smhdw").contains(time.rest) ||
+      !parse_integer(time.number))
+    return std::nullopt;
+  return static_cast<std::uint64_t>(*seconds);
 }
 
 }  // namespace ashlar

@@ -14,7 +14,7 @@
 #include "cli/commands/patterns.h"
 #include "cli/render/fields.h"
 #include "cli/shell/session.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::cli {
 namespace {

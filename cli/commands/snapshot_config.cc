@@ -11,11 +11,14 @@
 
 #include "cli/commands/arguments.h"
 #include "cli/commands/patterns.h"
+#include "cli/commands/retention.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
 #include "cli/render/snapshot.h"
 #include "cli/render/xml.h"
 #include "cli/shell/session.h"
+#include "core/options.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -34,6 +37,12 @@ bool is_switch_word(std::string_view word) {
   return word == "auto-delete" || word == "activate-on-create";
 }
 
+/// The value of the first setting in `args`, as glusterd takes it.
+std::string setting_value(Args args) {
+  const Result<std::int64_t> percent = units::parse_whole_percent(args[1]);
+  return args[0] == soft_limit_word && percent ? std::to_string(*percent) : args[1];
+}
+
 /// Returns why the first setting in `args` is wrong, if it is.
 std::optional<std::string> setting_problem(Args args, bool is_for_volume) {
   const std::string& key = args[0];
@@ -43,8 +52,9 @@ std::optional<std::string> setting_problem(Args args, bool is_for_volume) {
   if (is_for_volume && is_switch_word(key))
     return fmt::format("As of now, {} option cannot be set to volumes", key);
   if (args.size() < 2) return fmt::format("Please provide a value for {}.", key);
-  if (is_limit_word(key) && parse_count(args[1]).value_or(0) == 0)
-    return fmt::format("Please enter an integer value greater than zero for {}", key);
+  if (is_limit_word(key) && parse_count(setting_value(args)).value_or(0) == 0)
+    return fmt::format("Please enter an integer value greater than zero for {}{}", key,
+                       key == soft_limit_word ? ", such as 90 or 90%" : "");
   return std::nullopt;
 }
 
@@ -74,9 +84,14 @@ Parsed parse_snapshot_config(Session& session, Args args) {
   for (Args rest = args; !rest.empty(); rest = rest.subspan(2)) {
     if (const std::optional<std::string> problem = setting_problem(rest, has_volume))
       return std::unexpected(Refusal::usage(*problem));
-    settings.push_back({{"key", rest[0]}, {"value", rest[1]}});
+    settings.push_back({{"key", rest[0]}, {"value", setting_value(rest)}});
   }
   if (is_limit_word(args[0]) && !session.confirm(limit_question(args)))
+    return std::unexpected(Refusal::declined());
+  if (args[0] == "auto-delete" && option_text::parse_bool(args[1]).value_or(false) &&
+      session.is_interactive() &&
+      !session.confirm("With auto-delete, a new snapshot deletes the oldest one of its volume once "
+                       "snap-max-soft-limit is reached. Do you want to continue?"))
     return std::unexpected(Refusal::declined());
   return request(cli_protocol::op::snapshot_set_config,
                  {{"volname", volume}, {"settings", std::move(settings)}});
@@ -146,24 +161,7 @@ Output show_snapshot_config(const Exchange& exchange) {
 
 // --- schedule ------------------------------------------------------------------------------------
 
-constexpr std::pair<char, std::int64_t> interval_units[] = {
-    {'d', 86400}, {'h', 3600}, {'m', 60}, {'s', 1}};
-
-/// Returns 0 if the word is not an interval.
-std::int64_t parse_interval(std::string_view word) {
-  for (const auto& [letter, seconds] : interval_units)
-    if (word.ends_with(letter))
-      return parse_count(word.substr(0, word.size() - 1)).value_or(0) * seconds;
-  return 0;
-}
-
-std::string interval_text(std::int64_t interval_s) {
-  const auto unit = std::ranges::find_if(
-      interval_units, [&](const auto& one) { return interval_s % one.second == 0; });
-  return fmt::format("{}{}", interval_s / unit->second, unit->first);
-}
-
-Parsed parse_snapshot_schedule(Session&, Args args) {
+Parsed parse_snapshot_schedule(Session& session, Args args) {
   const auto wrong = [](std::string_view line) { return std::unexpected(Refusal::usage(line)); };
   const std::string volume = args.empty() ? "" : args[0];
   if (args.size() <= 1) return request(cli_protocol::op::snapshot_schedules, {{"volname", volume}});
@@ -172,7 +170,7 @@ Parsed parse_snapshot_schedule(Session&, Args args) {
   if (args.size() != 2 || args[1] != "off") {
     if (args.size() < 6 || args.size() % 2 != 0 || args[1] != "every" || args[3] != "keep")
       return wrong("");
-    interval_s = parse_interval(args[2]);
+    interval_s = units::parse_whole_seconds(args[2], 0).value_or(0);
     if (interval_s == 0)
       return wrong(fmt::format("{} is not an interval such as 30m, 1h or 1d", args[2]));
     constexpr std::string_view rules[] = {"last", "hourly", "daily", "weekly", "monthly"};
@@ -182,6 +180,8 @@ Parsed parse_snapshot_schedule(Session&, Args args) {
       keep[rest[0]] = parse_count(rest[1]).value_or(0);
       if (keep[rest[0]] == 0) return wrong(fmt::format("{} is not a positive number", rest[1]));
     }
+    if (const Confirmed confirmed = confirm_snapshot_retention(session, volume, keep); !confirmed)
+      return std::unexpected(confirmed.error());
   }
   return request(cli_protocol::op::snapshot_set_schedule,
                  {{"volname", volume}, {"interval", interval_s}, {"keep", std::move(keep)}});
@@ -200,7 +200,7 @@ Output show_snapshot_schedule(const Exchange& exchange) {
     const std::int64_t last_s = number(one, "last_run");
     const std::string last = last_s == 0 ? "N/A" : snapshot_time(last_s);
     lines += fmt::format("{}: every {} keep", text(one, "volume"),
-                         interval_text(number(one, "interval")));
+                         units::duration_text(number(one, "interval")));
     xml.begin("schedule");
     xml.element("volume", text(one, "volume"));
     xml.element("intervalSeconds", number(one, "interval"));

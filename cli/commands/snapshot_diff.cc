@@ -13,7 +13,7 @@
 
 #include "cli/libexec_dir.h"
 #include "cli/shell/session.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::cli {
 namespace {

@@ -18,7 +18,7 @@ namespace ashlar::cli {
 namespace {
 
 Output run_audit(Session& session, Args args) {
-  if (args.size() % 2 == 0)
+  if (args.empty() || args.size() == 2)
     return {.err = fmt::format("\nUsage:\n{}\n\n", pattern::volume_audit), .exit_code = 1};
   const Options& options = session.options();
   if (!options.remote_host.empty())

@@ -16,6 +16,7 @@
 #include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -58,7 +59,15 @@ Parsed parse_bitrot(Session& session, Args args) {
     return std::unexpected(
         Refusal::usage(fmt::format("Missing {} value for bitrot option", verb->word)));
   }
-  if (args.size() == 3 && !is_value_of(*verb, args[2]))
+  Words words(args.begin() + 1, args.end());
+  if (verb->word == "signing-time") {
+    const Result<std::int64_t> seconds = units::parse_whole_seconds(args[2]);
+    if (!seconds)
+      return std::unexpected(
+          Refusal::usage(fmt::format("{}\nGive {}.", verb->complaint, seconds.error().detail)));
+    words[1] = std::to_string(*seconds);
+  }
+  if (args.size() == 3 && !is_value_of(*verb, words[1]))
     return std::unexpected(Refusal::usage(verb->complaint));
   if (verb->word == "accept" &&
       !session.confirm("The file's corrupted data will be served from now on, and will never be "
@@ -66,8 +75,7 @@ Parsed parse_bitrot(Session& session, Args args) {
     return std::unexpected(Refusal::declined());
   if (verb->word == "scrub" && args[2] == "status")
     return request(cli_protocol::op::volume_scrub_status, {{"volname", args[0]}});
-  return request(cli_protocol::op::volume_bitrot,
-                 {{"volname", args[0]}, {"words", Words(args.begin() + 1, args.end())}});
+  return request(cli_protocol::op::volume_bitrot, {{"volname", args[0]}, {"words", words}});
 }
 
 // --- scrub status -------------------------------------------------------------------------------

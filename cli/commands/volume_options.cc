@@ -5,6 +5,7 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/commands/retention.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
 #include "cli/render/xml.h"
@@ -16,10 +17,14 @@ namespace {
 
 using Json = nlohmann::json;
 
-Request set_request(std::string_view volume, Json options) {
-  return {.op = std::string(cli_protocol::op::volume_set),
-          .args = {{"volname", volume}, {"options", std::move(options)}},
-          .command = ""};
+Parsed confirmed_set_request(Session& session, const std::string& volume, Json options) {
+  for (const Json& option : options) {
+    const Confirmed confirmed = confirm_option_retention(session, volume, option.value("key", ""),
+                                                         option.value("value", ""));
+    if (!confirmed) return std::unexpected(confirmed.error());
+  }
+  return request(cli_protocol::op::volume_set,
+                 {{"volname", volume}, {"options", std::move(options)}});
 }
 
 /// glusterd reads the group's file, so that the CLI need not know its directory.
@@ -29,7 +34,7 @@ Parsed parse_group(Session& session, const std::string& volume, const std::strin
   Result<Reply> answer = session.call(question);
   if (!answer) return std::unexpected(session.no_answer(answer.error()));
   if (answer->op_ret != 0) return std::unexpected(Refusal::failure(answer->op_errstr));
-  return set_request(volume, field(answer->data, "options"));
+  return confirmed_set_request(session, volume, field(answer->data, "options"));
 }
 
 /// Asks for confirmation of the settings that GlusterFS warns about. Returns false if declined.
@@ -69,7 +74,7 @@ Parsed parse_set(Session& session, Args args) {
       return std::unexpected(Refusal::failure("Aborted by user."));
     options.push_back({{"key", key}, {"value", value}});
   }
-  return set_request(args[0], std::move(options));
+  return confirmed_set_request(session, args[0], std::move(options));
 }
 
 Output show_set_help(const Exchange& exchange) {
@@ -156,11 +161,13 @@ Output show_get(const Exchange& exchange) {
   return document(xml.finish());
 }
 
-Parsed parse_reset(Session&, Args args) {
+Parsed parse_reset(Session& session, Args args) {
   if (args.empty() || args.size() > 3) return std::unexpected(Refusal::usage());
   const bool force = args.size() > 1 && args.back() == "force";
   if (args.size() == 3 && !force) return std::unexpected(Refusal::usage());
   const std::string key = args.size() - (force ? 1 : 0) == 2 ? args[1] : "";
+  if (const Confirmed confirmed = confirm_reset_retention(session, args[0], key); !confirmed)
+    return std::unexpected(confirmed.error());
   return Request{.op = std::string(cli_protocol::op::volume_reset),
                  .args = {{"volname", args[0]}, {"key", key}, {"force", force}},
                  .command = ""};

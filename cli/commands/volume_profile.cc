@@ -14,6 +14,7 @@
 #include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -112,7 +113,10 @@ class TopParser {
       return {};
     }
     if (!is_performance_) return std::unexpected(Refusal::usage());
-    if (word == "bs") return take_positive(value, block_size_, "block size");
+    if (word == "bs") {
+      const std::uint64_t bytes = units::parse_size(value).value_or(0);
+      return take_positive(std::to_string(bytes), block_size_, "block size");
+    }
     if (word == "count") return take_positive(value, block_count_, "count");
     return std::unexpected(Refusal::usage());
   }

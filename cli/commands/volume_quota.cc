@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -14,7 +13,7 @@
 #include "cli/render/quota.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
-#include "core/options.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -76,44 +75,61 @@ std::unexpected<Refusal> quota_misuse(const QuotaVerb& verb, std::string_view li
                                    pattern::quota_remove_owner, pattern::quota_list_owners)));
 }
 
-std::optional<std::int64_t> parse_hard_limit(const std::string& word, bool is_objects) {
-  std::optional<std::int64_t> value = parse_count(word, INT64_MAX);
-  if (const Result<Size> size = option_text::parse_size(word);
-      !value && !is_objects && size && size->bytes <= INT64_MAX)
-    value = static_cast<std::int64_t>(size->bytes);
-  return value == 0 ? std::nullopt : value;
+/// Adds an example to GlusterFS's refusal of `word`. Scripts compare the whole output, so it stays
+/// unchanged for them unless the word is an attempt at a number with a unit.
+std::string with_example(const Session& session, std::string_view refusal, std::string_view word,
+                         std::string_view example) {
+  const units::Quantity typed = units::split(word);
+  if (!session.is_interactive() &&
+      (typed.number.empty() || parse_count(word, INT64_MAX) || word.starts_with('-')))
+    return std::string(refusal);
+  return fmt::format("{}\nGive {}.", refusal, example);
+}
+
+/// Returns 0 if the word is not a limit.
+std::int64_t parse_hard_limit(const std::string& word, bool is_objects) {
+  if (is_objects) return parse_count(word, INT64_MAX).value_or(0);
+  const std::uint64_t bytes = units::parse_size(word).value_or(0);
+  return bytes <= INT64_MAX ? static_cast<std::int64_t>(bytes) : 0;
 }
 
 /// `words` follow the verb: a name, and for a limit its value and perhaps a percentage.
-Parsed parse_quota_limit(const QuotaVerb& verb, Args words, nlohmann::json args) {
+Parsed parse_quota_limit(const Session& session, const QuotaVerb& verb, Args words,
+                         nlohmann::json args) {
   const bool sets = verb.form == QuotaVerb::Form::limit;
   if (sets ? words.size() < 2 || words.size() > 3 : words.size() != 1) return quota_misuse(verb);
-  const std::optional<std::int64_t> hard = sets ? parse_hard_limit(words[1], verb.is_objects) : 0;
-  if (!hard)
-    return quota_misuse(
-        verb, verb.is_objects
-                  ? "Please enter an integer value in the range 1 - 9223372036854775807"
-                  : "Please enter an integer value in the range of (1 - 9223372036854775807)");
-  std::optional<std::int64_t> percent = -1;
-  if (words.size() == 3) {
-    std::string_view digits = words[2];
-    if (digits.ends_with('%')) digits.remove_suffix(1);
-    percent = parse_count(digits, 100);
+  const std::int64_t hard = sets ? parse_hard_limit(words[1], verb.is_objects) : 0;
+  if (sets && hard == 0) {
+    const char* const refusal =
+        verb.is_objects ? "Please enter an integer value in the range 1 - 9223372036854775807"
+                        : "Please enter an integer value in the range of (1 - 9223372036854775807)";
+    const char* const example =
+        verb.is_objects ? "a count such as 10000" : "a size such as 500MB, 1.5GB or 2TiB";
+    return quota_misuse(verb, with_example(session, refusal, words[1], example));
   }
-  if (!percent) return quota_misuse(verb, "Please enter a correct value in the range of 0 to 100");
+  const Result<std::int64_t> percent =
+      words.size() == 3 ? units::parse_whole_percent(words[2]) : Result<std::int64_t>(-1);
+  if (!percent)
+    return quota_misuse(
+        verb, with_example(session, "Please enter a correct value in the range of 0 to 100",
+                           words[2], percent.error().detail));
   args["action"] = "limit";
   args["names"] = Words{words[0]};
-  args["hard"] = *hard;
+  args["hard"] = hard;
   args["soft_percent"] = *percent;
   return request(cli_protocol::op::volume_quota, std::move(args));
 }
 
-Parsed parse_quota_setting(const QuotaVerb& verb, Args words, nlohmann::json args) {
+Parsed parse_quota_setting(const Session& session, const QuotaVerb& verb, Args words,
+                           nlohmann::json args) {
   if (words.size() != 1) return quota_misuse(verb);
   // glusterd checks the range.
-  if (verb.word != "default-soft-limit" && !option_text::parse_seconds(words[0]))
-    return quota_misuse(verb,
-                        fmt::format("Invalid argument {}. Please enter a valid string", words[0]));
+  if (const Result<double> time = units::parse_duration(words[0]);
+      verb.word != "default-soft-limit" && !time) {
+    const std::string refusal =
+        fmt::format("Invalid argument {}. Please enter a valid string", words[0]);
+    return quota_misuse(verb, with_example(session, refusal, words[0], time.error().detail));
+  }
   args["value"] = words[0];
   return request(cli_protocol::op::volume_quota, std::move(args));
 }
@@ -129,7 +145,7 @@ Parsed parse_quota(Session& session, Args args) {
   }
   const Args words = args.subspan(2);
   nlohmann::json fields = {{"volname", args[0]}, {"action", verb->word}};
-  if (verb->form == setting) return parse_quota_setting(*verb, words, std::move(fields));
+  if (verb->form == setting) return parse_quota_setting(session, *verb, words, std::move(fields));
   if (verb->form == bare) {
     if (!words.empty()) return quota_misuse(*verb);
     if (verb->word == "disable" &&
@@ -144,7 +160,7 @@ Parsed parse_quota(Session& session, Args args) {
     return quota_misuse(*verb, "Please enter absolute path");
   fields["kind"] = verb->kind;
   fields["objects"] = verb->is_objects;
-  if (verb->form != listing) return parse_quota_limit(*verb, words, std::move(fields));
+  if (verb->form != listing) return parse_quota_limit(session, *verb, words, std::move(fields));
   fields["names"] = Words(names.begin(), names.end());
   return request(cli_protocol::op::volume_quota_list, std::move(fields));
 }

@@ -11,7 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/name_text.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::cli {
 namespace {

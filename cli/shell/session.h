@@ -16,8 +16,12 @@ namespace ashlar::cli {
 class Session {
  public:
   /// `console` and `server` must outlive the session.
-  Session(Options options, Console& console, Server& server)
-      : options_(std::move(options)), console_(console), server_(server) {}
+  /// is_terminal  whether standard input is a terminal
+  Session(Options options, Console& console, Server& server, bool is_terminal)
+      : options_(std::move(options)),
+        console_(console),
+        server_(server),
+        is_terminal_(is_terminal) {}
 
   /// Runs one command and returns its exit code, 0 to 255.
   int run(const Words& words);
@@ -26,6 +30,9 @@ class Session {
 
   /// Asks the user a yes/no question. In script mode, returns true without asking.
   bool confirm(std::string_view question);
+  /// Whether a person is there to answer. A question that earlier releases did not ask is asked
+  /// only then, because existing scripts would not answer it.
+  bool is_interactive() const { return is_terminal_ && !options_.script_mode; }
   /// Prints a warning that does not stop the command.
   void warn(std::string_view text) {
     if (!text.empty()) console_.err(text);
@@ -51,6 +58,7 @@ class Session {
   Options options_;
   Console& console_;
   Server& server_;
+  const bool is_terminal_;
   Log log_{"cli"};
   std::chrono::seconds timeout_{120};
   bool wants_to_quit_ = false;

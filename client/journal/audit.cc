@@ -1,8 +1,10 @@
 // The program behind `gluster volume audit`: audit {text|json} VOLUME [WORD VALUE]...
 // The gluster command passes the user's words on unchanged. See docs/guide/audit.md.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <pwd.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <cstdio>
@@ -21,12 +23,11 @@
 #include "client/journal/connection.h"
 #include "client/journal/volume_tree.h"
 #include "core/name_text.h"
-#include "protocol/json_bytes.h"
+#include "core/units.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::journal {
 namespace {
-
-constexpr std::int64_t day_s = std::int64_t{24} * 3600;
 
 struct AuditFilter {
   std::int64_t since_s = 0, until_s = std::numeric_limits<std::int64_t>::max();
@@ -44,24 +45,22 @@ struct AuditFilter {
   }
 };
 
-Result<std::int64_t> parse_time(const std::string& text, std::int64_t now_s) {
-  std::uint32_t count = 0;
-  const auto [unit, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error == std::errc())
-    for (const auto& [name, unit_s] :
-         {std::pair<std::string_view, std::int64_t>{"s", 1}, {"m", 60}, {"h", 3600}, {"d", day_s}})
-      if (name == unit) return std::max<std::int64_t>(now_s - count * unit_s, 1);
-  for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
-    std::tm parts{};
-    parts.tm_isdst = -1;
-    const char* const end = ::strptime(text.c_str(), format, &parts);
-    if (end == nullptr || *end != '\0') continue;
-    const int day = parts.tm_mday;
-    const std::time_t time = std::mktime(&parts);
-    if (parts.tm_mday == day) return std::max<std::int64_t>(time, 1);  // the month has that day
-  }
-  return fail(Errno::ok, {},
-              text + " is no time; use an age such as 30m, 12h or 2d, or YYYY-MM-DD[THH:MM[:SS]]");
+/// Sets the start or the end of the period. A time may take several words, as "2026-03-01 10:15"
+/// does without quotes. Returns the words that follow it.
+Result<std::span<const std::string>> take_time(std::span<const std::string> words,
+                                               std::int64_t now_s, AuditFilter& filter) {
+  const auto end = std::find_if(words.begin() + 2, words.end(), [](const std::string& word) {
+    return word == "since" || word == "until" || word == "path" || word == "user";
+  });
+  const std::string text = fmt::format("{}", fmt::join(words.begin() + 1, end, " "));
+  const Result<units::Period> period = units::parse_time(text, now_s);
+  if (!period)
+    return fail(Errno::ok, {}, fmt::format("{} is no time; give {}", text, period.error().detail));
+  if (words[0] == "since")
+    filter.since_s = std::max<std::int64_t>(period->first_s, 1);
+  else
+    filter.until_s = std::max<std::int64_t>(period->last_s, 1);
+  return std::span(end, words.end());
 }
 
 Result<std::uint32_t> parse_user(const std::string& text) {
@@ -75,11 +74,13 @@ Result<std::uint32_t> parse_user(const std::string& text) {
 Result<AuditFilter> parse_filter(std::span<const std::string> words) {
   const std::int64_t now_s = std::time(nullptr);
   AuditFilter filter;
-  for (; words.size() >= 2; words = words.subspan(2)) {
+  while (words.size() >= 2) {
     const std::string &word = words[0], &value = words[1];
     if (word == "since" || word == "until") {
-      TRY((word == "since" ? filter.since_s : filter.until_s), parse_time(value, now_s));
-    } else if (word == "user") {
+      TRY(words, take_time(words, now_s, filter));
+      continue;
+    }
+    if (word == "user") {
       TRY(filter.uid, parse_user(value));
     } else if (word == "path" && value.starts_with('/')) {
       filter.path = std::filesystem::path(value).lexically_normal().relative_path();
@@ -89,6 +90,7 @@ Result<AuditFilter> parse_filter(std::span<const std::string> words) {
     } else {
       break;
     }
+    words = words.subspan(2);
   }
   if (!words.empty())
     return fail(
@@ -96,7 +98,7 @@ Result<AuditFilter> parse_filter(std::span<const std::string> words) {
         fmt::format("unexpected \"{}\"; use since TIME, until TIME, path /PATH or user USER",
                     words[0]));
   if (filter.since_s == 0)
-    filter.since_s = std::max<std::int64_t>(std::min(now_s, filter.until_s) - day_s, 1);
+    filter.since_s = std::max<std::int64_t>(std::min(now_s, filter.until_s) + 1 - units::day_s, 1);
   if (filter.until_s < filter.since_s) return fail(Errno::ok, {}, "until is before since");
   return filter;
 }

@@ -6,11 +6,14 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
+#include <cstring>
+#include <ctime>
 #include <string_view>
 #include <variant>
 #include <vector>
+
+#include "core/units.h"
 
 namespace ashlar::journal {
 namespace {
@@ -51,10 +54,14 @@ Result<Void> set_option(Find& arguments, const FindOption& option, const char* v
   if (const auto* text = std::get_if<std::string Find::*>(&option.member))
     arguments.** text = value;
   if (const auto* time = std::get_if<std::int64_t Find::*>(&option.member)) {
-    const std::string_view digits = value;
-    std::int64_t& time_s = arguments.**time;
-    if (std::from_chars(digits.begin(), digits.end(), time_s).ptr != digits.end() || time_s <= 0)
-      return wrong(fmt::format("--{} needs a time in seconds since 1970", option.name));
+    // As in GlusterFS, a number of any length counts seconds since 1970.
+    const bool is_number = std::strspn(value, "0123456789") == std::strlen(value);
+    const Result<units::Period> period =
+        units::parse_time(fmt::format("{}{}", is_number ? "@" : "", value), std::time(nullptr));
+    if (!period || period->first_s <= 0)
+      return wrong(fmt::format("--{} needs a time in seconds since 1970, or {}", option.name,
+                               period ? "a later date" : period.error().detail));
+    arguments.** time = *time == &Find::end_s ? period->last_s : period->first_s;
   }
   return Void{};
 }

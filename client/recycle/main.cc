@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <getopt.h>
 #include <pwd.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
+#include <iostream>
 #include <limits>
 #include <map>
 #include <span>
@@ -26,6 +28,7 @@
 #include "client/recycle/contents.h"
 #include "client/recycle/restore.h"
 #include "client/recycle/system.h"
+#include "core/units.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -33,12 +36,14 @@ namespace {
 constexpr std::string_view usage =
     "usage: gluster-recycle list [--all] [OPTION...] [PATH]\n"
     "       gluster-recycle restore [--to DIRECTORY] [OPTION...] PATH\n"
-    "       gluster-recycle purge [OPTION...] PATH\n"
+    "       gluster-recycle purge [--yes] [OPTION...] PATH\n"
     "options:\n"
-    "  --since TIME, --until TIME  only deletions of this period: YYYY-MM-DD [HH:MM[:SS]]\n"
+    "  --since TIME, --until TIME  only deletions of this period: YYYY-MM-DD [HH:MM[:SS]],\n"
+    "                              or an age such as 30m, 12h or 2d\n"
     "  --user USER                 the bin of another user (for root)\n"
     "  --all                       list every file instead of one line for each tree\n"
-    "  --to DIRECTORY              restore PATH into this directory of the same mount\n";
+    "  --to DIRECTORY              restore PATH into this directory of the same mount\n"
+    "  --yes                       purge without asking on a terminal\n";
 
 constexpr std::uint64_t ns_per_second = 1'000'000'000;
 /// Deletions that are further apart belong to different runs.
@@ -47,7 +52,7 @@ constexpr std::uint64_t run_gap_ns = 60 * ns_per_second;
 struct Request {
   std::string command, path = ".", to;
   std::uint64_t since_ns = 0, until_ns = std::numeric_limits<std::uint64_t>::max();
-  bool has_since = false, lists_all = false;
+  bool has_since = false, lists_all = false, is_confirmed = false;
   uid_t uid = ::geteuid();
 };
 
@@ -56,21 +61,30 @@ using Items = std::vector<const Item*>;
 // --- The command line ---------------------------------------------------------------------------
 
 /// Returns the first nanosecond of the day, minute or second, or with `is_end` the last one.
-Result<std::uint64_t> parse_time(const char* text, bool is_end) {
-  constexpr std::array<std::pair<const char*, std::uint64_t>, 3> formats = {
-      {{"%Y-%m-%d %H:%M:%S", 1}, {"%Y-%m-%d %H:%M", 60}, {"%Y-%m-%d", 86400}}};
-  for (const auto& [format, length_s] : formats) {
-    std::tm time{};
-    time.tm_isdst = -1;
-    const char* const end = ::strptime(text, format, &time);
-    if (end == nullptr || *end != '\0') continue;
-    const int day = time.tm_mday;
-    const auto seconds = std::clamp<std::time_t>(std::mktime(&time), 0, 10'000'000'000);
-    if (time.tm_mday != day) break;  // the month has no such day
-    return static_cast<std::uint64_t>(seconds) * ns_per_second +
-           (is_end ? length_s * ns_per_second - 1 : 0);
+Result<std::uint64_t> limit_ns(const Request& request, const char* text, bool is_end) {
+  const Result<units::Period> period = units::parse_time(text, std::time(nullptr));
+  if (!period)
+    return fail(Errno::inval, {},
+                fmt::format("\"{}\" is not a time; give {}", text, period.error().detail));
+  if (request.command == "purge" && !period->ambiguity.empty())
+    return fail(Errno::inval, {}, fmt::format("\"{}\" is ambiguous: {}", text, period->ambiguity));
+  const auto seconds = static_cast<std::uint64_t>(
+      std::clamp<std::int64_t>(is_end ? period->last_s : period->first_s, 0, 10'000'000'000));
+  return seconds * ns_per_second + (is_end ? ns_per_second - 1 : 0);
+}
+
+/// A limit that is null is open.
+Result<Void> set_period(Request& request, const char* since, const char* until) {
+  request.has_since = since != nullptr;
+  if (since != nullptr) {
+    TRY(request.since_ns, limit_ns(request, since, false));
   }
-  return fail(Errno::inval, {}, fmt::format("\"{}\" is not a time: YYYY-MM-DD [HH:MM[:SS]]", text));
+  if (until != nullptr) {
+    TRY(request.until_ns, limit_ns(request, until, true));
+  }
+  if (request.until_ns < request.since_ns)
+    return fail(Errno::inval, {}, "--until is before --since");
+  return Void{};
 }
 
 Result<uid_t> parse_user(const std::string& text) {
@@ -82,19 +96,20 @@ Result<uid_t> parse_user(const std::string& text) {
 }
 
 Result<Request> parse_request(int argc, char** argv) {
-  constexpr std::array<option, 7> options = {{{"since", required_argument, nullptr, 's'},
+  constexpr std::array<option, 8> options = {{{"since", required_argument, nullptr, 's'},
                                               {"until", required_argument, nullptr, 'n'},
                                               {"user", required_argument, nullptr, 'u'},
                                               {"to", required_argument, nullptr, 't'},
                                               {"all", no_argument, nullptr, 'a'},
+                                              {"yes", no_argument, nullptr, 'y'},
                                               {"help", no_argument, nullptr, 'h'}}};
   Request request;
+  const char *since = nullptr, *until = nullptr;
   for (int found = 0; (found = ::getopt_long(argc, argv, "h", options.data(), nullptr)) != -1;) {
-    if (found == 's') {
-      TRY(request.since_ns, parse_time(optarg, false));
-      request.has_since = true;
-    } else if (found == 'n') {
-      TRY(request.until_ns, parse_time(optarg, true));
+    if (found == 's' || found == 'n') {
+      (found == 's' ? since : until) = optarg;
+    } else if (found == 'y') {
+      request.is_confirmed = true;
     } else if (found == 'u') {
       TRY(request.uid, parse_user(optarg));
     } else if (found == 't' && *optarg != '\0') {
@@ -116,6 +131,7 @@ Result<Request> parse_request(int argc, char** argv) {
   if ((request.lists_all && !is_list) || (!request.to.empty() && !is_restore))
     return fail(Errno::inval, {}, "--all is for list, and --to for restore");
   if (optind < argc) request.path = argv[optind];
+  TRY_VOID(set_period(request, since, until));
   return request;
 }
 
@@ -266,7 +282,22 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
   return counts.failures + leftovers == 0 ? 0 : 1;
 }
 
-int purge(const Place& place, const Contents& contents, const Items& items) {
+/// Asks the user, unless the program runs without a terminal, as in a script.
+bool confirm_purge(const Request& request, const Items& items) {
+  if (request.is_confirmed || ::isatty(STDIN_FILENO) != 1) return true;
+  const auto directories =
+      static_cast<std::size_t>(std::ranges::count_if(items, &Item::is_directory));
+  Progress::clear();
+  fmt::print(stderr, "Permanently remove {} from the recycle bin? (y/n) ",
+             counted(items.size() - directories, directories));
+  std::string answer;
+  std::getline(std::cin, answer);
+  return ::strcasecmp(answer.c_str(), "y") == 0 || ::strcasecmp(answer.c_str(), "yes") == 0;
+}
+
+Result<int> purge(const Request& request, const Place& place, const Contents& contents,
+                  const Items& items) {
+  if (!confirm_purge(request, items)) return fail(Errno::canceled, {}, "nothing was purged");
   const Restore::Counts counts = remove_entries(place, contents, items);
   fmt::print("purged {}\n", counted(counts.files, counts.directories));
   return counts.failures == 0 ? 0 : 1;
@@ -292,7 +323,7 @@ Result<int> run(const Request& request) {
   TRY(const int status, items.empty()                  ? nothing()
                         : request.command == "list"    ? list(request, place, *contents, items)
                         : request.command == "restore" ? restore(request, place, *contents, items)
-                                                       : purge(place, *contents, items));
+                                                       : purge(request, place, *contents, items));
   return contents->unreadable() == 0 ? status : 1;
 }
 

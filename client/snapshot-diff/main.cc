@@ -24,7 +24,7 @@
 
 #include "core/name_text.h"
 #include "core/result.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {

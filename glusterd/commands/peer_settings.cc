@@ -1,5 +1,6 @@
 // Handlers of the commands that change and list the settings of single nodes.
 #include <fmt/format.h>
+#include <strings.h>
 
 #include <optional>
 #include <string>
@@ -21,9 +22,29 @@ Outcome<Gfid> named_node(Services& services, const Fields& fields) {
   return refuse(fmt::format("{} is not part of cluster; see 'gluster pool list'", host));
 }
 
+/// Refuses a name that the other nodes have only in another case, which is probably a mistake.
+Outcome<Void> check_label_case(const ClusterState& state, const Gfid& node, const std::string& key,
+                               const std::string& name) {
+  if (key != "rack" && key != "zone") return Void{};  // the command itself refuses these
+  std::string similar;
+  for (const auto& [uuid, other] : state.settings.nodes) {
+    const std::string& used = key == "rack" ? other.rack : other.zone;
+    if (uuid == node.text() || ::strcasecmp(used.c_str(), name.c_str()) != 0) continue;
+    if (used == name) return Void{};
+    similar = used;
+  }
+  if (similar.empty()) return Void{};
+  return refuse(
+      fmt::format("{0} {1} differs only in case from {0} {2} of another node; give "
+                  "{0}={2}, or a different name",
+                  key, name, similar));
+}
+
 Outcome<Json> label_peer(Services& services, const Fields& fields) {
   TRY(const Gfid node, named_node(services, fields));
   TRY(const KeyValues labels, fields.pairs("labels"));
+  for (const auto& [key, name] : labels)
+    TRY_VOID(check_label_case(services.cluster.state(), node, key, name));
   TRY_VOID(
       services.cluster.commit(LabelNode{.node = node, .labels = {labels.begin(), labels.end()}}));
   return Json::object();

@@ -11,6 +11,7 @@
 
 #include "glusterd/commands/operation.h"
 #include "glusterd/state/apply.h"
+#include "volfiles/option_input.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -159,8 +160,9 @@ Outcome<Void> change_enabled_quota(Services& services, const std::string& name,
       action != "default-soft-limit")
     return refuse(fmt::format("Invalid quota option : {}", action));
   TRY(const std::string value, fields.text("value"));
+  TRY(const OptionSetting setting, or_refuse(respell_setting("features." + action, value)));
   TRY_VOID(services.cluster.commit(
-      SetOptions{.volume = name, .options = {{"features." + action, value}}}));
+      SetOptions{.volume = name, .options = {{setting.key, setting.value}}}));
   return Void{};
 }
 

@@ -9,6 +9,7 @@
 #include <ctime>
 #include <string_view>
 
+#include "core/units.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -30,15 +31,11 @@ constexpr std::array<std::pair<std::string_view, bool>, 3> fixed_georep_settings
     {{"ignore_deletes", false}, {"sync_acls", true}, {"sync_xattrs", true}}};
 
 Outcome<std::string> checkpoint_value(const std::string& typed, std::int64_t now_s) {
-  if (typed == "now") return std::to_string(now_s);
-  std::tm parts{};
-  const char* end = ::strptime(typed.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
-  parts.tm_isdst = -1;
-  const int day = parts.tm_mday;
-  const std::time_t time = end != nullptr && *end == '\0' ? std::mktime(&parts) : 0;
-  if (time <= 0 || parts.tm_mday != day)
-    return refuse("Invalid Checkpoint label. Use format \"Y-m-d H:M:S\", or now");
-  return std::to_string(time);
+  if (typed == "0") return typed;  // how `config` shows that there is no checkpoint
+  const Result<units::Period> time = units::parse_time(typed, now_s);
+  if (time && time->first_s > 0) return std::to_string(time->first_s);
+  return refuse(fmt::format("Invalid Checkpoint label. Use format \"Y-m-d H:M:S\", or now; give {}",
+                            time ? "a time after 1970" : time.error().detail));
 }
 
 }  // namespace

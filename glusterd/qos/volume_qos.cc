@@ -1,5 +1,6 @@
 // Handlers of volume qos. The bricks apply the rules; see docs/internals/quality-of-service.md.
 #include <fmt/format.h>
+#include <pwd.h>
 
 #include <chrono>
 #include <cmath>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/units.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
@@ -18,10 +20,42 @@
 namespace ashlar::glusterd {
 namespace {
 
+/// Returns the uid of a user that is given by name, and otherwise `user`. Suspends.
+Outcome<std::string> qos_uid(const std::string& user) {
+  if (user.find_first_not_of("-0123456789") == std::string::npos) return user;
+  std::vector<char> text(std::size_t{1} << 16);
+  passwd entry{}, *found = nullptr;
+  offload([&] { ::getpwnam_r(user.c_str(), &entry, text.data(), text.size(), &found); });
+  if (found == nullptr)
+    return refuse(fmt::format("this server has no user named {}; give a number", user));
+  return std::to_string(entry.pw_uid);
+}
+
+/// Converts user names, and values as `volume qos list` prints them, to the words of a rule. Leaves
+/// the refusal of other words to qos::parse_rule. Suspends.
+Outcome<std::vector<std::string>> qos_rule_words(const std::vector<std::string>& typed) {
+  if (typed.size() % 2 != 0) return typed;
+  std::vector<std::string> words;
+  for (std::size_t i = 0; i < typed.size(); i += 2) {
+    std::string key = typed[i], value = typed[i + 1];
+    if ((key == "iops" || key == "bandwidth") && value == "-") continue;  // no limit
+    if (key == "uid" || key == "user") {
+      key = "uid";
+      TRY(value, qos_uid(value));
+    } else if (const auto rate = units::parse_rate(value); key == "bandwidth" && rate) {
+      value = units::size_text(*rate);
+    }
+    words.insert(words.end(), {key, value});
+  }
+  if (words.size() == 2 && typed.size() > 2) words.insert(words.end(), {"weight", "1"});
+  return words;
+}
+
 Outcome<nlohmann::json> change_qos(Services& services, const Fields& fields) {
   SetQosRule command;
   TRY(command.volume, fields.text("volname"));
-  TRY(command.words, fields.texts("words"));
+  TRY(const std::vector<std::string> typed, fields.texts("words"));
+  TRY(command.words, qos_rule_words(typed));
   TRY(command.is_removal, fields.boolean("is_removal"));
   TRY_VOID(services.cluster.commit(command));
   return nlohmann::json{{"message", "volume qos: success"}};

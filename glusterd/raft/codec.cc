@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "glusterd/state/json_text.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::raft {
 

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "core/units.h"
 #include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
 
@@ -21,7 +22,7 @@ constexpr Nanos configuration_wait = std::chrono::seconds(5);
 
 bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio) {
   if (ratio == nullptr) return 2 * reached > nodes;
-  const double percent = std::strtod(ratio->c_str(), nullptr);
+  const double percent = units::parse_percent(*ratio).value_or(0);
   return static_cast<double>(reached) >= std::ceil(static_cast<double>(nodes) * percent / 100);
 }
 

@@ -10,7 +10,7 @@
 #include "core/log_settings.h"
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::glusterd {
 namespace {

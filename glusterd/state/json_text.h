@@ -15,7 +15,7 @@
 #include "core/gfid.h"
 #include "core/result.h"
 #include "protocol/cli_protocol.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar {
 

@@ -7,7 +7,7 @@
 #include <span>
 
 #include "glusterd/state/state_text.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 

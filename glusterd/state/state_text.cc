@@ -6,7 +6,7 @@
 #include <set>
 
 #include "glusterd/state/json_text.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar {
 

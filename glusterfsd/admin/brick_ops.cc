@@ -20,7 +20,7 @@
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {

@@ -16,6 +16,7 @@
 #include "core/keys.h"
 #include "core/options.h"
 #include "core/result.h"
+#include "core/units.h"
 
 namespace ashlar::qos {
 
@@ -66,7 +67,7 @@ inline Result<std::string> parse_address(const std::string& text) {
 inline Result<Rule> parse_rule(std::span<const std::string> words) {
   if (words.empty() || words.size() % 2 != 0 || (words[0] != "uid" && words[0] != "client"))
     return fail(Errno::inval, {},
-                "give 'uid NUMBER' or 'client ADDRESS', and a value for each setting");
+                "give 'uid NUMBER', 'user NAME' or 'client ADDRESS', and a value for each setting");
   Rule rule;
   if (words[0] == "client") {
     TRY(rule.client, parse_address(words[1]));
@@ -81,11 +82,14 @@ inline Result<Rule> parse_rule(std::span<const std::string> words) {
     } else if (key == "iops") {
       TRY(rule.iops, parse_number(key, value, 10, 100'000'000));
     } else if (key == "bandwidth") {
-      rule.bytes_per_s = option_text::parse_size(value).value_or(Size{}).bytes;
+      // All nodes must agree on whether a committed rule is valid. glusterd converts other units.
+      rule.bytes_per_s = units::has_basic_unit(value) ? units::parse_size(value).value_or(0) : 0;
       if (rule.bytes_per_s < (std::uint64_t{1} << 20) ||
           rule.bytes_per_s > (std::uint64_t{1} << 40))
-        return fail(Errno::inval, {},
-                    fmt::format("bandwidth {}: give the bytes per second, from 1MB to 1TB", value));
+        return fail(
+            Errno::inval, {},
+            fmt::format("bandwidth {}: give the bytes per second, from 1MB to 1TB, such as 50MB/s",
+                        value));
     } else {
       return fail(Errno::inval, {}, fmt::format("{}: give weight, iops or bandwidth", key));
     }

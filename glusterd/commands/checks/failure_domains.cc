@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -25,12 +26,18 @@ bool is_listed(const std::vector<Brick>& bricks, const Brick& brick) {
       bricks, [&](const Brick& one) { return one.path == brick.path && one.host == brick.host; });
 }
 
-/// The rack or zone of the brick's node, or its UUID if the failure domain is the host.
+/// The rack or zone of the brick's node, or its UUID if the failure domain is the host. Earlier
+/// releases accepted labels that differ only in case; they name the same place.
 std::string domain_of(const ClusterState& state, const Brick& brick) {
   const std::string kind = failure_domain(state);
   if (kind == "host") return brick.node.text();
   const NodeSettings node = state.settings.of_node(brick.node);
-  return kind == "rack" ? node.rack : node.zone;
+  const auto label_of = [&](const NodeSettings& one) -> const std::string& {
+    return kind == "rack" ? one.rack : one.zone;
+  };
+  for (const auto& [uuid, other] : state.settings.nodes)
+    if (::strcasecmp(label_of(other).c_str(), label_of(node).c_str()) == 0) return label_of(other);
+  return "";
 }
 
 /// How many bricks a set can lose and stay writable with a majority, but at least 1.

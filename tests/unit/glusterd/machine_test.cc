@@ -161,6 +161,16 @@ TEST(PoolVersion, OnlyNamesThatAreNotUtf8NeedVersion3) {
   EXPECT_EQ(required_pool_version(SwitchQuota{}), 2u);
 }
 
+// A node that accepted more would apply a logged command that its older peers have refused.
+TEST(PoolVersion, CommittedValuesKeepTheNotationsOfEarlierReleases) {
+  ClusterState state = two_volumes();
+  EXPECT_FALSE(state.apply(SetOptions{"dist", {{"features.alert-time", "1min"}}}));
+  for (const std::string size : {"1GiB", "1 GB", "1G"}) {
+    const SetQosRule rule{.volume = "dist", .words = {"uid", "1", "bandwidth", size}};
+    EXPECT_EQ(state.apply(rule).has_value(), size == "1G") << size;
+  }
+}
+
 TEST(RaftCodec, RefusesWhatIsNoMessage) {
   for (const char* text : {"", "7", "{", R"({"term":"x"})", R"({"entries":7})", R"({"from":"me"})"})
     EXPECT_FALSE(raft::decode_message(text)) << text;

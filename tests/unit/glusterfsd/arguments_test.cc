@@ -106,7 +106,11 @@ TEST(Arguments, RefusalsNameTheOptionAndWhatIsExpected) {
             "--log-level=loud: expected one of DEBUG, WARNING, ERROR, INFO, CRITICAL, TRACE, NONE");
   EXPECT_EQ(refusal({"--volfile-server-port=0"}),
             "--volfile-server-port=0: expected a port from 1 to 65535");
-  EXPECT_EQ(refusal({"--entry-timeout=-1"}), "--entry-timeout=-1: expected a number of seconds");
+  EXPECT_EQ(refusal({"--entry-timeout=-1"}),
+            "--entry-timeout=-1: expected a number of seconds, or a duration such as 90s, 10min, "
+            "1h30m, 2d or 1w");
+  EXPECT_EQ(refusal({"--gid-timeout=0.5"}),
+            "--gid-timeout=0.5: expected a duration in whole seconds, such as 90s or 10min");
   EXPECT_EQ(refusal({"--background-qlen=5"}),
             "--background-qlen=5: expected a number from 16 to 65536");
   EXPECT_EQ(refusal({"--xlator-option=no-dot"}),

@@ -33,10 +33,32 @@ TEST(OptionInput, CommonSpellingsBecomeValid) {
   EXPECT_EQ(respelled("network.ping-timeout:", "2 min"), "network.ping-timeout=2m");
 }
 
-TEST(OptionInput, ValidAndHopelessValuesStayAsTyped) {
+TEST(OptionInput, QuantitiesBecomeWhatEveryReleaseReads) {
+  EXPECT_EQ(respelled("network.ping-timeout", "1m30s"), "network.ping-timeout=90s");
+  EXPECT_EQ(respelled("cluster.spare-after", "1.5h"), "cluster.spare-after=90m");
+  EXPECT_EQ(respelled("performance.cache-size", ".5G"), "performance.cache-size=512MB");
+  EXPECT_EQ(respelled("cluster.heal-timeout", "10min"), "cluster.heal-timeout=600");
+  EXPECT_EQ(respelled("features.recycle-days", "2w"), "features.recycle-days=14");
+  EXPECT_EQ(respelled("qos.background-share", "50%"), "qos.background-share=50");
+}
+
+TEST(OptionInput, RefusalsShowAValidValue) {
+  EXPECT_THAT(respelled("performance.cache-size", "1Gbit"), testing::HasSubstr("such as 4096"));
+  EXPECT_THAT(respelled("network.ping-timeout", "10ms"), testing::HasSubstr("such as 90s"));
+  EXPECT_THAT(respelled("features.recycle-days", "1M"), testing::HasSubstr("whole days"));
+  EXPECT_THAT(respelled("features.recycle-days", "030"), testing::HasSubstr("leading zero"));
+}
+
+TEST(OptionInput, TextsThatWouldLoseABlankAreRefused) {
+  for (const char* key : {"features.recycle-exclude", "features.trash-eliminate-path",
+                          "cluster.extra-hash-regex", "cluster.stripe-block-size"})
+    EXPECT_THAT(respelled(key, "/my files:1MB"), testing::HasSubstr("contains a blank")) << key;
+  EXPECT_TRUE(respell_setting("features.recycle-exclude", "*.o , *.tmp"));
+  EXPECT_TRUE(respell_setting("debug.include-ops", "read write"));
+}
+
+TEST(OptionInput, ValidValuesStayAsTyped) {
   EXPECT_EQ(respelled("performance.cache-size", "256Mb"), "performance.cache-size=256Mb");
-  EXPECT_EQ(respelled("performance.cache-size", "1Gbit"), "performance.cache-size=1Gbit");
-  EXPECT_EQ(respelled("network.ping-timeout", "10ms"), "network.ping-timeout=10ms");
   EXPECT_EQ(respelled("user.note", " 1g "), "user.note= 1g ");
 }
 

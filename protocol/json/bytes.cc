@@ -1,6 +1,6 @@
 // While the JSON library has a string, a NUL and two hexadecimal digits stand for each invalid byte
 // in it, and for NUL itself. The functions here add and remove these markers.
-#include "protocol/json_bytes.h"
+#include "protocol/json/bytes.h"
 
 #include <fmt/format.h>
 

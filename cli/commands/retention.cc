@@ -1,0 +1,146 @@
+// Compares a new retention setting with the current one, which glusterd reports.
+#include "cli/commands/retention.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cli/render/fields.h"
+#include "cli/shell/session.h"
+#include "core/options.h"
+#include "core/units.h"
+#include "core/units_text.h"
+
+namespace ashlar::cli {
+namespace {
+
+/// Returns a number that grows with the amount of data that the value retains.
+using Retained = Result<double> (*)(std::string_view value);
+
+Result<double> retained_days(std::string_view value) {
+  return units::parse_duration(value, units::day_s);
+}
+Result<double> retained_seconds(std::string_view value) { return units::parse_duration(value); }
+Result<double> retained_bytes(std::string_view value) {
+  TRY(const std::uint64_t bytes, units::parse_size(value));
+  return static_cast<double>(bytes);
+}
+Result<double> retained_percent(std::string_view value) {
+  TRY(const double free_percent, units::parse_percent(value));
+  return 100 - free_percent;
+}
+
+struct RetentionOption {
+  std::string_view key;
+  Retained retained;
+  std::string_view loss;
+  bool is_lost_by_reset = true;
+};
+
+constexpr std::string_view journal_loss =
+    "the oldest records of the change journal, which glusterfind, volume audit and "
+    "geo-replication read";
+constexpr std::string_view recycle_days = "features.recycle-days";
+constexpr std::array<RetentionOption, 4> retention_options = {
+    {{recycle_days, retained_days, "older files from the recycle bins of all users", false},
+     {"features.recycle-min-free", retained_percent,
+      "the oldest files from the recycle bins of all users"},
+     {"changelog.retention-time", retained_seconds, journal_loss},
+     {"changelog.max-size", retained_bytes, journal_loss}}};
+
+/// glusterd also accepts a key without its prefix, and with the colon that `volume info` prints.
+bool is_key_of(const RetentionOption& option, std::string_view typed) {
+  typed = units::trimmed(typed);
+  if (typed.ends_with(':')) typed.remove_suffix(1);
+  return typed == option.key || typed == option.key.substr(option.key.find('.') + 1);
+}
+
+/// Returns the list `name` of glusterd's reply. It is empty if glusterd refuses the question, as
+/// for an unknown volume; the command itself then reports the reason.
+std::expected<nlohmann::json, Refusal> current_settings(Session& session, const Request& question,
+                                                        const char* name) {
+  const Result<Reply> reply = session.call(question);
+  if (!reply) return std::unexpected(session.no_answer(reply.error()));
+  return reply->op_ret == 0 ? field(reply->data, name) : nlohmann::json::array();
+}
+
+std::expected<nlohmann::json, Refusal> current_option(Session& session, const std::string& volume,
+                                                      std::string_view key) {
+  return current_settings(
+      session, request(cli_protocol::op::volume_get, {{"volname", volume}, {"key", key}}),
+      "options");
+}
+
+Confirmed ask_about_loss(Session& session, const std::string& consequence) {
+  if (session.confirm(consequence + ". Do you want to continue?")) return {};
+  return std::unexpected(Refusal::failure("Aborted by user."));
+}
+
+}  // namespace
+
+Confirmed confirm_option_retention(Session& session, const std::string& volume,
+                                   std::string_view key, std::string_view value) {
+  const auto option = std::ranges::find_if(
+      retention_options, [&](const RetentionOption& one) { return is_key_of(one, key); });
+  if (!session.is_interactive() || option == retention_options.end()) return {};
+  // glusterd ignores the blanks in a value, and refuses one that is still invalid.
+  std::string compact(value);
+  std::erase_if(compact, [](char c) { return units::blanks.contains(c); });
+  const Result<double> wanted = option->retained(compact);
+  if (!wanted) return {};
+  const auto current = current_option(session, volume, option->key);
+  if (!current) return std::unexpected(current.error());
+  for (const nlohmann::json& setting : *current) {
+    // A volume can have a bin while the option is not set.
+    if (option->key == recycle_days && *wanted == 0)
+      return ask_about_loss(
+          session,
+          fmt::format("Setting {} to 0 permanently deletes all files from the recycle bins of all "
+                      "users",
+                      option->key));
+    const std::string old_value = setting.value("value", "");
+    if (*wanted < option->retained(old_value).value_or(*wanted))
+      return ask_about_loss(
+          session, fmt::format("Changing {} from {} to {} can permanently delete {}", option->key,
+                               old_value, value, option->loss));
+  }
+  return {};
+}
+
+Confirmed confirm_reset_retention(Session& session, const std::string& volume,
+                                  std::string_view key) {
+  if (!session.is_interactive()) return {};
+  for (const RetentionOption& option : retention_options) {
+    if (!option.is_lost_by_reset || !(key.empty() || is_key_of(option, key))) continue;
+    const auto current = current_option(session, volume, option.key);
+    if (!current) return std::unexpected(current.error());
+    if (current->empty() || current->front().value("is_default", false)) continue;
+    Confirmed confirmed = ask_about_loss(
+        session, fmt::format("Resetting {} can permanently delete {}", option.key, option.loss));
+    if (!confirmed) return confirmed;
+  }
+  return {};
+}
+
+Confirmed confirm_snapshot_retention(Session& session, const std::string& volume,
+                                     const nlohmann::json& keep) {
+  if (!session.is_interactive()) return {};
+  const auto schedules = current_settings(
+      session, request(cli_protocol::op::snapshot_schedules, {{"volname", volume}}), "schedules");
+  if (!schedules) return std::unexpected(schedules.error());
+  for (const nlohmann::json& schedule : *schedules) {
+    for (const nlohmann::json& old : field(schedule, "keep")) {
+      const std::string rule = old.value("rule", "");
+      const std::int64_t count = old.value("count", std::int64_t{0});
+      if (keep.value(rule, std::int64_t{0}) < count)
+        return ask_about_loss(
+            session, fmt::format("The current schedule keeps {} {}, and the new one keeps fewer. "
+                                 "The next scheduled snapshot will delete the others",
+                                 rule, count));
+    }
+  }
+  return {};
+}
+
+}  // namespace ashlar::cli
