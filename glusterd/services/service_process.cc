@@ -11,6 +11,7 @@
 #include "core/report.h"
 #include "glusterd/services/process.h"
 #include "protocol/cli_protocol.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -188,7 +189,7 @@ Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
     return fail(Errno::notconn, "glusterd", fmt::format("{} is offline", service_.label));
   }
   msg::BrickOpRequest request{.name = service_.name};
-  request.input.dict.set_text(DictKey("question"), cli_protocol::to_text(question));
+  request.input.dict.set_text(DictKey("question"), json_bytes::encode(question));
   const ConnectionPtr connection = client_->connection();
   TRY(auto reply, connection->ask<msg::BrickOpReply>(msg::programs::brick_op, procedure, request,
                                                      lane_.now() + wait));

@@ -155,6 +155,22 @@ TEST(PoolVersion, RefusesWhatAnOlderMemberCannotApply) {
   EXPECT_TRUE(check_pool_version(state, enable));
 }
 
+TEST(PoolVersion, OnlyNamesThatAreNotUtf8NeedVersion3) {
+  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xc3\xbcller"}}}), 1u);
+  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xfcller"}}}), 3u);
+  EXPECT_EQ(required_pool_version(SwitchQuota{}), 2u);
+}
+
+// A node that accepted more would apply a logged command that its older peers have refused.
+TEST(PoolVersion, CommittedValuesKeepTheNotationsOfEarlierReleases) {
+  ClusterState state = two_volumes();
+  EXPECT_FALSE(state.apply(SetOptions{"dist", {{"features.alert-time", "1min"}}}));
+  for (const std::string size : {"1GiB", "1 GB", "1G"}) {
+    const SetQosRule rule{.volume = "dist", .words = {"uid", "1", "bandwidth", size}};
+    EXPECT_EQ(state.apply(rule).has_value(), size == "1G") << size;
+  }
+}
+
 TEST(RaftCodec, RefusesWhatIsNoMessage) {
   for (const char* text : {"", "7", "{", R"({"term":"x"})", R"({"entries":7})", R"({"from":"me"})"})
     EXPECT_FALSE(raft::decode_message(text)) << text;
