@@ -21,8 +21,6 @@ struct ReservedName {
 
   /// Root may create the name for its own data, as on GlusterFS. Other users never may.
   bool is_open_to_root = false;
-  /// Quota does not count the object.
-  bool is_uncharged = false;
   /// Each brick has its own, which self-heal leaves alone.
   bool is_private_to_brick = false;
   /// Geo-replication does not copy it to the secondary.
@@ -43,15 +41,13 @@ inline constexpr std::array reserved_names = {
     ReservedName{.name = ".landfill", .is_private_to_brick = true},
     ReservedName{.name = ".glusterfs-anonymous-inode-",
                  .is_prefix = true,
-                 .is_uncharged = true,
                  .is_private_to_brick = true,
                  .stays_on_primary = true},
-    ReservedName{.name = ".glusterfs-", .is_prefix = true, .is_uncharged = true},
+    ReservedName{.name = ".glusterfs-", .is_prefix = true},
     ReservedName{.name = ".shard",
                  .option = "features.shard",
                  .gfid_prefix = "be318638-e8a0-4c6d-977d-7a937aa84806",
-                 .is_open_to_root = true,
-                 .is_uncharged = true},
+                 .is_open_to_root = true},
     ReservedName{.name = ".trashcan",
                  .option = "features.trash",
                  .gfid_prefix = "00000000-0000-0000-0000-000000000005",
@@ -59,8 +55,7 @@ inline constexpr std::array reserved_names = {
                  .stays_on_primary = true},
     ReservedName{.name = ".recycle-bin",
                  .option = "features.recycle-days",
-                 .gfid_prefix = "ffffffff-7265-6379",
-                 .is_uncharged = true},
+                 .gfid_prefix = "ffffffff-7265-6379"},
     ReservedName{.name = ".georep", .gfid_prefix = "67656f2d-7265-4070", .stays_on_primary = true},
 };
 

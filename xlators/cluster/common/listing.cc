@@ -7,6 +7,8 @@
 #include <map>
 #include <set>
 
+#include "protocol/names/reserved_names.h"
+
 namespace ashlar::cluster {
 namespace {
 
@@ -114,8 +116,8 @@ Result<Loc> location_of_directory(ChildGroup& group, Call& call, std::size_t chi
 }
 
 bool is_private(const Inode& directory, std::string_view entry) {
-  return directory.is_root() &&
-         (entry == ".glusterfs" || entry == ".landfill" || entry.starts_with(anonymous_prefix));
+  const ReservedName* const reserved = directory.is_root() ? find_reserved_name(entry) : nullptr;
+  return reserved != nullptr && reserved->is_private_to_brick;
 }
 
 }  // namespace ashlar::cluster

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/names/reserved_names.h"
 #include "xlators/features/georep/concurrently.h"
 #include "xlators/features/georep/shards.h"
 
@@ -16,9 +17,9 @@ namespace {
 constexpr std::size_t concurrent_items = 128, listed_errors_max = 10;
 
 bool is_excluded(const Name& name) {
-  return is_own(name.parent) ||
-         (name.parent.is_root() && (name.name == home_name || name.name == ".trashcan" ||
-                                    name.name.starts_with(".glusterfs-anonymous-inode")));
+  const ReservedName* const reserved =
+      name.parent.is_root() ? find_reserved_name(name.name) : nullptr;
+  return is_own(name.parent) || (reserved != nullptr && reserved->stays_on_primary);
 }
 
 Ranges whole_file() {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/cluster/shard_directory.h"
 #include "xlators/features/georep/site.h"
 
 namespace ashlar::georep::shards {
@@ -14,8 +15,7 @@ inline constexpr std::string_view block_size_xattr = "trusted.glusterfs.shard.bl
                                   size_xattr = "trusted.glusterfs.shard.file-size",
                                   reach_xattr = "trusted.glusterfs.shard.reach";
 inline constexpr const char* directory_name = ".shard";
-inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
-                                               0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
+using shard::directory_gfid;
 
 inline Name name_of(const Gfid& file, std::uint64_t block) {
   return {directory_gfid, file.text() + '.' + std::to_string(block)};

@@ -11,7 +11,6 @@
 #include <cstdio>
 #include <utility>
 
-#include "core/xfs_xattrs.h"
 #include "protocol/bitrot.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/snapshot.h"
@@ -237,14 +236,10 @@ Result<ObjectCopy> BrickCopy::begin(const Gfid& gfid, Node source,
 
 /// An object can have more names than listxattr(2) returns. That must not fail the snapshot of a
 /// whole volume, because any user could arrange it.
-Result<std::vector<std::string>> BrickCopy::xattr_names(ObjectCopy& object, Node& source) const {
+Result<std::vector<std::string>> BrickCopy::xattr_names(ObjectCopy& object,
+                                                        const Node& source) const {
   Result<std::vector<std::string>> listed = source.list_xattrs();
   if (listed || listed.error() != Errno::toobig) return listed;
-  if (source.is_open() || (object.is_directory() && source.open_for_xattrs() == Errno::ok)) {
-    listed = list_xfs_xattrs(source.fd(), parent_.get());
-    if (listed || (listed.error() != Errno::opnotsupp && listed.error() != Errno::perm))
-      return listed;
-  }
   log_.warning("<gfid:{}> has too many xattrs to list; its copy in {} lacks those of its users",
                object.gfid.text(), directory());
   object.lacks_xattrs = true;

@@ -92,7 +92,7 @@ class BrickCopy {
 
  private:
   std::string unfinished_path() const;
-  Result<std::vector<std::string>> xattr_names(ObjectCopy& object, Node& source) const;
+  Result<std::vector<std::string>> xattr_names(ObjectCopy& object, const Node& source) const;
   Result<Void> create_at_handle(ObjectCopy& object, const Node& source) const;
   Result<Void> open_checksums(ObjectCopy& object) const;
   Result<Void> copy_change_record(const Gfid& gfid) const;
