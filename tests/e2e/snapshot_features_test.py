@@ -112,7 +112,7 @@ def test_a_clone_keeps_the_rules_of_its_files_and_only_the_volume_keeps_its_role
     volume.start()
     mount = node.mount(node, volume.name)
     assert os.listdir(mount.path) == ["limited"]
-    assert "deleted" in run([node.product.program("gluster-recycle"), "list", mount.path]).stdout
+    assert "deleted" in node.run([node.product.program("gluster-recycle"), "list", mount.path]).stdout
 
 
 @timeout(300)

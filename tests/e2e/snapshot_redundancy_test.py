@@ -231,6 +231,7 @@ def test_a_pool_without_the_node_that_a_client_has_mounted_from(box):
     # The node gets newer files, and then misses the restore as well.
     absent.start_glusterd()
     wait_for("the heal", lambda: (volume.brick / "second").exists() and healed(volume), timeout_s=120, poll_s=1)
+    volume.wait_for_bricks(mount, 3)
     spoil(mount)
     kill_host(absent)
     wait_for("the loss", lambda: connected(node) == 1)
