@@ -229,6 +229,14 @@ class Brick {
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_directory_handle(const Gfid& gfid, const Gfid& parent,
                                      std::string_view name) const;
+  /// Call this before a directory is renamed to (parent, name). It creates the new handle in the
+  /// unlink directory and moves the old one there, so that no later step needs a new inode.
+  /// errors  nospc: the file system is full, and nothing has changed · cost  2 syscalls
+  Errno begin_directory_move(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
+  /// Puts one of these two handles in place. (parent, name) is where the directory is now.
+  /// cost  2 syscalls
+  Result<Void> end_directory_move(const Gfid& gfid, const Gfid& parent, std::string_view name,
+                                  bool has_moved) const;
   /// Also succeeds if there was no handle. Removes the object's checksums too. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
   /// Call this before a file loses its last name. Removes the handle or, if the file is open, moves

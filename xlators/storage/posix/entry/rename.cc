@@ -135,8 +135,10 @@ Errno replace_on_backend(const RenamePlan& plan) {
 Errno rename_on_backend(const RenamePlan& plan) {
   // A crash must not leave a handle that leads to a name which may become another directory.
   if (plan.moves_directory())
-    if (const Errno removed = plan.brick.remove_handle(plan.source.gfid); removed != Errno::ok)
-      return removed;
+    if (const Errno begun =
+            plan.brick.begin_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name);
+        begun != Errno::ok)
+      return begun;
   const bool counts =
       plan.settings.options.update_link_count_parent && plan.object && !plan.source.is_dir();
   auto count = [&](int difference) {
@@ -151,7 +153,7 @@ Errno rename_on_backend(const RenamePlan& plan) {
   remove_back_ref(plan, plan.to_parent, plan.op.to.name);
   if (plan.moves_directory()) {
     Result<Void> restored =
-        plan.brick.link_directory_handle(plan.source.gfid, plan.from_parent, plan.op.from.name);
+        plan.brick.end_directory_move(plan.source.gfid, plan.from_parent, plan.op.from.name, false);
     if (!restored)
       plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
                      describe(plan.op.from), describe(restored.error()));
@@ -170,7 +172,7 @@ Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view orig
   forget_victim(plan);
   if (plan.moves_directory()) {
     Result<Void> linked =
-        plan.brick.link_directory_handle(plan.source.gfid, plan.to_parent, plan.op.to.name);
+        plan.brick.end_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name, true);
     if (!linked)
       plan.log.error("cannot create the handle of {}: {}; the next lookup by name creates it",
                      describe(plan.op.to), describe(linked.error()));

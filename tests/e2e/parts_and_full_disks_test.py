@@ -1,0 +1,42 @@
+"""A brick leaves nothing unusable behind when its disk is full, or when it has only a part of a file."""
+
+import errno
+import os
+
+from lib.case import expect_errno
+from lib.disks import FORMS, SHARDS
+from lib.shell import run
+from lib.volume import Volume
+
+MIB = 1 << 20
+
+
+def test_a_directory_stays_usable_if_it_is_renamed_on_a_full_disk(box):
+    store = box.new_store(size_mib=400, kind="xfs")
+    volume = Volume.create(box.node(), store=store, options=[("storage.reserve", "0")])
+    mount = volume.node.mount(volume.node, volume.name)
+    (mount / "old").mkdir()
+    (mount / "old/file").write_text("data")
+    with open(store / "filler", "wb") as filler:
+        for size in (16 * MIB, 4096):
+            while run(["fallocate", "-o", os.fstat(filler.fileno()).st_size, "-l", size, filler.name],
+                      check=False).returncode == 0:
+                pass
+    expect_errno(errno.ENOSPC, os.rename, mount / "old", mount / "new")
+    other = volume.node.mount(volume.node, volume.name)
+    assert os.listdir(other.path) == ["old"] and (other / "old/file").read_text() == "data"
+    assert not list((volume.brick / ".glusterfs/unlink").glob("*-*-*.*"))
+    os.truncate(store / "filler", 0)
+    os.rename(mount / "old", mount / "new")
+    assert (mount / "new/file").read_text() == "data"
+
+
+def test_the_trash_keeps_no_part_of_a_truncated_file(box):
+    node = box.node()
+    for form, options in (("stripe", ()), ("disperse", ()), ("single", SHARDS)):
+        words, bricks = FORMS[form]
+        Volume.create(node, form, form=words, bricks=bricks, options=(*options, ("features.trash", "on")))
+        mount = node.mount(node, form)
+        (mount / "file").write_bytes(os.urandom(4 * MIB + 1000))
+        os.truncate(mount / "file", 100)
+        assert not list((mount / ".trashcan").glob("file*")), form
