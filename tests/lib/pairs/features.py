@@ -86,10 +86,12 @@ class Trash(Feature):
     options = (("features.trash", "on"),)
 
     def check(self, site):
-        # The trash holds a brick's part of a file, and a file that the recycle bin keeps does not reach it.
+        for path in (site.writer / ".trashcan" / TREE).rglob("*"):
+            assert not path.is_file() or len(path.read_bytes()) == path.stat().st_size, path
+        # A file that the recycle bin keeps does not reach the trash.
         if site.volume.get("features.recycle-days") == "0":
             kept = list((site.writer / ".trashcan" / TREE).glob(workload.DELETED + "*"))
-            assert kept and {path.read_bytes() for path in kept} == {workload.DELETED_DATA}, kept
+            assert kept and all(path.read_bytes() == workload.DELETED_DATA for path in kept), kept
 
 
 class Snapshots(Feature):

@@ -15,7 +15,8 @@ ANNA, BEN = 1001, 1002
 MIB = 1 << 20
 LATIN_1 = os.fsdecode(b"M\xfcller")
 ODD_NAMES = ("two words", "new\nline", "-dash", "colon:", "üñï-☃", os.fsdecode(b"caf\xe9"), "x" * 255)
-DELETED, DELETED_DATA = "anna/deleted", b"still wanted\n"
+# It has two shards, and is small enough for the trash.
+DELETED, DELETED_DATA = "anna/deleted", random.Random(0).randbytes(4 * MIB + 300_000)
 
 
 @contextlib.contextmanager

@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 #include "names.h"
 #include "protocol/recycle.h"
 
@@ -164,14 +166,32 @@ Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
 
 // Truncating
 
+namespace {
+
+/// Whether the brick has only a fragment, a stripe's piece or the first shard of the file. A copy
+/// of that would be unreadable, or would pass for the whole file.
+bool is_part_of_file(const Iatt& stat, const Dict& xattrs) {
+  const std::string_view sizes = xattrs.get_bytes("trusted.glusterfs.shard.file-size").value_or("");
+  std::uint64_t length = 0;
+  for (const char byte : sizes.substr(0, sizeof length))
+    length = length << 8 | static_cast<unsigned char>(byte);
+  return length > stat.size || std::ranges::any_of(xattrs, [](const Dict::Entry& xattr) {
+           const std::string_view name = xattr.first.text();
+           return name == "trusted.ec.size" ||
+                  (name.starts_with("trusted.") && name.ends_with(".stripe-count"));
+         });
+}
+
+}  // namespace
+
 Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
   Call own = own_call(call);
   Stat ask{.loc = Loc::of(inode)};
   TRY(const Stat::Reply file, next(own, ask));
   if (file.stat.size <= new_size || !is_worth_keeping(file.stat)) return Void{};
-  // A brick of a dispersed volume has fragments, which are of no use without their xattrs.
-  Getxattr fragment{.loc = Loc::of(inode), .name_ = "trusted.ec.size"};
-  if (next(own, fragment)) return Void{};
+  Getxattr list{.loc = Loc::of(inode)};
+  TRY(const Getxattr::Reply xattrs, next(own, list));
+  if (is_part_of_file(file.stat, xattrs.dict)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
   TRY(const InodePtr place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
