@@ -38,6 +38,7 @@ THREAD_LOCK = re.compile(
 )
 # Exempt from both patterns: the runtime itself, the program that has no lane, and the library that threads call.
 THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/")
+THREADED += ("client/recycle/restore.cc",)  # gluster-recycle has no lane either
 # Folders that may use thread-level locks, with the reason.
 MAY_LOCK = {
     "core/report.cc": "all lanes of a process share the table of sinks",

@@ -46,17 +46,6 @@ Result<bool> ask_mount(const Directory& directory, KeyName request, const Conten
   return system_error(removal.entry.name);
 }
 
-/// The kernel may still know a directory that another client has just removed.
-Result<Directory> open_if_current(const Directory& parent, const std::string& name) {
-  TRY(Directory directory, parent.child(name));
-  struct statx now{};
-  const bool has_attributes =
-      ::statx(directory.fd(), "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_NLINK, &now) == 0;
-  if (has_attributes && now.stx_nlink != 0) return directory;
-  if (has_attributes || errno == ESTALE) errno = ENOENT;
-  return system_error(name);
-}
-
 bool has_unfinished_mode(const Directory& directory) {
   struct stat now{};
   return ::fstat(directory.fd(), &now) == 0 && (now.st_mode & 01777) == unfinished_mode;
@@ -173,11 +162,40 @@ Result<Directory> Restore::open_existing(const Gfid& gfid, const std::string& pa
   return at;
 }
 
+/// Opens the directory that has the name now. If another client has just removed the directory,
+/// this mount may still have it in its caches.
+Result<Directory> Restore::open_current(const Directory& parent, const Item& removal) const {
+  TRY(Directory directory, parent.child(removal.entry.name));
+  const auto newest = records_.find(removal.path);
+  const Gfid& removed = (newest == records_.end() ? removal : *newest->second).record.stat.gfid;
+  struct stat now{};
+  if (::fstat(directory.fd(), &now) != 0 && errno != ESTALE)
+    return system_error(removal.entry.name);
+  if (now.st_nlink != 0) {
+    if (now.st_ino != removed.ino()) return directory;
+    TRY(const std::string path, contents_.paths_of(removed));
+    if (!path.empty()) return directory;
+  }
+  errno = ENOENT;
+  return system_error(removal.entry.name);
+}
+
+/// Waits until the cached name no longer leads to the removed directory.
+Result<Directory> Restore::open_new(const Directory& parent, const Item& removal) const {
+  constexpr int attempts_max = 100;
+  constexpr useconds_t pause_us = 50'000;
+  for (int attempt = 1;; ++attempt) {
+    Result<Directory> directory = open_current(parent, removal);
+    if (directory || directory.error() != Errno::noent || attempt == attempts_max) return directory;
+    ::usleep(pause_us);
+  }
+}
+
 /// Uses a directory that has the name already, and leaves its attributes alone.
 Result<Directory> Restore::make_directory(const Item& removal) {
   TRY(const Shared parent, open_parent(removal));
   const std::string& name = removal.entry.name;
-  Result<Directory> directory = open_if_current(*parent, name);
+  Result<Directory> directory = open_current(*parent, removal);
   const bool is_new = !directory && directory.error() == Errno::noent;
   const auto record = records_.find(removal.path);
   const bool is_resumed =
@@ -190,7 +208,7 @@ Result<Directory> Restore::make_directory(const Item& removal) {
   // If the mount has created the directory, this makes the kernel forget that the name was missing.
   if (is_new && ::mkdirat(parent->fd(), name.c_str(), unfinished_mode) != 0 && !is_from_record)
     return system_error(name);
-  if (is_new) directory = parent->child(name);
+  if (is_new) directory = open_new(*parent, removal);
   if (!directory)
     return directory.error() == Errno::notdir ? name_is_taken() : std::move(directory);
   if (is_from_record) return directory;

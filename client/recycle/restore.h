@@ -42,6 +42,8 @@ class Restore {
   void choose_records(const std::vector<const Item*>& items);
   Result<Shared> open_parent(const Item& item);
   Result<Directory> open_existing(const Gfid& gfid, const std::string& path);
+  Result<Directory> open_current(const Directory& parent, const Item& removal) const;
+  Result<Directory> open_new(const Directory& parent, const Item& removal) const;
   Result<Directory> make_directory(const Item& removal);
   Result<Void> add_directory(const Item& removal);
   Result<Void> move_file(const Item& item);

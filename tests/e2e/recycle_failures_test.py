@@ -72,12 +72,13 @@ def wait_for_log(volume, text):
 def test_a_deletion_is_kept_or_fails_while_a_subvolume_is_down(box):
     volume, mount = box.mounted_volume("acl", ON, bricks=3)
     mount.path.chmod(0o777)
-    users = [User(2000 + number) for number in range(12)]
+    users = [User(2000 + number) for number in range(30)]
     for user in users:
         with user.acting():
-            for number in range(6):
+            for number in range(3):
                 (mount / f"{user.uid}-{number}").write_text("data")
     reachable = set(os.listdir(volume.bricks[0]) + os.listdir(volume.bricks[1]))
+    wait_for("the daemon to create the bin", (volume.bricks[2] / BIN / "0").exists)
     volume.kill_brick(index=2)
     volume.wait_for_bricks(mount, 2)
     deleted, refused = [], []
@@ -90,7 +91,7 @@ def test_a_deletion_is_kept_or_fails_while_a_subvolume_is_down(box):
             except OSError as error:
                 assert error.errno == errno.ENOTCONN, error
                 refused.append(name)
-    assert deleted and refused
+    assert deleted and refused, (deleted, refused)
     assert sorted(kept_files(volume.bricks[0]) + kept_files(volume.bricks[1])) == deleted
     assert all((mount / name).read_text() == "data" for name in refused)
 
