@@ -85,7 +85,8 @@ Outcome<std::string> await_serving(Services& services, const Snapshot& snapshot)
   std::vector<std::string> failures;
   for (const Brick& brick : bricks)
     if (!is_running(brick) && has_captured(snapshot, brick)) failures.push_back(failure_of(brick));
-  poll_until(services, std::chrono::seconds(20),
+  // While a brick is down, the heal indices of its set may never become empty.
+  poll_until(services, std::chrono::seconds(failures.empty() ? 20 : 3),
              [&] { return all([](const auto& one) { return !one.is_healing; }); });
   return fmt::format("{}", fmt::join(failures, "; "));
 }
