@@ -56,7 +56,7 @@ Outcome<Void> blame_on(Bricks& processes, const Volume& volume, const std::vecto
 Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
                                  const std::vector<Brick>& fresh) {
   Blame blame{.is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
-  for (const std::span<const Brick> group : brick_groups(volume)) {
+  for (const std::span<const Brick> group : brick_sets(volume)) {
     blame.counters.clear();
     for (const Brick& brick : group)
       if (is_among(fresh, brick))

@@ -159,10 +159,10 @@ Outcome<Void> check_connected(Services& services, const std::optional<Pool::Node
   return not_connected(node->name(), services.pool.is_reinstalled(*node));
 }
 
-// Replacing a brick loses its files unless another brick of its subvolume is online to heal from.
+// Replacing a brick loses its files unless another brick of its set is online to heal from.
 Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
   if (volume.type == VolumeType::distribute) return Void{};
-  for (const std::span<const Brick> group : brick_groups(volume)) {
+  for (const std::span<const Brick> group : brick_sets(volume)) {
     const auto named = [&](const Brick& one) { return brick_name(one) == brick; };
     const auto place = std::ranges::find_if(group, named);
     if (place == group.end()) continue;

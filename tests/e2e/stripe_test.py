@@ -108,3 +108,10 @@ def test_each_part_has_its_copies(box):
     assert (volume.bricks[2] / "f").read_bytes() == (volume.bricks[3] / "f").read_bytes()
     mount.drop_caches()
     assert (mount / "f").read_bytes() == data[::-1]
+
+
+def test_replace_brick_needs_a_source_in_the_same_replica_set(box):
+    volume = Volume.create(box.node(), form=("stripe", "2", "replica", "2"), bricks=4)
+    volume.kill_brick(index=1)
+    words = ("volume", "replace-brick", volume.name, volume.brick_name(0), volume.brick_name(0) + "-new")
+    assert "could not be healed" in volume.node.gluster(*words, "commit", "force", check=False).stderr
