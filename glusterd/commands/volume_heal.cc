@@ -124,7 +124,7 @@ Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query,
 std::vector<bool> counted_bricks(const HealQuery& query) {
   const std::string brick = query.word(3);
   std::vector<bool> counted;
-  for (const std::span<const Brick> group : brick_groups(query.volume)) {
+  for (const std::span<const Brick> group : brick_sets(query.volume)) {
     bool is_wanted = brick.empty();
     for (const Brick& one : group) is_wanted = is_wanted || brick_name(one) == brick;
     counted.insert(counted.end(), group.size(), is_wanted);
