@@ -307,10 +307,12 @@ Result<int> run(const Request& request) {
   TRY(const Place place, locate(request.path));
   const auto nothing = [&]() -> Result<int> {
     if (request.command == "list") return 0;
+    const bool has_period =
+        request.has_since || request.until_ns != std::numeric_limits<std::uint64_t>::max();
     return fail(Errno::noent, {},
-                fmt::format("the recycle bin of user {} has nothing from there; each user has a "
+                fmt::format("the recycle bin of user {} has nothing from there{}; each user has a "
                             "bin, and root selects one with --user",
-                            request.uid));
+                            request.uid, has_period ? " in that period" : ""));
   };
   const Result<Contents> contents = Contents::read(place.mount, request.uid);
   if (!contents && contents.error() == Errno::noent) return nothing();

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/units.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -70,7 +71,9 @@ void add_quota_limit(const cli_protocol::Request& request, NodeEvent& event) {
   if (kind != "directory") event.fields[kind] = name;
   if (const std::uint64_t hard = number_in(request.args, "hard"); hard > 0) {
     const std::string typed = typed_word_after(request, name);
-    event.fields["limit"] = typed.empty() || kind != "directory" ? std::to_string(hard) : typed;
+    // The word is not the whole limit if that has a blank, as in "2 MiB".
+    const bool is_whole = kind == "directory" && units::parse_size(typed).value_or(0) == hard;
+    event.fields["limit"] = is_whole ? typed : std::to_string(hard);
   }
 }
 

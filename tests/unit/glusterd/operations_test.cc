@@ -1,4 +1,7 @@
+#include <sys/xattr.h>
+
 #include "operations_fixture.h"
+#include "protocol/cluster/shard_directory.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -130,6 +133,9 @@ TEST_F(Operations, ShardingStaysOnWhileFilesAreInShards) {
     data(op::volume_create, create_args("v", {brick("b")}));
     data(op::volume_set, set("v", "features.shard", "on"));
     fs::create_directories(shards + "/.remove_me");
+    const Gfid gfid = shard::directory_gfid;
+    ASSERT_EQ(::setxattr(shards.c_str(), "trusted.gfid", gfid.bytes.data(), gfid.bytes.size(), 0),
+              0);
     std::ofstream(shards + "/left") << "";
     ASSERT_EQ(::chmod((shards + "/left").c_str(), S_ISVTX), 0);
     data(op::volume_set, set("v", "features.shard", "off"));

@@ -119,7 +119,7 @@ TEST(Arguments, RefusalsNameTheOptionAndWhatIsExpected) {
 
 TEST(Arguments, RefuseWhatTheyCannotMean) {
   for (const char* word :
-       {"--use-readdirp=perhaps", "--volfile-server-port=x", "--attribute-timeout=1s",
+       {"--use-readdirp=perhaps", "--volfile-server-port=x", "--attribute-timeout=1x",
         "--lru-limit=-1", "--xlator-option=.a=b", "--direct-io-mode=7", "--client-pid=x"}) {
     const std::string name = std::string(word).substr(0, std::string_view(word).find('='));
     EXPECT_NE(refusal({word}).find(name), std::string::npos) << word;

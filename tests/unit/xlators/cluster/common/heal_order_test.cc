@@ -111,7 +111,9 @@ TEST_F(HealOrderTest, HealsWhileABrickKeepsReconnecting) {
 TEST_F(HealOrderTest, PostsTheLossAndTheReturnOfQuorum) {
   REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
     std::vector<std::string> events;
-    const ReportSink sink(Lane::current(), [&](const Report& one) { events.push_back(one.name); });
+    const ReportSink sink(Lane::current(), [&](const Report& one) {
+      if (one.name.starts_with("AFR_")) events.push_back(one.name);
+    });
     auto graph = group.start_client();
     settle();
     group.stop(0);

@@ -257,7 +257,10 @@ TEST_F(DistributeFailure, ADirectoryIsThereThoughOneCopyIsSetAside) {
     replicas = 1;
     for (const std::size_t brick : {0, 1}) {
       PathClient healer = client({brick});
-      ASSERT_TRUE(healer.mkdir(hidden));
+      Mkdir make{.loc = Loc::of(healer.root(), hidden), .mode = 0755};
+      make.xdata.set_gfid(keys::gfid_req, Lane::current().new_gfid());
+      make.xdata.set_text(keys::internal_fop, "yes");  // the name is reserved
+      ASSERT_TRUE(healer.send(make));
       ASSERT_TRUE(healer.rename(name, hidden + "/aside"));
     }
     replicas = 2;
