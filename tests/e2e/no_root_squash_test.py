@@ -60,6 +60,68 @@ def test_root_is_not_squashed_and_acls_hold(box):
     assert "trusted.glusterfs.mdata" not in os.listxattr(mount / "file")
 
 
+def test_every_spelling_exempts_root(box):
+    volume, _ = with_file(box, [("server.root-squash", "on")])
+    exempt = ["no-root-squash"]
+    exempt += [f"no-root-squash={word}" for word in ("yes", "on", "true", "enable")]
+    exempt += [f"root-squash={word}" for word in ("no", "off", "false", "disable")]
+    for option in (*exempt, "no-root-squash=no", "root-squash=yes"):
+        mount = volume.node.mount(volume.node, volume.name, option)
+        (mount / option).touch()
+        assert ((mount / option).stat().st_uid == 0) == (option in exempt), option
+        mount.unmount()
+
+
+def assert_private(mount):
+    with ALICE.acting():
+        for path in (mount / "small", mount / "large", mount / "private" / "inner"):
+            # A lock needs an open file, so these checks cover locks too.
+            for flags in (os.O_RDONLY, os.O_WRONLY, os.O_RDWR):
+                expect_errno(errno.EACCES, os.open, path, flags)
+            expect_errno(errno.EACCES, os.truncate, path, 0)
+            expect_errno(errno.EACCES, os.getxattr, path, "user.note")
+            expect_errno(errno.EACCES, os.setxattr, path, "user.note", b"new")
+            assert not os.access(path, os.R_OK, effective_ids=True)
+        expect_errno(errno.EACCES, os.stat, mount / "private" / "inner")
+        expect_errno(errno.EACCES, os.listdir, mount / "private")
+        assert (mount / "shared").read_bytes() == b"secret"
+
+
+def check_private_files(box, delegations):
+    volume, first = box.mounted_volume("acl", [("performance.delegations", delegations)])
+    first.path.chmod(0o755)
+    (first / "private").mkdir(0o700)
+    files = {"small": b"secret", "large": b"secret" * 500_000, "private/inner": b"secret", "shared": b"secret"}
+    for name, data in files.items():
+        (first / name).write_bytes(data)
+        (first / name).chmod(0o666 if name == "private/inner" else 0o600)
+        os.setxattr(first / name, "user.note", b"secret")
+    os.setxattr(first / "shared", users.ACL_ACCESS, users.acl(6, 0, 0, 4, users={ALICE.uid: 4}))
+    first.unmount()
+    for options in ("acl,root-squash=no", f"acl,{OPTIONS}"):
+        mount = volume.node.mount(volume.node, volume.name, options)
+        assert_private(mount)
+        # Root fills the caches of the client and the kernel.
+        assert os.listdir(mount / "private") == ["inner"]
+        for name, data in files.items():
+            assert (mount / name).read_bytes() == data
+            assert os.getxattr(mount / name, "user.note") == b"secret"
+        assert_private(mount)
+        mount.unmount()
+
+
+def test_private_files_stay_private_without_delegations(box):
+    check_private_files(box, "off")
+
+
+def test_private_files_stay_private_with_read_delegations(box):
+    check_private_files(box, "read")
+
+
+def test_private_files_stay_private_with_write_delegations(box):
+    check_private_files(box, "write")
+
+
 def test_a_read_only_volume_stays_unchanged(box):
     volume, mount = with_file(box, SHARDS, bricks=2)
     write(mount / "large", 5 << 20)
