@@ -39,3 +39,17 @@ def test_our_client_on_their_bricks(box):
 
 def test_their_client_on_our_bricks(box):
     _work_as_users(box, box.ours, box.theirs)
+
+
+def test_a_lookup_gives_their_client_no_private_content(box):
+    volume, ours = box.mounted_volume(server=box.ours)
+    ours.path.chmod(0o755)
+    for name, mode in (("private", 0o600), ("public", 0o644)):
+        (ours / name).write_text("text")
+        (ours / name).chmod(mode)
+    # With these options, GlusterFS's client leaves every check to the bricks.
+    theirs = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name, "acl,root-squash=no")
+    with User(5001).acting():
+        expect_errno(errno.EACCES, (theirs / "private").read_text)
+        assert (theirs / "public").read_text() == "text"
+    assert (theirs / "private").read_text() == "text"

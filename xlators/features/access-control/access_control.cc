@@ -386,7 +386,13 @@ Result<Lookup::Reply> AccessControl::fop(Call& call, Lookup& op) {
   }
   const std::uint64_t changes = changes_;
   TRY(Lookup::Reply reply, next(call, op));
-  if (!reply.stat.gfid.is_null()) cache_permissions(*inodes().intern(reply.stat), reply, changes);
+  PermissionsPtr found;
+  if (!reply.stat.gfid.is_null())
+    found = cache_permissions(*inodes().intern(reply.stat), reply, changes);
+  // A client can serve reads from the content in this reply without ever sending an open.
+  if (reply.xdata.contains(keys::content) &&
+      (!found || acl::check_rights(call, *found, acl::read) != Errno::ok))
+    reply.xdata.erase(keys::content);
   for (std::size_t i = 0; i < wanted.size(); ++i)
     if (is_added[i]) reply.xdata.erase(wanted[i]);
   return reply;
