@@ -7,7 +7,7 @@ import zlib
 
 from lib import bitrot, rebalance
 from lib.pairs.features import Bitrot
-from lib.pairs.site import TREE
+from lib.pairs.site import TREE, is_redundant
 from lib.shell import wait_for
 
 
@@ -53,6 +53,7 @@ class BrickFull(Event):
         return self.store
 
     def before_changes(self, site):
+        site.had_no_room = not is_redundant(site.type)
         self._fill()
 
     def attempt(self, step):

@@ -77,7 +77,12 @@ class RecycleBin(Feature):
         os.chown(target, workload.ANNA, workload.ANNA)
         # The file is listed below a gfid if another user has removed its directory.
         listed = recycle.listed(site.writer, "--all", uid=workload.ANNA)
-        (path,) = (path for path in listed if path.endswith("/deleted"))
+        paths = [path for path in listed if path.endswith("/deleted")]
+        if not paths and site.had_no_room:
+            # The manual promises that a deletion succeeds on a full volume, and that the client logs the exception.
+            assert "deleted but not kept" in site.first_writer.log()
+            return
+        (path,) = paths
         recycle.recycle(site.writer, "restore", "--to", target, f"{site.writer.path}{path}", uid=workload.ANNA)
         assert [path.read_bytes() for path in target.iterdir()] == [workload.DELETED_DATA]
 

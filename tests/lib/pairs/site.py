@@ -27,6 +27,7 @@ class Site:
 
     first_store  the directory for the first brick, if it is to have a disk of its own
     session      the geo-replication session, or None
+    had_no_room  whether some files had only a full brick while the tree was changed
     """
 
     def __init__(self, box, volume_type, is_sharded, first_store=None):
@@ -36,7 +37,8 @@ class Site:
         self.node, self.client = box.node(), box.node(glusterd=False)
         self.authority = Authority(box)
         self.authority.equip(self.node)
-        self.session = self.writer = None
+        self.session = self.writer = self.first_writer = None
+        self.had_no_room = False
         self.model = box.local("model")
         words, count = FORMS[volume_type]
         self.store = box.new_store()
@@ -55,6 +57,7 @@ class Site:
 
     def mount_writer(self):
         self.writer = self.mount(self.client)
+        self.first_writer = self.first_writer or self.writer
         (self.writer / TREE).mkdir(exist_ok=True)
 
     def heal(self):
