@@ -105,6 +105,38 @@ for _form in ("distribute", "arbiter", "disperse"):
     _add_usage_test(_form, SHARDS)
 
 
+def check_acknowledged_writes_are_stored(path, block_bytes):
+    """Writes without O_SYNC. The pauses let the bricks of a stripe exchange their usage meanwhile."""
+    acknowledged = 0
+    with open(path, "wb", buffering=0) as file:
+        try:
+            while acknowledged < 64 * MIB:
+                acknowledged += file.write(b"x" * block_bytes)
+                if acknowledged % (MIB // 2) < block_bytes:
+                    time.sleep(0.1)
+        except OSError as error:
+            assert error.errno == errno.EDQUOT, error
+    assert 4 * MIB - 2 * block_bytes - 4096 <= acknowledged < 64 * MIB, acknowledged
+    assert path.read_bytes().count(b"x") >= acknowledged
+
+
+def _add_buffering_test(form, survives_a_failure):
+    def test(box):
+        volume, mount = with_quota(box, form, limits=[(name, "4MB") for name in "abc"])
+        check_acknowledged_writes_are_stored(mount / "a/file", 64 << 10)
+        check_acknowledged_writes_are_stored(mount / "b/file", 5000)
+        if survives_a_failure:
+            volume.kill_brick(index=0)
+            check_acknowledged_writes_are_stored(mount / "c/file", 64 << 10)
+
+    test.__name__ = f"test_no_write_beyond_a_limit_is_acknowledged_on_{form.replace('-', '_')}"
+    globals()[test.__name__] = timeout(240)(test)
+
+
+for _form in ("disperse", "stripe", "striped-replica"):
+    _add_buffering_test(_form, survives_a_failure=_form != "stripe")
+
+
 def test_df_shows_no_more_than_an_outer_limit_and_the_disks_allow(box):
     node = box.node()
     volume = DiskVolume.on_disks(node, "distribute")

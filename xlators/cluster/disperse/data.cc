@@ -1,6 +1,7 @@
 // Reads, writes and truncations of files.
 #include <fcntl.h>
 
+#include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -73,6 +74,7 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   const std::uint64_t after = std::max(before, offset + op.data.size());
   const auto flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC);
   StripeIo::Change change{.offset = offset, .data = op.data, .size = after, .flags = flags};
+  change.asks_for_room = op.xdata.contains(quota_keys::room);
   LocalOrder& attributes = good_bricks_.state(*inode).attributes;
   std::optional<Turn> for_setattr;
   // Otherwise the reply does not confirm the attached setattr, and the caller sends it by itself.

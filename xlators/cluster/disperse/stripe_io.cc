@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "protocol/quota/client_keys.h"
+
 namespace ashlar::disperse {
 namespace {
 
@@ -203,6 +205,7 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
     op.xdata.set_uint(keys::write_size, change.size);
     op.xdata.set_uint(keys::write_targets, members.bits());
   }
+  if (change.asks_for_room) op.xdata.set_int(quota_keys::room, 1);
   const bool sets_attributes = !change.setattr.empty() && held.is_complete();
   if (sets_attributes) op.xdata.merge(change.setattr);
   Answers<Write> answers = group_.wind_each<Write>(targets, call, [&](std::size_t child) {

@@ -32,8 +32,9 @@ class StripeIo {
     std::uint64_t offset = 0;
     Payload data;
     std::uint64_t size = 0;
-    std::uint32_t flags = 0;  ///< As Write::flag.
-    Dict setattr = {};        ///< The keys of compound_keys::add_setattr(), or none.
+    std::uint32_t flags = 0;     ///< As Write::flag.
+    Dict setattr = {};           ///< The keys of compound_keys::add_setattr(), or none.
+    bool asks_for_room = false;  ///< Whether the bricks are asked for quota_keys::room.
   };
   /// Writes to enough bricks, or to none. The caller holds `held.writing`. Returns the attributes
   /// of one fragment before and after.

@@ -3,6 +3,7 @@
 #include <cstring>
 #include <numeric>
 
+#include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
 
@@ -20,6 +21,16 @@ std::uint64_t within(const Part& part, std::uint64_t file_size) {
 }
 
 bool indicates_migration(std::uint32_t mode) { return (mode & S_ISVTX) && (mode & S_ISGID); }
+
+/// The smallest quota_keys::room in the replies to successful writes; empty if none has the key.
+template <class Replies>
+std::optional<std::int64_t> least_room(const Replies& replies) {
+  std::optional<std::int64_t> least;
+  for (const auto& reply : replies)
+    if (const std::optional<std::int64_t> room = reply->xdata.get_int(quota_keys::room))
+      least = std::min(*room, least.value_or(*room));
+  return least;
+}
 
 }  // namespace
 
@@ -188,6 +199,12 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
   Write::Reply reply{.written = static_cast<std::uint32_t>(op.data.size()),
                      .prestat = before,
                      .poststat = state.stat};
+  if (const std::optional<std::int64_t> room = least_room(answers)) {
+    // A child's figure omits what the other children have accepted recently.
+    const auto recent =
+        static_cast<std::int64_t>(state.recent_writes.add(lane().now(), op.data.size()));
+    reply.xdata.set_int(quota_keys::room, std::max(*room, recent) - recent);
+  }
   TRY_VOID(sync_pieces_once(caller, op, state));
   TRY(reply.poststat.mode, mode_after(caller, op.fd, state, modes));
   return reply;

@@ -11,6 +11,7 @@
 #include "core/xlator.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/stripe/layout_xattrs.h"
+#include "xlators/cluster/stripe/recent_writes.h"
 
 namespace ashlar::stripe {
 
@@ -92,6 +93,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
     bool may_be_new = false;
     /// The name and the length of every piece are known to be durable.
     bool are_pieces_synced = false;
+    RecentWrites recent_writes;
   };
   struct SizeRule {
     std::string pattern;
