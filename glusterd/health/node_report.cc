@@ -24,7 +24,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(EventReport, time, name, fields)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Load, requests, bytes, seconds)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickLoad, kinds, clients)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
-                                                is_out_of_inodes, heal_pending, load)
+                                                unusable_bytes, is_out_of_inodes, heal_pending,
+                                                load)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
@@ -53,6 +54,7 @@ NodeReport report_of(const NodeFacts& facts) {
     report.volumes[brick.volume].bricks[brick.name] = {.state = state_of_brick(brick),
                                                        .size_bytes = disk.space.bytes_total,
                                                        .free_bytes = disk.space.bytes_free,
+                                                       .unusable_bytes = disk.space.bytes_unusable,
                                                        .is_out_of_inodes = brick.is_out_of_inodes,
                                                        .heal_pending = disk.heals_pending};
   }

@@ -21,6 +21,7 @@ struct BrickReport {
   /// unknown (the node does not report)
   std::string state = "unknown";
   std::uint64_t size_bytes = 0, free_bytes = 0;
+  std::uint64_t unusable_bytes = 0;  // the part of free_bytes that the brick cannot fill
   bool is_out_of_inodes = false;
   std::uint64_t heal_pending = 0;  // entries in the heal index
   BrickLoad load;

@@ -155,7 +155,8 @@ void VolumeJudge::judge_space(std::span<const Brick> set, std::size_t number) {
   for (const Brick& brick : set) {
     const BrickReport report = find_brick_report(members_, volume_, brick);
     const bool is_full =
-        report.is_out_of_inodes || is_out_of_space(volume_, report.size_bytes, report.free_bytes);
+        report.is_out_of_inodes ||
+        is_out_of_space(volume_, report.size_bytes, report.free_bytes, report.unusable_bytes);
     full += is_full ? 1 : 0;
     is_writable.push_back(report.state == "online" && !is_full);
   }

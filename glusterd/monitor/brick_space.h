@@ -10,13 +10,14 @@
 
 namespace ashlar::glusterd {
 
-/// Whether a brick of the volume has no more free space than storage.reserve. A size of 0 means
-/// that the numbers are unknown.
+/// Whether a brick of the volume has no more usable space than storage.reserve. `unusable_bytes` is
+/// the part of `free_bytes` that the brick cannot fill. A size of 0 means that the numbers are
+/// unknown.
 inline bool is_out_of_space(const Volume& volume, std::uint64_t size_bytes,
-                            std::uint64_t free_bytes) {
+                            std::uint64_t free_bytes, std::uint64_t unusable_bytes) {
   // A file system that returns ENOSPC may still count a few blocks as free.
   const auto size = static_cast<double>(size_bytes);
-  const double unusable_bytes = std::min<double>(1 << 20, size / 200);
+  const double leftover_bytes = std::min<double>(1 << 20, size / 200);
   const std::string text = effective_value(volume, "storage.reserve");
   double reserve_bytes = 0;
   if (const Result<Percent> percent = option_text::parse_percent(text);
@@ -25,7 +26,8 @@ inline bool is_out_of_space(const Volume& volume, std::uint64_t size_bytes,
   else if (const Result<Size> reserve = option_text::parse_size(text))
     reserve_bytes = static_cast<double>(reserve->bytes);
   return size_bytes > 0 &&
-         static_cast<double>(free_bytes) <= std::max(reserve_bytes, unusable_bytes);
+         static_cast<double>(free_bytes) <=
+             static_cast<double>(unusable_bytes) + std::max(reserve_bytes, leftover_bytes);
 }
 
 }  // namespace ashlar::glusterd

@@ -219,7 +219,8 @@ void Monitor::collect_disks(NodeFacts& facts) {
     const VolumeRecord* record = cluster_.state().find(brick.volume);
     if (!brick.disk || record == nullptr) continue;
     const FileSystemFacts& space = brick.disk->space;
-    brick.is_out_of_space = is_out_of_space(record->volume, space.bytes_total, space.bytes_free);
+    brick.is_out_of_space =
+        is_out_of_space(record->volume, space.bytes_total, space.bytes_free, space.bytes_unusable);
     brick.is_out_of_inodes = space.inodes_total > 0 && space.inodes_free == 0;
   }
 }

@@ -19,6 +19,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "core/usable_space.h"
 #include "protocol/heal.h"
 #include "rpc/rdma/module.h"
 
@@ -309,6 +310,7 @@ FileSystemFacts file_system_of(const std::string& path) {
   facts.block_size = numbers.f_bsize;
   facts.bytes_total = numbers.f_blocks * numbers.f_frsize;
   facts.bytes_free = numbers.f_bfree * numbers.f_frsize;
+  facts.bytes_unusable = unusable_blocks(numbers) * numbers.f_frsize;
   facts.inodes_total = numbers.f_files;
   facts.inodes_free = numbers.f_ffree;
   const std::string mount = mount_point_of(real_path_of(path));

@@ -60,6 +60,7 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
 struct FileSystemFacts {
   std::string type, device, mount_options;
   std::uint64_t block_size = 0, bytes_total = 0, bytes_free = 0, inodes_total = 0, inodes_free = 0;
+  std::uint64_t bytes_unusable = 0;  ///< The part of `bytes_free` that a brick cannot fill.
 };
 FileSystemFacts file_system_of(const std::string& path);
 

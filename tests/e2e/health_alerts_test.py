@@ -1,14 +1,17 @@
 """Health, metrics and alerts state the full extent of a problem, and monitoring never takes a node down."""
 
 import json
+import os
 import re
 import subprocess
+import time
 
 from e2e.alerts_test import SHIPPED
 from e2e.failure_events_test import restart_with
 from e2e.monitoring_test import get, metrics
 from lib.browser import Browser
 from lib.case import timeout
+from lib.disks import DiskVolume
 from lib.manual import ROOT
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import health
@@ -68,6 +71,39 @@ def test_a_full_volume_is_critical(box):
     (mount / "large").unlink()
     wait_for("the repair", lambda: states()["vol"] == "healthy" and get(node, "/healthz")[0] == 200,
              timeout_s=90, poll_s=0.5)
+
+
+@timeout(240)
+def test_a_full_ext4_brick_refuses_new_files_and_is_critical(box):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "single", "ext4")
+    mount = node.mount(node, volume.name)
+    disk = volume.disks[0].path
+
+    def state():
+        return health(node)[1]["volumes"][0]["state"]
+
+    def echo():
+        return node.run(["bash", "-c", 'echo hello > "$(mktemp -p "$0")"', mount.path], check=False)
+
+    # The blocks that ext4 reserves for root remain usable.
+    with open(disk / "ballast", "wb") as ballast:
+        space = os.statvfs(disk)
+        os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize + (1 << 20))
+    assert os.statvfs(disk).f_bavail == 0
+    time.sleep(6)  # for the brick's next check of its reserve
+    written = echo()
+    assert written.returncode == 0, written
+    assert state() != "critical"
+
+    filled = node.run(["dd", "if=/dev/zero", f"of={mount / 'large'}", "bs=1M", "conv=fsync"], check=False)
+    assert "No space left" in filled.stderr
+    wait_for("the refusal of a new file", lambda: "mktemp: failed to create" in echo().stderr, poll_s=0.5)
+    wait_for("the state", lambda: state() == "critical", poll_s=0.5)
+    wait_for("doctor's finding", lambda: any("so the brick refuses writes" in one["text"]
+                                             for one in problems(node, "space")), poll_s=0.5)
+    (disk / "ballast").unlink()
+    wait_for("the repair", lambda: state() != "critical" and echo().returncode == 0, timeout_s=90, poll_s=0.5)
 
 
 def test_every_problem_raises_an_alert(box):

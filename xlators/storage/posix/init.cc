@@ -6,6 +6,7 @@
 
 #include "core/process.h"
 #include "core/report.h"
+#include "core/usable_space.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/snapshots/capture.h"
@@ -27,7 +28,7 @@ std::map<std::string, std::string> bad_file_fields(const Brick& brick, const Gfi
   return fields;
 }
 
-/// True if the free space has shrunk to storage.reserve.
+/// True if the usable free space has shrunk to storage.reserve.
 bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
   struct statvfs st;
   if (::fstatvfs(fd, &st) != 0) {
@@ -35,9 +36,10 @@ bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
                 describe(last_errno()));
     return false;
   }
-  if (settings.reserve_bytes > 0) return st.f_bfree * st.f_bsize <= settings.reserve_bytes;
+  const std::uint64_t usable = st.f_bfree - unusable_blocks(st);
+  if (settings.reserve_bytes > 0) return usable * st.f_bsize <= settings.reserve_bytes;
   return settings.reserve_percent > 0 &&
-         static_cast<double>(st.f_bfree) <=
+         static_cast<double>(usable) <=
              static_cast<double>(st.f_blocks) * settings.reserve_percent / 100;
 }
 
