@@ -13,7 +13,7 @@ from lib.case import expect_errno, timeout
 from lib.certificates import Authority
 from lib.georep import Session, gluster
 from lib.pool import PoolVolume, kill_host, make_pool
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 from lib.volume import Volume
 
 MIB = 1 << 20
@@ -131,14 +131,19 @@ def test_a_file_arrives_that_is_replaced_faster_than_it_is_copied(box):
 
 def test_new_files_need_no_linkto_files_on_the_secondary(box):
     session = Session.between_new_sites(box, {}, {"bricks": 3})
+    # A scan can find a file before its name, and then cannot choose its subvolume.
+    session.wait_until_synced()
+    session.command("pause")
     trees.make_tree(session.source.path, 30)
+    session.command("resume")
     session.assert_equal()
     files = [path for brick in session.secondary.bricks for path in brick.glob("d*/**/*") if path.is_file()]
-    assert len(files) == 30
+    assert len(files) == 30, [path for path in files if path.stat().st_mode & 0o1000]
 
 
 def test_objects_beyond_a_limit_are_reported_and_hold_nothing_back(box):
-    primary = {"store": box.new_store(kind="xfs")}
+    primary = {"store": box.new_store(kind="dir")}
+    run(["mount", "-t", "tmpfs", "tmpfs", primary["store"]])  # on XFS, a brick can list any number of xattrs
     session = Session.between_new_sites(box, primary, {"options": (("storage.max-hardlinks", "3"),)}, start=False)
     crowded, names = session.source / "crowded", [f"user.{number:03}" + "x" * 240 for number in range(300)]
     crowded.write_text("data")

@@ -104,7 +104,7 @@ def test_a_clone_keeps_the_rules_of_its_files_and_only_the_volume_keeps_its_role
     assert os.listdir(copy.path) == ["limited"]
     assert [clone.get(key) for key, _ in rules] == [value for _, value in rules]
     wait_for("the count", lambda: used(clone, "/limited") == MIB)
-    expect_errno(errno.EDQUOT, os.truncate, copy / "limited/file", 3 * MIB)
+    expect_errno(errno.EDQUOT, (copy / "limited/more").write_bytes, bytes(3 * MIB))
 
     mount.unmount()
     volume.stop()

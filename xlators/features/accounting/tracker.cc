@@ -114,7 +114,7 @@ bool Tracker::lacks_handle(const Gfid& gfid) const {
 Result<Charge> Tracker::read(const Gfid& gfid, bool is_directory,
                              std::vector<std::string> new_names) {
   if (!is_directory) {
-    TRY(const Charge charge, read_file(gfid, std::move(new_names)));
+    TRY(Charge charge, read_file(gfid, std::move(new_names)));
     if (!charge.is_directory()) {
       if (!is_exact_)
         for (const Gfid& parent : charge.parents()) load_ancestry(parent);
@@ -146,7 +146,7 @@ Result<Charge> Tracker::read_file(const Gfid& gfid, std::vector<std::string> new
 }
 
 Result<Charge> Tracker::read_handle(const Gfid& gfid, std::vector<std::string>& unrecorded) {
-  TRY(const Charge charge,
+  TRY(Charge charge,
       offload_brief([&] { return read_charge(brick_, handle_path(brick_, gfid), unrecorded); }));
   // Too many xattrs do not make the charge uncertain, because the relevant ones are read by name.
   if (charge.xattr_error != Errno::ok && charge.xattr_error != static_cast<Errno>(E2BIG))
