@@ -82,8 +82,7 @@ Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
     warnings.push_back(fmt::format(
         "the snapshot has less redundancy than the volume, because these bricks are down: {}",
         fmt::join(snapshot.missing_bricks, ", ")));
-  TRY(const std::string doubt, nodes_.check_complete(snapshot));
-  if (!doubt.empty()) warnings.push_back(doubt);
+  TRY_VOID(nodes_.check_complete(snapshot));
   const std::vector<Brick> bricks = capturing_bricks(snapshot);
   TRY_VOID(nodes_.send(snapshot, requests::prepare));
   TRY_VOID(pause_aligned(nodes_, snapshot));

@@ -104,9 +104,8 @@ Outcome<std::set<std::string>> SnapshotNodes::check_ready(const Snapshot& captur
   return down;
 }
 
-Outcome<std::string> SnapshotNodes::check_complete(const Snapshot& capture) {
-  std::string warning;
-  if (capture.missing_bricks.empty()) return warning;
+Outcome<Void> SnapshotNodes::check_complete(const Snapshot& capture) {
+  if (capture.missing_bricks.empty()) return Void{};
   for (const Outcome<Json>& reply :
        ask_all(capturing_bricks(capture), {{"action", "inspect"}, {"id", capture.id}},
                heal_inspection_wait)) {
@@ -116,10 +115,14 @@ Outcome<std::string> SnapshotNodes::check_complete(const Snapshot& capture) {
                                 fmt::join(capture.missing_bricks, ", "), obstacle),
                     cli_protocol::op_errno::brick_down);
     if (const std::string failure = text_in(answer, "failure"); !failure.empty())
-      warning =
-          "the self-heal daemon could not check that the other bricks are up to date: " + failure;
+      return refuse(
+          fmt::format(
+              "the self-heal daemon cannot check that the other bricks have every change of {}: "
+              "{}. Start the bricks and the daemon with 'gluster volume start {} force'",
+              fmt::join(capture.missing_bricks, ", "), failure, capture.origin.name),
+          cli_protocol::op_errno::brick_down);
   }
-  return warning;
+  return Void{};
 }
 
 Outcome<std::vector<Json>> SnapshotNodes::send(const Snapshot& capture, const char* request,
@@ -215,9 +218,17 @@ Outcome<Json> SnapshotNodes::serve_inspect(const Gfid& id) {
       if (!takes_part(brick)) leaves.push_back(leaf_name(capture.origin, brick));
     const auto first = std::ranges::find_if(set, takes_part);
     if (leaves.empty() || first == set.end() || !bricks_.is_local(*first)) continue;
-    const Result<Json> answer =
-        self_heal_.ask(capture.origin.name, msg::xlator_op,
-                       {{"action", "remaining-bricks"}, {"leaves", leaves}}, heal_inspection_wait);
+    const auto inspect = [&] {
+      return self_heal_.ask(capture.origin.name, msg::xlator_op,
+                            {{"action", "remaining-bricks"}, {"leaves", leaves}},
+                            heal_inspection_wait);
+    };
+    // The daemon may not have reconnected to a brick that has just started.
+    const Nanos deadline = lane_.now() + std::chrono::seconds(15);
+    Result<Json> answer = inspect();
+    while (!answer && lane_.now() < deadline &&
+           this_fiber::sleep_for(std::chrono::milliseconds(250)) != Wake::canceled)
+      answer = inspect();
     reply[brick_name(*first)] = answer ? *answer : Json{{"failure", describe(answer.error())}};
   }
   return reply;

@@ -42,9 +42,9 @@ class SnapshotNodes {
   /// Checks that a capture can begin: enough of its bricks run, and no rebalance does. Returns the
   /// bricks that are down. A clone needs all bricks.
   Outcome<std::set<std::string>> check_ready(const Snapshot& capture);
-  /// Checks that the bricks of the capture have every change that its missing bricks have. Returns
-  /// a warning if the self-heal daemon cannot tell, and otherwise an empty string.
-  Outcome<std::string> check_complete(const Snapshot& capture);
+  /// Checks that the bricks of the capture have every change that its missing bricks have.
+  /// errors  also if the self-heal daemon cannot tell
+  Outcome<Void> check_complete(const Snapshot& capture);
   /// Sends one of capture::requests to the bricks of the capture, and returns their replies.
   /// changes  the field `changes` of the request, by brick
   /// errors  a brick cannot be reached or has failed; the message names it
