@@ -66,12 +66,18 @@ def check_random_operations(box, form, options):
 
     with ThreadPoolExecutor() as threads:
         list(threads.map(work, (1, 2), (mount, volume.node.mount(volume.node, volume.name))))
-    expected = walked(volume.node.mount(volume.node, volume.name) / "top", 512 if options else UNITS.get(form, 512))
-    if "stripe" in form and not options:
-        # The last page of each of the two pieces counts only in part. A mount cannot see that if the file is sparse.
+
+    def walk_if_counted():
+        fresh = volume.node.mount(volume.node, volume.name)
+        found = walked(fresh / "top", 512 if options else UNITS.get(form, 512))
+        fresh.unmount()
         counted = used(volume, "/top")
-        assert 0 <= expected[0] - counted < 2 * 4096 * expected[1], (counted, expected)
-        expected = (counted, *expected[1:])
+        # The last page of each of two pieces counts only in part. A mount cannot see that if the file is sparse.
+        missing_max = 2 * 4096 * found[1] - 1 if "stripe" in form and not options else 0
+        return (counted, *found[1:]) if 0 <= found[0] - counted <= missing_max else None
+
+    # XFS releases the spare blocks of a sparse file after its close. The brick notices that 5 or 45 seconds later.
+    expected = wait_for("a usage that equals the walk", walk_if_counted, timeout_s=70, poll_s=3)
     assert expected[1] > 2 and listed(volume, "/top") == expected, (listed(volume, "/top"), expected)
     assert listed(volume, "/") == (*expected[:2], expected[2] + 1)
     quota(volume, "recount")
@@ -173,7 +179,7 @@ def check_changes_of_bricks(box, form):
     width = len(volume.bricks)
     for number in range(24):
         (mount / f"q/{number % 3}").mkdir(exist_ok=True)
-        (mount / f"q/{number % 3}/{number}").write_bytes(bytes(number * 1000))
+        (mount / f"q/{number % 3}/{number}").write_bytes(b"x" * number * 1000)  # heal turns zeros into holes
     os.link(mount / "q/1/1", mount / "q/2/link")
     expected = walked(mount / "q", UNITS.get(form, 512))
     quota(volume, "limit-usage", "/q", str(expected[0]))
