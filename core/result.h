@@ -23,11 +23,17 @@ struct Error {
   std::string detail = {};
   Dict xdata = {};
 
-  Error() = default;
-  Error(Errno code_, std::string_view origin_ = {},
-        std::string detail_ =
-            {})  // NOLINT(google-explicit-constructor): an Errno is a complete error
-      : code(code_), origin(origin_), detail(std::move(detail_)) {}
+  // These and `fail` are not inline: every TRY and every Result would expand them, which makes
+  // the tree much slower to compile.
+  Error() noexcept;
+  // NOLINTNEXTLINE(google-explicit-constructor): an Errno is a complete error
+  Error(Errno code_, std::string_view origin_ = {});
+  Error(Errno code_, std::string_view origin_, std::string detail_);
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
 
   bool operator==(Errno other) const { return code == other; }
 };
@@ -40,10 +46,8 @@ struct Void {};
 template <class T>
 using Result = std::expected<T, Error>;
 
-inline std::unexpected<Error> fail(Errno code, std::string_view origin = {},
-                                   std::string detail = {}) {
-  return std::unexpected(Error(code, origin, std::move(detail)));
-}
+std::unexpected<Error> fail(Errno code, std::string_view origin = {});
+std::unexpected<Error> fail(Errno code, std::string_view origin, std::string detail);
 
 }  // namespace ashlar
 
