@@ -4,7 +4,7 @@ import os
 import signal
 
 from lib.case import timeout
-from lib.manual import Site, steps
+from lib.manual import USER, Site, steps
 from lib.pool import kill_host
 from lib.shell import is_alive, wait_for
 
@@ -12,6 +12,9 @@ QUICK_START = "docs/guide/quick-start.md"
 DISK = "docs/guide/replacing-a-disk.md"
 HOST = "docs/guide/replacing-a-host.md"
 HEAL = "docs/guide/heal-and-split-brain.md"
+SNAPSHOTS = "docs/guide/snapshots.md"
+VERSIONS = "docs/guide/previous-versions.md"
+BIN = "docs/guide/recycle-bin.md"
 
 
 def do(site, host, command):
@@ -53,6 +56,14 @@ def split_pair(site, on_server1, on_server2):
     do(site, "server1", "gluster volume set pair cluster.self-heal-daemon on")
 
 
+def write_thesis(site):
+    """Gives the ordinary user a tree of 12 files of 256 KiB in 3 directories."""
+    do(site, "client1", f"chown {USER} /mnt/data && mkdir -p /mnt/data/thesis/{{text,figures}}")
+    files = "/mnt/data/thesis/{main.tex,text/{1..5}.tex,figures/{1..6}.svg}"
+    do(site, "client1", f"yes | head -c 256K | tee {files} > /dev/null && sync {files}")
+    do(site, "client1", f"chown -R {USER}:{USER} /mnt/data/thesis")
+
+
 def test_the_readme_example(box):
     Site(box).follow("README.md")
 
@@ -69,6 +80,19 @@ def test_quick_start_and_replacing_a_failed_disk(box):
     do(site, "server2", "mkdir /srv/disk2 && mount -t tmpfs tmpfs /srv/disk2")
     site.follow(DISK, "Move a brick to another path")
     wait_for_file(site, "server2", "/srv/disk2/data/hello.txt", "changed\n")
+
+
+@timeout(240)
+def test_starting_an_empty_brick_with_force(box):
+    site = quick_start(box)
+    kill_brick(site, "server2", "data")
+    do(site, "server2", "rm -r /srv/disk1/data")
+    assert "is still offline" in do(site, "server1", "gluster volume start data force")
+    do(site, "server2", "mkdir /srv/disk1/data")  # fails if the command has created it
+    restart_bricks(site, "data", 3)
+    site.follow(HEAL, "Start a heal")
+    site.follow(DISK, "Starting an empty brick with force")
+    wait_for_file(site, "server2", "/srv/disk1/data/hello.txt", "hello\n")
 
 
 @timeout(240)
@@ -98,13 +122,62 @@ def test_spares_and_failure_domains(box):
         do(site, "server4", step.command)
     do(site, "server4", "gluster peer accept")
     do(site, "server1", "gluster peer probe server4 token aaaaaa-aaaaaa-aaaaaa-aaaaaa")
-    site.follow("docs/guide/spares.md")
+    site.follow("docs/guide/spares.md", "Set up spares")
+    site.follow("docs/guide/spares.md", "Planned work on a node")
     site.follow("docs/guide/failure-domains.md")
 
 
 @timeout(240)
 def test_quality_of_service(box):
     quick_start(box).follow("docs/guide/quality-of-service.md")
+
+
+@timeout(300)
+def test_snapshots(box):
+    site = quick_start(box)
+    site.follow(SNAPSHOTS, "Taking a snapshot")
+    do(site, "client1", "echo changed > /mnt/data/hello.txt")
+    site.follow(SNAPSHOTS, "Reading a snapshot")
+    site.follow(SNAPSHOTS, "Restoring a volume")
+    assert do(site, "client1", "cat /mnt/data/hello.txt") == "hello\n"
+
+    site.follow(SNAPSHOTS, "Cloning a snapshot")
+    do(site, "server1", "gluster snapshot create wednesday data")
+    site.follow(SNAPSHOTS, "Deleting snapshots")
+    assert do(site, "server1", "gluster snapshot list") == "No snapshots present\n"
+    do(site, "client1", "mkdir /mnt/test && mount -t glusterfs server1:/test /mnt/test")
+    assert do(site, "client1", "cat /mnt/test/hello.txt") == "hello\n"
+
+    site.follow(SNAPSHOTS, "Settings")
+    site.follow(SNAPSHOTS, "Schedules")  # last, because its first snapshot runs in the background
+
+
+@timeout(240)
+def test_previous_versions(box):
+    site = quick_start(box)
+    write_thesis(site)
+    do(site, "server1", "gluster snapshot config activate-on-create enable")
+    do(site, "client1", "cd /mnt/data && mkdir doc src && touch src/{main,old}.c && sync . src src/*")
+    do(site, "server1", "gluster snapshot create monday data no-timestamp")
+    changes = "mv doc manual && echo new | tee src/{main,new}.c && rm src/old.c && sync . src src/*"
+    do(site, "client1", f"cd /mnt/data && {changes}")
+    do(site, "server1", "gluster snapshot create tuesday data no-timestamp")
+    do(site, "client1", "echo spoiled > /mnt/data/thesis/main.tex")
+    do(site, "server1", "gluster volume set data features.uss on")
+    wait_for(".snaps", lambda: site.shell("client1", "ls /mnt/data/.snaps/{mon,tues}day")[0] == 0)
+    site.follow(VERSIONS)
+    do(site, "client1", "cmp /mnt/data/thesis/{main.tex,text/1.tex}")
+
+
+@timeout(240)
+def test_the_recycle_bin(box):
+    site = quick_start(box)
+    write_thesis(site)
+    site.follow(BIN, "The recycle bin")
+    query = "grep features/recycle /mnt/data/.meta/graphs/active/*/type"
+    wait_for("the mount's new graph", lambda: site.shell("client1", query)[0] == 0)
+    site.follow(BIN, "Restoring files")
+    do(site, "client1", "yes | head -c 256K | cmp - /mnt/data/old/main.tex")
 
 
 @timeout(300)

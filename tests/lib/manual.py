@@ -12,11 +12,12 @@ from lib.shell import run
 ROOT = Path(__file__).resolve().parents[2]
 SERVERS = ("server1", "server2", "server3")
 _HOSTS = (*SERVERS, "client1", "server4")
-_PROMPT = re.compile(r"(servers|server\d|client\d)# (.*)")
+USER = 1000  # the uid and gid of the ordinary user, whose prompt ends in $
+_PROMPT = re.compile(r"(servers|server\d|client\d)([#$]) (.*)")
 _TOKEN = re.compile(r"\b\w{6}(?:-\w{6}){3}\b")
 _UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-# Ports, process ids and times differ from run to run; small numbers are counts, and must match.
-_VARYING = re.compile(r"(?<=Y )\d+|\b\d{5}\b|\d+:\d\d:\d\d")
+# Ports, process ids, dates and times differ from run to run; small numbers must match.
+_VARYING = re.compile(r"(?<=Y )\d+|\b\d{5}\b|\d{4}-\d\d-\d\d|\d+:\d\d:\d\d")
 # The manual tells the reader to repeat these until they print what it shows.
 _REPEATABLE = re.compile(r"gluster .*\b(status|info|list|doctor)\b")
 
@@ -27,7 +28,12 @@ class Step:
 
     host: str
     command: str
+    uid: int = 0
     output: list = field(default_factory=list)
+
+    def is_refused(self):
+        """Whether the page shows this command as an example of one that fails."""
+        return any(": failed: " in line for line in self.output)
 
 
 def steps(page, heading=None):
@@ -41,7 +47,8 @@ def steps(page, heading=None):
             section = line.lstrip("# ")
         elif fence == "console" and heading in (None, section):
             if prompt := _PROMPT.fullmatch(line):
-                found.append(Step(*prompt.groups()))
+                host, sign, command = prompt.groups()
+                found.append(Step(host, command, USER if sign == "$" else 0))
             elif found[-1].command.endswith("\\"):
                 found[-1].command += "\n" + line
             elif line:
@@ -68,8 +75,9 @@ def _matches(printed, output):
 class Site:
     """The hosts of the manual, each with its own /etc, /srv, /mnt and /root and an empty disk.
 
-    Commands run as printed, with two exceptions: /dev/sdX is the host's newest loop device, and
-    a token is the one that `gluster peer accept` printed last. Questions are answered with y.
+    Commands run as printed, with three exceptions: /dev/sdX is the host's newest loop device, a
+    token is the one that `gluster peer accept` printed last, and `firewall-cmd` is left out,
+    because the hosts have no firewall. Questions are answered with y.
     """
 
     def __init__(self, box, product=None, hosts=_HOSTS[:4]):
@@ -107,27 +115,30 @@ class Site:
         self._open_disks.append(os.open(device, os.O_RDONLY))
         run(["losetup", "-d", device])
 
-    def shell(self, name, command):
+    def shell(self, name, command, uid=0):
         """Runs a command line on a host, and returns its exit status and all of its output."""
         if "/dev/sdX" in command:
             command = command.replace("/dev/sdX", shlex.quote(self._disks[name]))
-        script = "exec 2>&1; cd /root; " + _TOKEN.sub(self._token, command)
-        result = self.nodes[name].run(["bash", "-c", script], check=False, stdin="y\n")
+        script = f"exec 2>&1; cd {'/' if uid else '/root'}; " + _TOKEN.sub(self._token, command)
+        as_user = ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"] if uid else []
+        result = self.nodes[name].run([*as_user, "bash", "-c", script], check=False, stdin="y\n")
         if "peer accept" in command:
             self._token = result.stdout.split()[-1]
         return result.returncode, result.stdout
 
     def follow(self, page, heading=None):
-        """Runs the commands of a page. Each must succeed, and print what the page shows."""
+        """Runs the commands of a page. Each must end as the page shows, and print the same."""
         for step in steps(page, heading):
+            if step.command.startswith("firewall-cmd "):
+                continue
             for name in SERVERS if step.host == "servers" else (step.host,):
                 self._run(page, name, step)
 
     def _run(self, page, name, step):
         deadline = time.monotonic() + (60 if _REPEATABLE.match(step.command) else 0)
         while True:
-            status, output = self.shell(name, step.command)
-            if status == 0 and _matches(step.output, output):
+            status, output = self.shell(name, step.command, step.uid)
+            if (status != 0) == step.is_refused() and _matches(step.output, output):
                 return
             printed = "\n".join(step.output)
             assert time.monotonic() < deadline, (
