@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cli/commands/command.h"
+#include "cli/commands/help.h"
 #include "cli/render/fields.h"
 
 namespace ashlar::cli {
@@ -214,6 +215,8 @@ Output events_output(Args arguments, const Environment& environment) {
     return std::ranges::find(arguments, word) != arguments.end();
   };
   if (has("-h") || has("--help")) return {.out = std::string(events_usage), .err = ""};
+  if (!arguments.empty() && arguments[0] == "--version")
+    return show_information(Options::Show::version);
   const EventsCommand* command = arguments.empty() ? nullptr : find_events_command(arguments[0]);
   if (command == nullptr)
     return {.out = "", .err = std::string(events_usage), .exit_code = events_exit::usage};

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/places.h"
 #include "core/real_lane.h"
 #include "rpc/client.h"
 #include "rpc/codec/messages.h"
@@ -27,6 +28,8 @@ Result<Void> stop_brick(Lane& lane, const std::string& socket, const std::string
 }
 
 int run(int argc, char** argv) {
+  if (argc == 2 && std::string_view(argv[1]) == "--version")
+    return std::puts(places::version_text) < 0 ? 1 : 0;
   if (argc != 4 || std::string_view(argv[1]) != "-d") {
     std::fputs(
         "Usage: gf_attach -d SOCKET BRICK\n"

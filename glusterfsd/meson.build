@@ -23,5 +23,5 @@ glusterfs = executable('glusterfs', 'main.cc', dependencies: glusterfsd_dep, cpp
   install: true, install_dir: get_option('sbindir'), install_rpath: get_option('prefix') / get_option('libdir'))
 install_symlink('glusterfsd', pointing_to: 'glusterfs', install_dir: get_option('sbindir'))
 
-executable('gf_attach', 'gf_attach.cc', dependencies: rpc_dep, cpp_args: pic_args, override_options: off_data_path,
+executable('gf_attach', 'gf_attach.cc', places_h, dependencies: rpc_dep, cpp_args: pic_args, override_options: off_data_path,
   install: true, install_dir: get_option('sbindir'), install_rpath: get_option('prefix') / get_option('libdir'))

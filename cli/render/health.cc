@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <vector>
@@ -96,6 +97,22 @@ std::string task_lines(const Json& volume) {
   return lines;
 }
 
+/// The release of the nodes that are online. During an upgrade, it counts the nodes of each one.
+std::string releases_in_use(const Json& report) {
+  std::map<std::string, std::size_t> nodes;
+  for (const Json& node : list(report, "nodes")) {
+    if (text(node, "state") != "online") continue;
+    const std::string& version = text(node, "version");
+    ++nodes[version.empty() ? "unknown" : printable(version)];
+  }
+  if (nodes.size() <= 1) return nodes.empty() ? "unknown" : nodes.begin()->first;
+  std::vector<std::string> parts;
+  parts.reserve(nodes.size());
+  for (const auto& [version, count] : nodes)
+    parts.push_back(fmt::format("{} on {} node{}", version, count, count == 1 ? "" : "s"));
+  return fmt::format("{}", fmt::join(parts, ", "));
+}
+
 // The text names the nodes unless it is a finding of doctor, which speaks of "this node".
 std::string problem_lines(const Json& problem, bool has_colors) {
   const std::string& what = text(problem, "text");
@@ -136,6 +153,7 @@ std::string render_text_health(const Json& report, bool has_colors) {
       "Health:    {}\nQuorum:    {}, {} of {} nodes online\nUsed:      {}\n",
       state_word(text(report, "verdict"), 0, has_colors),
       flag(report, "has_majority") ? "met" : "lost", online, nodes.size() - 1, space_used(report));
+  screen += fmt::format("Version:   {}\n", releases_in_use(report));
   screen += health_table(nodes, has_colors) + health_table(volumes, has_colors);
   for (const std::string* part : {&tasks, &problems, &notes})
     if (!part->empty()) screen += "\n" + *part;

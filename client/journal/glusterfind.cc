@@ -15,6 +15,7 @@
 #include <filesystem>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -23,6 +24,7 @@
 #include "client/journal/find_arguments.h"
 #include "client/journal/session.h"
 #include "client/journal/volume_tree.h"
+#include "client/places.h"
 
 namespace ashlar::journal {
 namespace {
@@ -260,6 +262,8 @@ Result<Void> run_find(const FindArguments& arguments) {
 }
 
 int find_main(int argc, char** argv) {
+  if (argc == 2 && std::string_view(argv[1]) == "--version")
+    return std::puts(places::version_text) < 0 ? 1 : 0;
   const Result<FindArguments> arguments = parse_find_arguments(argc, argv);
   if (!arguments) {
     fmt::print(stderr, "{}glusterfind: error: {}\n", find_usage, arguments.error().detail);

@@ -25,6 +25,7 @@
 #include <system_error>
 #include <vector>
 
+#include "client/places.h"
 #include "client/recycle/contents.h"
 #include "client/recycle/restore.h"
 #include "client/recycle/system.h"
@@ -334,6 +335,8 @@ Result<int> run(const Request& request) {
 
 int main(int argc, char** argv) {
   using namespace ashlar::recycle;  // NOLINT(google-build-using-namespace): this program's own
+  if (argc == 2 && std::string_view(argv[1]) == "--version")
+    return std::puts(ashlar::places::version_text) < 0 ? 1 : 0;
   const ashlar::Result<Request> request = parse_request(argc, argv);
   if (!request) {
     fmt::print(stderr, "gluster-recycle: {}\n{}", request.error().detail, usage);

@@ -21,11 +21,34 @@ TEST(HealthCommand, PrintsOneScreenWithoutControlCharacters) {
   EXPECT_EQ(run({"health"}, {health_answer("warning")}).out,
             "Health:    warning\n"
             "Quorum:    met, 1 of 1 nodes online\n"
-            "Used:      75% of 2.0KB\n\n"
+            "Used:      75% of 2.0KB\n"
+            "Version:   1\n\n"
             "NODE  STATE   BRICKS  USED\n"
             "n1    online  1/1     75% of 2.0KB\n\n"
             "warning   on n1: a [2Jb\n"
             "          Do it.\n");
+}
+
+TEST(HealthCommand, CountsTheOnlineNodesOfEachRelease) {
+  Json mixed = Json::parse(R"({"verdict": "degraded", "has_majority": true, "size_bytes": 0,
+    "free_bytes": 0, "nodes": [], "volumes": [], "problems": []})");
+  for (const auto& [state, version] : {std::pair{"online", "0.2.0"},
+                                       {"online", "0.1.0"},
+                                       {"online", "0.1.0"},
+                                       {"online", ""},
+                                       {"unreachable", ""}})
+    mixed["nodes"].push_back({{"name", "n"},
+                              {"state", state},
+                              {"version", version},
+                              {"is_checked", true},
+                              {"bricks", 0},
+                              {"bricks_online", 0},
+                              {"size_bytes", 0},
+                              {"free_bytes", 0}});
+  const std::string screen = run({"health"}, {success(mixed)}).out;
+  EXPECT_TRUE(
+      screen.contains("\nVersion:   0.1.0 on 2 nodes, 0.2.0 on 1 node, unknown on 1 node\n"))
+      << screen;
 }
 
 TEST(HealthCommand, GivesTheVerdictAsItsExitStatus) {
