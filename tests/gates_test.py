@@ -182,6 +182,46 @@ class NewFiles(unittest.TestCase):
         self.commit({"a.cc": "int a;  // NOLINT\n"})
         self.assertEqual(list(lint_new.changed_code(self.base, ["a.cc"])), ["a.cc"])
 
+    def test_the_base_is_where_the_branch_left_main_or_else_the_parent(self):
+        def git(*words):
+            subprocess.run(["git", *words], check=True, capture_output=True)
+
+        git("branch", "-M", "main")
+        self.assertEqual(lint_new.choose_base(), self.base)
+        fork = self.commit({"b.h": ""})
+        self.assertEqual(lint_new.choose_base(), self.base)
+        git("switch", "-c", "topic")
+        parent = self.commit({"c.h": ""})
+        self.commit({"d.h": ""})
+        self.assertEqual(lint_new.choose_base(), fork)
+        git("update-ref", "refs/remotes/origin/main", fork)
+        git("branch", "-D", "main")
+        self.assertEqual(lint_new.choose_base(), fork)
+        git("update-ref", "refs/remotes/origin/main", "HEAD")
+        self.assertEqual(lint_new.choose_base(), parent)
+
+    def test_a_named_base_must_be_a_commit(self):
+        self.commit({"b.h": ""})
+        self.commit({"c.h": ""})
+        os.environ["ASHLAR_LINT_BASE"] = "HEAD~2"
+        self.assertEqual(lint_new.choose_base(), self.base)
+        os.environ["ASHLAR_LINT_BASE"] = "none"
+        self.assertRaisesRegex(ValueError, "ASHLAR_LINT_BASE=none", lint_new.choose_base)
+
+    def test_clang_tidy_reports_new_files_only_and_notices_a_changed_header(self):
+        def passes():
+            with contextlib.redirect_stdout(io.StringIO()):
+                return lint_new.ClangTidy(["clang-tidy-22"], ["-I."], ["new-a.cc", "new.h"]).check(["new-a.cc"])
+
+        os.environ["CCACHE_DIR"] = os.path.abspath("cache")
+        self.commit({".clang-tidy": "Checks: bugprone-reserved-identifier\nWarningsAsErrors: '*'\n",
+                     "old.h": "int __old;\n", "new.h": "", "new-a.cc": '#include "new.h"\n#include "old.h"\n'})
+        self.assertTrue(passes())
+        self.commit({"new.h": "int __in_header;\n"})
+        self.assertFalse(passes())
+        self.commit({"new-a.cc": "int __in_source;\n"})
+        self.assertFalse(passes())
+
 
 if __name__ == "__main__":
     unittest.main()

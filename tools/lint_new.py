@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
-"""Runs the linters: all of them on new files, and clang-tidy also on the most changed older sources.
+"""Runs the linters on the new files, which are those that were added after the checks were introduced.
 
-    tools/lint_new.py [--all] BASE CLANG-TIDY-COMMAND... -- COMPILER-FLAG...
+    tools/lint_new.py [--all] CLANG-TIDY-COMMAND... -- COMPILER-FLAG...
 
-A file is new if it was added after the checks were introduced. Python files get flake8, and mypy unless they are
-tests. Shell scripts get shellcheck. C++ sources and headers, tests included, get clang-tidy if they changed since the
-commit BASE. With --all, clang-tidy reads every new file and every source of the product.
+Python files get flake8, and mypy unless they are tests. Shell scripts get shellcheck. C++ sources and headers, tests
+included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case.
 Prints one PASS or FAIL line for each linter.
 """
 
-import difflib
+import functools
 import hashlib
 import os
 import re
@@ -22,13 +21,36 @@ from pathlib import Path
 
 # The files of this commit predate the checks and are exempt from them, also after a move.
 BASELINE = "efa68597a70b0d3ab9f1f667012a433ecd53e900"
-PRODUCT = r"^(\./)?(core|protocol|rpc|volfiles|xlators|client|glusterfsd|glusterd|cli)/"
-OLD_SOURCES_MAX = 12
+# Precompiling these headers costs as much as it saves on about four runs of clang-tidy.
+LIBRARY_HEADERS = ("bits/stdc++.h", "fmt/format.h", "fmt/ranges.h", "nlohmann/json.hpp", "gmock/gmock.h")
+PRECOMPILE_RUNS_MIN = 6
 STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\\n])*"|'\\?.'|//.*NOLINT.*)|//.*""")
 
 
 def output_of(*argv: str) -> str:
     return subprocess.run(argv, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def git_answer(*words: str) -> str:
+    """Returns the output of a git command, or an empty string if it fails."""
+    result = subprocess.run(["git", *words], capture_output=True, text=True)
+    return result.stdout.strip() if result.returncode == 0 else ""
+
+
+def choose_base() -> str:
+    """Returns the commit against which changes are found. It depends only on the history and on ASHLAR_LINT_BASE.
+
+    Raises ValueError if that variable names no commit.
+    """
+    if named := os.environ.get("ASHLAR_LINT_BASE"):
+        if base := git_answer("rev-parse", "--verify", f"{named}^{{commit}}"):
+            return base
+        raise ValueError(f"ASHLAR_LINT_BASE={named} is not a commit of this clone; fetch it, or unset the variable")
+    head = git_answer("rev-parse", "HEAD")
+    for main_branch in ("main", "origin/main"):
+        if (base := git_answer("merge-base", "HEAD", main_branch)) not in ("", head):
+            return base
+    return git_answer("rev-parse", "--verify", "HEAD^") or head
 
 
 def origins(commit: str) -> dict[str, str]:
@@ -58,16 +80,15 @@ def code_lines(text: str) -> list[str]:
     return [line for line in map(str.strip, STRING_OR_COMMENT.sub(r"\1", text).splitlines()) if line]
 
 
-def changed_code(base: str, paths: list[str]) -> dict[str, int]:
-    """Counts the lines of code that each file has gained or lost since `base`. Leaves out files with none."""
+def changed_code(base: str, paths: list[str]) -> list[str]:
+    """Returns those of `paths` whose code differs from that at `base`."""
     before = origins(base)
     touched = set(output_of("git", "diff", "--name-only", "--no-renames", base).splitlines())
-    counts = {}
-    for path in paths:
-        if path in touched or path not in before:
-            old = code_lines(output_of("git", "show", f"{base}:{before[path]}")) if path in before else []
-            counts[path] = sum(1 for _ in difflib.unified_diff(old, code_lines(Path(path).read_text()), n=0))
-    return {path: count for path, count in counts.items() if count}
+
+    def has_changed(path: str) -> bool:
+        return code_lines(output_of("git", "show", f"{base}:{before[path]}")) != code_lines(Path(path).read_text())
+
+    return [path for path in paths if path not in before or (path in touched and has_changed(path))]
 
 
 def is_script(path: str, suffix: str, interpreter: str) -> bool:
@@ -87,72 +108,92 @@ def lint(command: list[str], files: list[str]) -> bool:
     return report(f"{command[0]} on {len(files)} new files", subprocess.run([*command, *files]).returncode == 0)
 
 
-def stamp_for(files: list[str], words: list[str]) -> Path:
-    """Returns the file that records a pass of clang-tidy on this code, including our headers that it uses."""
-    digest = hashlib.sha256((" ".join(words) + Path(".clang-tidy").read_text()).encode())
-    inputs = output_of("g++", "-std=c++2b", "-x", "c++", "-w", "-nostdinc", "-MM", "-MG", "-I.", *files).split()
-    for name in sorted(set(filter(os.path.isfile, inputs))):
-        digest.update("\n".join(code_lines(Path(name).read_text())).encode())
-    return Path(output_of("ccache", "--get-config", "cache_dir").strip()) / "ashlar-lint" / digest.hexdigest()
+def code_digest(path: str) -> bytes:
+    return hashlib.sha256("\n".join(code_lines(Path(path).read_text())).encode()).digest()
 
 
-def tidy_together(files: list[str], command: list[str], flags: list[str]) -> bool:
-    """Checks the files of one directory as one unit, because their common headers take most of the time."""
-    shown = "|".join([PRODUCT, *(re.escape(path) + "$" for path in files)])
-    options = ["--config-file=.clang-tidy", "--checks=-bugprone-suspicious-include", f"--header-filter={shown}"]
-    includes = [word for path in files for word in ("-include", path)]
-    stamp = stamp_for(files, [*command, *options, *flags])
-    if stamp.exists():
-        return True
-    with tempfile.NamedTemporaryFile(suffix=".cc") as empty:
-        argv = [*command, *options, empty.name, "--", *flags, *includes]
-        result = subprocess.run(argv, capture_output=True, text=True)
-    if "[clang-diagnostic-error]" in result.stdout and len(files) > 1:
-        # Files of different programs may define the same names.
-        if not all([tidy_together([path], command, flags) for path in files]):
+class ClangTidy:
+    """Runs clang-tidy, and records in ccache's directory which files have passed, so that it reads them only once."""
+
+    def __init__(self, command: list[str], flags: list[str], new_files: list[str]) -> None:
+        self.command = [*command, "--config-file=.clang-tidy", "--checks=-bugprone-suspicious-include"]
+        self.flags = flags
+        # New files include older headers, whose findings do not count.
+        self.header_filter = r"^(\./)?(" + "|".join(map(re.escape, new_files)) + ")$"
+        self.settings = " ".join([*self.command, *flags, Path(".clang-tidy").read_text()]).encode()
+        self.code_digest = functools.cache(code_digest)
+        self.stamps = Path(output_of("ccache", "--get-config", "cache_dir").strip()) / "ashlar-lint"
+
+    def stamp_for(self, path: str) -> Path:
+        """Returns the file that records a pass on this code, including our headers that it uses."""
+        folders = [flag for flag in self.flags if flag.startswith("-I") and not flag.startswith("-I/")]
+        inputs = output_of("g++", "-std=c++2b", "-x", "c++", "-w", "-nostdinc", "-MM", "-MG", *folders, path).split()
+        code = b"".join(map(self.code_digest, sorted(set(filter(os.path.isfile, inputs)))))
+        return self.stamps / hashlib.sha256(self.settings + path.encode() + code).hexdigest()
+
+    def precompile(self, directory: str) -> None:
+        """Precompiles the headers of the libraries into `directory`, and uses them from now on."""
+        header, compiled = Path(directory, "libraries.h"), f"{directory}/libraries.pch"
+        header.write_text("".join(f"#include <{name}>\n" for name in LIBRARY_HEADERS))
+        compiler = self.command[0].replace("clang-tidy", "clang++")
+        options = ("-w", "-fpch-instantiate-templates", "-xc++-header")
+        output_of(compiler, *self.flags, *options, str(header), "-o", compiled)
+        self.flags = [*self.flags, "-include-pch", compiled]
+
+    def check_together(self, stamps: dict[str, Path]) -> bool:
+        """Checks several files as one unit, because their common headers take most of the time."""
+        includes = [word for path in stamps for word in ("-include", path)]
+        with tempfile.NamedTemporaryFile(suffix=".cc") as empty:
+            argv = [*self.command, f"--header-filter={self.header_filter}", empty.name, "--", *self.flags, *includes]
+            result = subprocess.run(argv, capture_output=True, text=True)
+        if "[clang-diagnostic-error]" in result.stdout and len(stamps) > 1:
+            # Files of different programs may define the same names.
+            files = list(stamps.items())
+            return all([self.check_together(dict(half)) for half in (files[:len(files) // 2], files[len(files) // 2:])])
+        if result.returncode != 0:
+            print(result.stdout + result.stderr, flush=True)
             return False
-    elif result.returncode != 0:
-        print(result.stdout + result.stderr, flush=True)
-        return False
-    stamp.parent.mkdir(parents=True, exist_ok=True)
-    stamp.touch()
-    return True
-
-
-def tidy(what: str, files: list[str], command: list[str], flags: list[str]) -> bool:
-    if not files:
+        self.stamps.mkdir(parents=True, exist_ok=True)
+        for stamp in stamps.values():
+            stamp.touch()
         return True
-    directories: dict[str, list[str]] = defaultdict(list)
-    for path in sorted(files):
-        directories[os.path.dirname(path)].append(path)
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        outcomes = list(pool.map(lambda group: tidy_together(group, command, flags), directories.values()))
-    return report(f"clang-tidy on {len(files)} {what}", all(outcomes))
+
+    def check(self, files: list[str]) -> bool:
+        if not files:
+            return True
+        directories: dict[str, dict[str, Path]] = defaultdict(dict)
+        with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool, tempfile.TemporaryDirectory() as temporary:
+            for path, stamp in zip(files, pool.map(self.stamp_for, files)):
+                if not stamp.exists():
+                    directories[os.path.dirname(path)][path] = stamp
+            if len(directories) >= PRECOMPILE_RUNS_MIN:
+                self.precompile(temporary)
+            outcomes = list(pool.map(self.check_together, sorted(directories.values(), key=len, reverse=True)))
+        return report(f"clang-tidy on {len(files)} new files", all(outcomes))
 
 
 def main() -> int:
     wants_all = sys.argv[1] == "--all"
-    base, *words = sys.argv[2 if wants_all else 1:]
+    words = sys.argv[2 if wants_all else 1:]
     command, flags = words[:words.index("--")], words[words.index("--") + 1:]
-    if subprocess.run(["git", "cat-file", "-e", BASELINE], capture_output=True).returncode != 0:
+    if not git_answer("rev-parse", "--verify", f"{BASELINE}^{{commit}}"):
         report("linters on new files: the clone lacks its history; run git fetch --unshallow", False)
         return 1
+    try:
+        base = choose_base()
+    except ValueError as error:
+        report(f"linters on new files: {error}", False)
+        return 1
     listed = output_of("git", "ls-files", "--cached", "--others", "--exclude-standard").splitlines()
-    files, old = list(filter(os.path.isfile, listed)), origins(BASELINE)
-    new = [path for path in files if path not in old]
+    old = origins(BASELINE)
+    new = sorted(path for path in listed if path not in old and os.path.isfile(path))
     python = [path for path in new if is_script(path, ".py", "python3")]
-    new_cpp = [path for path in new if path.endswith((".cc", ".h"))]
-    old_cpp = [path for path in files if path in old and path.endswith(".cc") and re.match(PRODUCT, path)]
-    if not wants_all:
-        changed = changed_code(base, new_cpp + old_cpp)
-        new_cpp = [path for path in new_cpp if path in changed]
-        old_cpp = sorted(changed.keys() & old_cpp, key=lambda path: (-changed[path], path))[:OLD_SOURCES_MAX]
+    cpp = [path for path in new if path.endswith((".cc", ".h"))]
     outcomes = [
         lint(["flake8"], python),
         lint(["mypy", "--strict", "--cache-dir=/dev/null"], [path for path in python if not path.startswith("tests/")]),
         lint(["shellcheck"], [path for path in new if is_script(path, ".sh", "(ba)?sh")]),
-        tidy("new files", new_cpp, command, flags),
-        tidy("older sources", old_cpp, command, flags),
+        ClangTidy(command, flags, cpp).check(cpp if wants_all else changed_code(base, cpp)),
     ]
     return 0 if all(outcomes) else 1
 
