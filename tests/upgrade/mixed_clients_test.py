@@ -11,7 +11,7 @@ from lib.case import expect_errno, timeout
 from lib.pool import connected, probe
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.pool_settings_test import previous_release
+from upgrade.previous import previous_release
 
 
 def lose_directory(brick, name):

@@ -1,20 +1,24 @@
 """Labels, spares, webhooks and tracing in a pool that still has a node of the previous release."""
 
-import os
-
-from lib import product
-from lib.case import Skipped, timeout
+from lib.case import timeout
 from lib.pool import PoolVolume, connected, kill_host, probe
 from lib.receiver import Receiver
 from lib.shell import wait_for
 from lib.volume import Volume
+from upgrade.previous import previous_pool_version, previous_release, try_newer_command
 
 
-def previous_release():
-    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
-    if not image:
-        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
-    return product.make("ashlar", image)
+def check_refusal_of_version_2(old, new, spare, receiver):
+    for program, *words in (
+        ("gluster", "peer", "label", old.address, "rack=r1"),
+        ("gluster", "peer", "maintenance", old.address, "on"),
+        ("gluster", "volume", "spare", "vol", "add", spare, "force"),
+        ("gluster", "volume", "set", "vol", "cluster.spare-after", "60"),
+        ("gluster", "volume", "set", "vol", "diagnostics.trace-sample", "1"),
+        ("gluster-eventsapi", "webhook-add", receiver.url("/hook")),
+    ):
+        refused = new.run([new.product.program(program), *words], check=False)
+        assert "until all nodes are upgraded" in refused.stderr, words
 
 
 @timeout(180)
@@ -25,17 +29,15 @@ def test_new_settings_are_refused_and_old_commands_work(box):
     wait_for("the pool", lambda: all(connected(node) == 2 for node in nodes))
     volume = PoolVolume.across([new, old, other], "replica", "3")
     spare = f"{new.address}:{box.new_store(kind='dir')}/spare"
+    assert "until all nodes are upgraded" in try_newer_command(new, "vol").stderr
     with Receiver(*nodes) as receiver:
-        for program, *words in (
-            ("gluster", "peer", "label", old.address, "rack=r1"),
-            ("gluster", "peer", "maintenance", old.address, "on"),
-            ("gluster", "volume", "spare", "vol", "add", spare, "force"),
-            ("gluster", "volume", "set", "vol", "cluster.spare-after", "60"),
-            ("gluster", "volume", "set", "vol", "diagnostics.trace-sample", "1"),
-            ("gluster-eventsapi", "webhook-add", receiver.url("/hook")),
-        ):
-            refused = new.run([new.product.program(program), *words], check=False)
-            assert "until all nodes are upgraded" in refused.stderr, words
+        if previous_pool_version() == 1:
+            check_refusal_of_version_2(old, new, spare, receiver)
+        else:
+            url = receiver.url("/hook")
+            new.run([new.product.program("gluster-eventsapi"), "webhook-add", url])
+            status = [old.product.program("gluster-eventsapi"), "status"]
+            wait_for("the webhook on the old node", lambda: url in old.run(status).stdout)
 
     kill_host(new)
     wait_for("the end of glusterd", lambda: not new.pids("glusterd"))

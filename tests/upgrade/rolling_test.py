@@ -3,23 +3,17 @@
 import os
 import time
 
-from lib import product, trees
-from lib.case import Skipped, timeout
+from lib import trees
+from lib.case import timeout
 from lib.pool import PoolVolume, connected, probe
 from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
+from upgrade.previous import previous_pool_version, previous_release, try_newer_command
 
 # A client retries a lost connection only every few seconds; see docs/guide/installing.md.
 RECONNECT_S = 10
-
-
-def previous_release():
-    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
-    if not image:
-        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
-    return product.make("ashlar", image)
 
 
 def make_volumes(nodes):
@@ -56,11 +50,6 @@ def upgrade(node, release):
     node.start_glusterd()
 
 
-def try_newer_command(node):
-    """The previous release has other rules for this option."""
-    return node.gluster("volume", "reset", "copies", "storage.linux-aio", check=False)
-
-
 @timeout(900)
 def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded(box):
     previous = previous_release()
@@ -85,14 +74,14 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
             one.gluster("volume", "set", "copies", f"user.from-{one.name}", node.name)
         wait_for("one configuration", lambda: len({definitions(one) for one in nodes}) == 1)
         if node is not nodes[-1]:
-            refused = try_newer_command(node)
+            refused = try_newer_command(node, "copies")
             assert refused.returncode != 0 and nodes[-1].address in refused.stderr, refused
             assert "older release" in node.gluster("doctor", check=False).stdout
     for client in clients:
         assert client.finish() > 10
 
     for node in nodes:
-        wait_for("the newer command", lambda n=node: try_newer_command(n).returncode == 0, poll_s=0.5)
+        wait_for("the newer command", lambda n=node: try_newer_command(n, "copies").returncode == 0, poll_s=0.5)
     for volume in volumes:
         for user in users:
             mount = user.mount(nodes[1], volume.name, "acl")
@@ -105,7 +94,7 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
     assert refused.returncode != 0 and "older release" in refused.stderr, refused
     # The pool remembers the version of a node that is down.
     power_off([nodes[2]])
-    wait_for("the newer command", lambda: try_newer_command(nodes[0]).returncode == 0, poll_s=0.5)
+    wait_for("the newer command", lambda: try_newer_command(nodes[0], "copies").returncode == 0, poll_s=0.5)
 
 
 @timeout(120)
@@ -113,8 +102,11 @@ def test_a_standalone_node_keeps_its_volume(box):
     node = box.node(previous_release())
     volume = PoolVolume.across([node] * 3, "replica", "3")
     expected, before = fill(node, volume), definitions(node)
+    volfiles = f"/var/lib/glusterd/vols/{volume.name}/*.vol"
+    node.run(["sh", "-c", f"sed -i '$a # of the previous release' {volfiles}"])
     upgrade(node, box.ours)
     serve([node], [volume])
+    assert "of the previous release" not in node.run(["sh", "-c", f"cat {volfiles}"]).stdout
     assert definitions(node) == before
     trees.assert_same(expected, trees.manifest(node.mount(node, volume.name, "acl") / "tree"))
 
@@ -135,6 +127,10 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
 
     wait_for("three bricks", lambda: states() == ["online"] * 3, poll_s=0.5)
     wait_for("the election", lambda: health(nodes[0])[1]["has_majority"], poll_s=0.5)
-    assert "it runs an older release" in nodes[0].gluster("health").stdout
+    screen = nodes[0].gluster("health").stdout
+    if previous_pool_version() == 1:
+        assert "it runs an older release" in screen and "unknown on 2 nodes" in screen, screen
+    else:
+        assert "0.1.0 on 2 nodes" in screen, screen
     Volume(nodes[1], volume.name, volume.bricks[1]).kill_brick()
     wait_for("the dead brick", lambda: states() == ["online", "offline", "online"], poll_s=0.5)

@@ -1,0 +1,25 @@
+"""The earlier release that an upgrade test starts from. tools/test runs the tests once for each release."""
+
+import os
+
+from lib import product
+from lib.case import Skipped
+
+
+def previous_release():
+    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
+    if not image:
+        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
+    return product.make("ashlar", image)
+
+
+def previous_pool_version():
+    """The releases with the pool versions 1 and 2 are both called 0.1.0, but only the second has webhooks."""
+    return 2 if (previous_release().installed() / "sbin" / "gluster-eventsapi").exists() else 1
+
+
+def try_newer_command(node, volume_name):
+    """Runs a command that needs the pool version after that of the previous release."""
+    if previous_pool_version() == 1:
+        return node.gluster("volume", "reset", volume_name, "storage.linux-aio", check=False)
+    return node.gluster("volume", "set", volume_name, "user.owner", os.fsdecode(b"Ren\xe9"), check=False)
