@@ -15,6 +15,7 @@
 
 #include "core/keys.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::quota {
@@ -24,8 +25,7 @@ constexpr std::string_view shard_block_xattr = "trusted.glusterfs.shard.block-si
 constexpr std::string_view gfid2path_prefix = "trusted.gfid2path.", pgfid_prefix = "trusted.pgfid.";
 
 /// /.shard and /.shard/.remove_me. A sharded file is charged for its shards.
-constexpr Gfid shard_directories[] = {{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d,
-                                                 0x97, 0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}},
+constexpr Gfid shard_directories[] = {shard::directory_gfid,
                                       {.bytes = {0x77, 0xdd, 0x5a, 0x45, 0xdb, 0xf5, 0x45, 0x92,
                                                  0xb3, 0x1b, 0xb4, 0x40, 0x38, 0x23, 0x02, 0xe9}}};
 
@@ -40,7 +40,7 @@ bool is_exempt(const Gfid& directory) {
 /// Self-heal's directory in the root has a UUID in its name, and a gfid that differs from that UUID
 /// in one bit. An application can choose a name, but not a gfid.
 bool is_heal_directory(const Gfid& gfid, std::string_view name) {
-  constexpr std::string_view prefix = ".glusterfs-anonymous-inode-";
+  constexpr std::string_view prefix = root_names::anonymous_prefix;
   if (!name.starts_with(prefix)) return false;
   std::optional<Gfid> expected = Gfid::parse(name.substr(prefix.size()));
   if (expected) expected->bytes[0] ^= 1;

@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "core/sync.h"
+#include "protocol/cluster/shard_directory.h"
 
 namespace ashlar::journal {
 namespace {
 
 constexpr int lookups_at_once = 32, removed_depth_max = 4096;
-constexpr std::string_view shard_prefix = ".shard/";
 
 /// Calls `examine` for the items, several at a time, until one call fails. Suspends.
 template <class Items, class Examine>
@@ -104,8 +104,9 @@ Result<Void> ChangeList::examine_object(const Gfid& gfid) {
     if (still_there) without_path_.insert(gfid);
   }
   for (const std::string& path : paths) {
-    if (path.starts_with(shard_prefix))
-      if (const auto file = Gfid::parse(path.substr(shard_prefix.size(), Gfid::text_length)))
+    if (path != shard::directory_name && is_within(path, shard::directory_name))
+      if (const auto file =
+              Gfid::parse(path.substr(shard::directory_name.size() + 1, Gfid::text_length)))
         sharded_.insert(*file);
     // Without records, a file in the root may have taken the place of a directory.
     const bool may_replace = scanned_directories_.contains(Gfid::root()) && !path.contains('/');

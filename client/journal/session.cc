@@ -16,13 +16,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Errno sync_directory(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const Errno code = fd >= 0 && ::fsync(fd) == 0 ? Errno::ok : last_errno();
-  if (fd >= 0) ::close(fd);
-  return code;
-}
-
 bool is_present(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 
 }  // namespace
@@ -83,10 +76,6 @@ Result<Void> NewFile::commit() {
 Session::Session(std::string_view name, std::string_view volume)
     : directory_(fmt::format("{}/{}/{}", sessions_directory, name, volume)) {}
 
-Session::~Session() {
-  if (lock_ >= 0) ::close(lock_);
-}
-
 bool Session::exists() const { return is_present(directory_ + "/status"); }
 bool Session::has_next() const { return is_present(directory_ + "/status.pre"); }
 
@@ -94,8 +83,8 @@ Result<Void> Session::lock() {
   std::error_code error;
   fs::create_directories(directory_, error);
   if (error) return fail(static_cast<Errno>(error.value()), {}, "cannot create " + directory_);
-  lock_ = ::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (lock_ >= 0 && ::flock(lock_, LOCK_EX | LOCK_NB) == 0) return Void{};
+  lock_ = Descriptor(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (lock_ && ::flock(lock_.get(), LOCK_EX | LOCK_NB) == 0) return Void{};
   const Errno code = last_errno();
   if (code == Errno::again) return fail(Errno::ok, {}, "Another glusterfind is using the session");
   return fail(code, {}, "cannot lock " + directory_);

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/files.h"
 #include "core/result.h"
 #include "protocol/journal/reader.h"
 
@@ -50,9 +51,6 @@ struct SessionState {
 class Session {
  public:
   Session(std::string_view name, std::string_view volume);
-  ~Session();
-  Session(const Session&) = delete;
-  Session& operator=(const Session&) = delete;
 
   bool exists() const;
   bool has_next() const;
@@ -66,7 +64,7 @@ class Session {
 
  private:
   const std::string directory_;
-  int lock_ = -1;
+  Descriptor lock_;
 };
 
 }  // namespace ashlar::journal

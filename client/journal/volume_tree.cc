@@ -4,11 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <iterator>
 #include <set>
 #include <utility>
+
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar::journal {
 namespace {
@@ -42,11 +43,8 @@ bool is_within(std::string_view path, std::string_view directory) {
 }
 
 bool is_hidden(std::string_view path) {
-  constexpr std::array<std::string_view, 4> names = {".shard", ".trashcan", ".recycle-bin",
-                                                     ".georep"};
-  return std::ranges::find(names, first_name(path)) != names.end() ||
-         path.starts_with(".glusterfs-anonymous-inode-") ||
-         path.starts_with(".glusterfs-stripe-piece-");
+  const ReservedName* const reserved = find_reserved_name(first_name(path));
+  return reserved != nullptr && !reserved->is_reported;
 }
 
 Result<std::optional<Iatt>> VolumeTree::look_up(Loc loc) {

@@ -51,15 +51,15 @@ Result<Directory> Directory::open_or_create(const std::string& path) {
 }
 
 Result<Directory> Directory::child(std::string_view relative_path) const {
-  Directory at(::fcntl(fd_, F_DUPFD_CLOEXEC, 0));
+  Directory at(::fcntl(fd(), F_DUPFD_CLOEXEC, 0));
   for (const auto part : std::views::split(relative_path, '/')) {
     const std::string name(part.begin(), part.end());
-    if (name.empty() || at.fd_ < 0) continue;
-    const int fd = ::openat(at.fd_, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (name.empty() || !at.fd_) continue;
+    const int fd = ::openat(at.fd(), name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return system_error(name);
     at = Directory(fd);
   }
-  if (at.fd_ < 0) return system_error();
+  if (!at.fd_) return system_error();
   return at;
 }
 

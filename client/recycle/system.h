@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/files.h"
 #include "core/gfid.h"
 #include "core/result.h"
 
@@ -25,18 +26,10 @@ class Directory {
   static Result<Directory> open(const std::string& path);
   /// Creates the directory and its parents if they are missing.
   static Result<Directory> open_or_create(const std::string& path);
-  Directory(Directory&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Directory& operator=(Directory&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Directory() {
-    if (fd_ >= 0) ::close(fd_);
-  }
 
-  int fd() const { return fd_; }
+  int fd() const { return fd_.get(); }
   /// A path that leads to this directory whatever is renamed meanwhile.
-  std::string path() const { return "/proc/self/fd/" + std::to_string(fd_); }
+  std::string path() const { return "/proc/self/fd/" + std::to_string(fd()); }
   /// Opens a descendant without following symbolic links.
   Result<Directory> child(std::string_view relative_path) const;
   Result<std::vector<std::string>> names() const;
@@ -44,7 +37,7 @@ class Directory {
 
  private:
   explicit Directory(int fd) : fd_(fd) {}
-  int fd_;
+  Descriptor fd_;
 };
 
 Result<std::string> read_xattr(const std::string& path, const std::string& name);

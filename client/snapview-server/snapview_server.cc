@@ -26,6 +26,7 @@
 #include "client/places.h"
 #include "client/snapview-server/snapshot_client.h"
 #include "core/xlator.h"
+#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::snapview {
 namespace {
@@ -79,14 +80,9 @@ bool is_file_xattr(std::string_view name) {
                                           "system.",
                                           "trusted.glusterfs.node-uuid",
                                           "trusted.glusterfs.pathinfo",
-                                          "trusted.glusterfs.selinux",
                                           "user."};
-  constexpr std::string_view internal[] = {"trusted.afr.",        "trusted.ashlar.",
-                                           "trusted.distribute.", "trusted.ec.",
-                                           "trusted.glusterfs.",  "trusted.io-stats-dump"};
   const auto matches = [&](std::string_view prefix) { return name.starts_with(prefix); };
-  return std::ranges::any_of(allowed, matches) ||
-         (matches("trusted.") && std::ranges::none_of(internal, matches));
+  return std::ranges::any_of(allowed, matches) || (matches("trusted.") && !is_internal_xattr(name));
 }
 
 Dict file_xattrs(const Dict& xattrs) {

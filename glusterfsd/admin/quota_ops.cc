@@ -8,7 +8,6 @@
 #include <array>
 #include <cstdint>
 #include <cstring>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <sstream>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "glusterfsd/admin/brick_files.h"
+#include "protocol/brick/handle_walk.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle/restore.h"
 
@@ -73,26 +73,19 @@ Result<Json> read_limit_xattrs(Graph& graph, const Json& question) {
 Result<Json> find_lineages(Graph& graph, const Json& question) {
   const auto storage = std::ranges::find(graph.spec(), "storage/posix", &XlatorSpec::type);
   if (storage == graph.spec().end()) return fail(Errno::opnotsupp, "brick", "it has no storage");
-  const std::filesystem::path handles = storage->options.at("directory") + "/.glusterfs";
+  const std::string handles = storage->options.at("directory") + "/.glusterfs";
   Json found = Json::object();
   std::istringstream names(question.at("directories").get<std::string>());
   for (std::string name; names >> name;) {
     const std::optional<Gfid> removed = Gfid::parse(name);
     if (!removed) return fail(Errno::inval, "brick", name + " is not a gfid");
-    std::vector<std::string> candidates;
-    std::error_code error;
-    offload([&] {
-      std::filesystem::directory_iterator at(handles / name.substr(0, 2) / name.substr(2, 2),
-                                             error);
-      for (; !error && at != std::filesystem::directory_iterator(); at.increment(error))
-        if (const std::optional<Gfid> gfid = Gfid::parse(at->path().filename().string()))
-          if (recycle::is_same_lineage(*gfid, *removed)) candidates.push_back(gfid->text());
-    });
-    if (error && error != std::errc::no_such_file_or_directory)
-      return fail(static_cast<Errno>(error.value()), "brick", "cannot list the handles of " + name);
-    for (const std::string& gfid : candidates) {
-      TRY(const auto path, read_directory_xattr(graph, gfid, "glusterfs.gfidtopath"));
-      if (path) found[gfid] = name;
+    const std::uint32_t position = HandleWalk::position_of(*removed);
+    TRY(const std::vector<Gfid> candidates,
+        offload([&] { return HandleWalk(handles, position, position + 1).next(); }));
+    for (const Gfid& gfid : candidates) {
+      if (!recycle::is_same_lineage(gfid, *removed)) continue;
+      TRY(const auto path, read_directory_xattr(graph, gfid.text(), "glusterfs.gfidtopath"));
+      if (path) found[gfid.text()] = name;
     }
   }
   return found;

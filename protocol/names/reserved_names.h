@@ -7,8 +7,19 @@
 #include <string_view>
 
 #include "core/gfid.h"
+#include "protocol/cluster/shard_directory.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
+
+namespace root_names {
+inline constexpr const char* private_dir = ".glusterfs";
+inline constexpr const char* landfill = ".landfill";
+inline constexpr const char* trash = ".trashcan";
+inline constexpr const char* georep = ".georep";
+inline constexpr std::string_view anonymous_prefix = ".glusterfs-anonymous-inode-";
+inline constexpr std::string_view stripe_piece_prefix = ".glusterfs-stripe-piece-";
+}  // namespace root_names
 
 struct ReservedName {
   std::string_view name;
@@ -25,6 +36,8 @@ struct ReservedName {
   bool is_private_to_brick = false;
   /// Geo-replication does not copy it to the secondary.
   bool stays_on_primary = false;
+  /// glusterfind and the audit report it like any other name.
+  bool is_reported = false;
 
   bool covers(std::string_view entry) const {
     return is_prefix ? entry.starts_with(name) : entry == name;
@@ -37,26 +50,30 @@ struct ReservedName {
 
 /// The first row that covers a name applies.
 inline constexpr std::array reserved_names = {
-    ReservedName{.name = ".glusterfs", .is_private_to_brick = true},
-    ReservedName{.name = ".landfill", .is_private_to_brick = true},
-    ReservedName{.name = ".glusterfs-anonymous-inode-",
+    ReservedName{.name = root_names::private_dir, .is_private_to_brick = true},
+    ReservedName{.name = root_names::landfill, .is_private_to_brick = true},
+    ReservedName{.name = root_names::anonymous_prefix,
                  .is_prefix = true,
                  .is_private_to_brick = true,
                  .stays_on_primary = true},
-    ReservedName{.name = ".glusterfs-", .is_prefix = true},
-    ReservedName{.name = ".shard",
+    ReservedName{
+        .name = root_names::stripe_piece_prefix, .is_prefix = true, .stays_on_primary = true},
+    // No feature uses these names yet, so an existing object is a user's.
+    ReservedName{.name = ".glusterfs-", .is_prefix = true, .is_reported = true},
+    ReservedName{.name = shard::directory_name,
                  .option = "features.shard",
                  .gfid_prefix = "be318638-e8a0-4c6d-977d-7a937aa84806",
                  .is_open_to_root = true},
-    ReservedName{.name = ".trashcan",
+    ReservedName{.name = root_names::trash,
                  .option = "features.trash",
                  .gfid_prefix = "00000000-0000-0000-0000-000000000005",
                  .is_open_to_root = true,
                  .stays_on_primary = true},
-    ReservedName{.name = ".recycle-bin",
+    ReservedName{.name = recycle::root_name,
                  .option = "features.recycle-days",
                  .gfid_prefix = "ffffffff-7265-6379"},
-    ReservedName{.name = ".georep", .gfid_prefix = "67656f2d-7265-4070", .stays_on_primary = true},
+    ReservedName{
+        .name = root_names::georep, .gfid_prefix = "67656f2d-7265-4070", .stays_on_primary = true},
 };
 
 /// Returns the row for an entry of the root, or null if the name is an ordinary one.
@@ -64,6 +81,11 @@ inline const ReservedName* find_reserved_name(std::string_view entry) {
   const auto* const found = std::ranges::find_if(
       reserved_names, [&](const ReservedName& row) { return row.covers(entry); });
   return found == reserved_names.end() ? nullptr : found;
+}
+
+/// Whether an entry of the root is the directory of features/trash, which rebalance leaves alone.
+inline bool is_trash_directory(std::string_view entry, const Gfid& gfid) {
+  return entry == root_names::trash && find_reserved_name(entry)->is_own(gfid);
 }
 
 }  // namespace ashlar

@@ -2,11 +2,8 @@
 // docs/internals/on-disk-format.md.
 #pragma once
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,13 +11,15 @@
 #include <string>
 #include <string_view>
 
+#include "core/files.h"
+
 namespace ashlar {
 
 /// The state that a brick process leaves for the next one.
 struct RecoveryRecord {
   /// In the brick's index directory.
   static constexpr const char* file_name = "recovery";
-  static constexpr std::size_t file_bytes = 512;
+  static constexpr std::size_t file_bytes = disk_sector_bytes;
   static constexpr int format_version = 1;
 
   /// Every change before this time, in seconds since 1970, is on the disk.
@@ -64,12 +63,9 @@ struct RecoveryRecord {
 /// compared. Blocks.
 inline std::optional<RecoveryRecord> read_recovery_record(int directory, const char* path) {
   const RecoveryRecord damaged{.is_unverified = true};
-  const int fd = ::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-  if (fd < 0) return errno == ENOENT ? std::nullopt : std::optional(damaged);
-  std::string text(RecoveryRecord::file_bytes, '\0');
-  const bool is_whole = ::pread(fd, text.data(), text.size(), 0) == std::ssize(text);
-  ::close(fd);
-  return is_whole ? RecoveryRecord::decode(text).value_or(damaged) : damaged;
+  const Result<std::string> text = read_sector(path, directory);
+  if (!text) return text.error() == Errno::noent ? std::nullopt : std::optional(damaged);
+  return RecoveryRecord::decode(*text).value_or(damaged);
 }
 
 }  // namespace ashlar

@@ -2,3 +2,5 @@ test('local-file', executable('local_file_test', 'local_file_test.cc', dependenc
 test('protocol-extensions', find_program('python3'), args: files('extensions_test.py'))
 test('recovery-record', executable('recovery_record_test', 'recovery_record_test.cc',
   dependencies: [core_dep, gtest_main_dep]))
+test('brick-formats', executable('brick_formats_test', 'handle_walk_test.cc', 'internal_xattrs_test.cc',
+  override_options: jumbo, dependencies: [core_dep, gtest_main_dep]))

@@ -1,32 +1,13 @@
 // Counts a brick while it is in use. The count walks the gfid handles instead of the directory
 // tree, because a rename cannot move a handle past the walk.
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
-#include <filesystem>
-#include <system_error>
-
+#include "protocol/brick/handle_walk.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/features/accounting/tracker.h"
 
 namespace ashlar::quota {
-namespace {
-
-constexpr unsigned group_count = 256;
-
-/// Blocks.
-Result<std::vector<std::string>> names_below(const std::string& directory) {
-  std::vector<std::string> names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
-       at.increment(error))
-    names.push_back(at->path().filename());
-  if (error && error != std::errc::no_such_file_or_directory && error != std::errc::not_a_directory)
-    return fail(static_cast<Errno>(error.value()), "quota", "cannot list " + directory);
-  return names;
-}
-
-}  // namespace
 
 Result<Void> Tracker::count() {
   // The disk may have changed without a fop, which is one reason to count.
@@ -36,16 +17,17 @@ Result<Void> Tracker::count() {
   });
   unreadable_ = 0;
   Count count;
+  count.pacer = qos::Pacer::above(owner_);
   count.ledger.defer_links();
   count_ = &count;
   Result<Void> outcome;
-  while (outcome && count.group < group_count) outcome = count_group(count);
+  while (outcome && count.group < HandleWalk::fan_out) outcome = count_group(count);
   count_ = nullptr;
   if (!outcome) return outcome;
   count.ledger.add_deferred_links();
   ledger_ = std::move(count.ledger);
   is_exact_ = true;
-  TRY(const Names found, search_names(count.with_unknown_names));
+  TRY(const Names found, search_names(count.with_unknown_names, count.pacer));
   for (const auto& [gfid, names] : found) {
     Change change(*this, owner_.inodes().intern(gfid));
     for (const std::string& name : names) change.add_name(name);
@@ -72,18 +54,17 @@ Result<Void> Tracker::count_group(Count& count) {
 
 Result<Tracker::Charges> Tracker::read_group(Count& count) {
   using Reads = std::vector<std::pair<Gfid, Result<Charge>>>;
-  const std::string top = fmt::format("{}/.glusterfs/{:02x}/", brick_, count.group);
-  TRY(const std::vector<std::string> directories,
-      offload([&] { return names_below(top); }, Priority::low));
+  HandleWalk walk(brick_ + "/.glusterfs", count.group * HandleWalk::fan_out,
+                  (count.group + 1) * HandleWalk::fan_out);
   Charges charges;
-  for (const std::string& directory : directories) {
+  while (!walk.is_done()) {
+    count.pacer.pause();
     if (this_fiber::stopping()) return fail(Errno::canceled);
     const auto read_all = [&]() -> Result<Reads> {
-      TRY(const std::vector<std::string> names, names_below(top + directory));
+      TRY(const std::vector<Gfid> gfids, walk.next());
       Reads reads;
-      for (const std::string& name : names)
-        if (const std::optional<Gfid> gfid = Gfid::parse(name))
-          reads.emplace_back(*gfid, read_charge(brick_, handle_path(brick_, *gfid)));
+      for (const Gfid& gfid : gfids)
+        reads.emplace_back(gfid, read_charge(brick_, handle_path(brick_, gfid)));
       return reads;
     };
     TRY(const Reads reads, offload(read_all, Priority::low));
@@ -111,8 +92,10 @@ Charge Tracker::complete(Count& count, const Gfid& gfid, Result<Charge> charge) 
 }
 
 /// Walks the brick's directory tree, unless `files` is empty. It can miss a name whose directory is
-/// renamed meanwhile. Suspends.
-Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files) const {
+/// renamed meanwhile. A search for which a fop waits has the default `pacer`, which never pauses.
+/// Suspends.
+Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files,
+                                             qos::Pacer pacer) const {
   Names found;
   if (files.empty()) return found;
   std::unordered_map<ino_t, Gfid> wanted;
@@ -128,10 +111,10 @@ Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files) con
     Gfid parent;
     if (::getxattr(directory.c_str(), "trusted.gfid", parent.bytes.data(), parent.bytes.size()) < 0)
       return Void{};  // it is gone, or is not part of the volume
-    TRY(const std::vector<std::string> names, names_below(directory));
+    TRY(const std::vector<std::string> names, list_directory(directory));
     for (const std::string& name : names) {
       struct stat st{};
-      if (parent.is_root() && name == ".glusterfs") continue;
+      if (parent.is_root() && name == root_names::private_dir) continue;
       if (::lstat((directory + name).c_str(), &st) != 0) continue;
       if (S_ISDIR(st.st_mode))
         pending.push_back(directory + name);
@@ -141,6 +124,7 @@ Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files) con
     return Void{};
   };
   while (!pending.empty()) {
+    pacer.pause();
     if (this_fiber::stopping()) return fail(Errno::canceled);
     if (const Result<Void> searched = offload(search_last, Priority::low); !searched)
       log_.warning("files may count in the wrong directory: {}", describe(searched.error()));

@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <vector>
 
+#include "core/files.h"
+
 namespace ashlar::quota {
 namespace {
 
@@ -54,11 +56,10 @@ Result<std::uint64_t> bytes_with_data(int fd, std::uint64_t start, std::uint64_t
 
 Result<std::uint64_t> unallocated_bytes(const std::string& path, std::uint64_t start,
                                         std::uint64_t end) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-  if (fd < 0) return fail(last_errno(), "quota", "cannot open " + path);
-  Result<std::uint64_t> allocated = bytes_in_extents(fd, start, end);
-  if (!allocated) allocated = bytes_with_data(fd, start, end);
-  ::close(fd);
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (!file) return fail(last_errno(), "quota", "cannot open " + path);
+  Result<std::uint64_t> allocated = bytes_in_extents(file.get(), start, end);
+  if (!allocated) allocated = bytes_with_data(file.get(), start, end);
   if (!allocated) return fail(allocated.error().code, "quota", "cannot find the holes of " + path);
   return end - start - *allocated;
 }

@@ -2,19 +2,17 @@
 // with a dash. An exact state has two more tables.
 #include "xlators/features/accounting/state_file.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <charconv>
 #include <cstddef>
-#include <cstdio>
 #include <fstream>
 #include <sstream>
 #include <string_view>
 #include <vector>
 
-#include "core/private_file.h"
+#include "core/files.h"
 
 namespace ashlar::quota {
 namespace {
@@ -23,15 +21,6 @@ namespace {
 /// directory, so their figures serve as estimates.
 constexpr std::string_view separator = "-\n", exact_word = " exact-2\n",
                            estimate_word = " estimate\n";
-
-/// `sync` is fsync or syncfs.
-Result<Void> sync_path(const std::string& path, int (*sync)(int)) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const Errno code = fd >= 0 && sync(fd) == 0 ? Errno::ok : last_errno();
-  if (fd >= 0) ::close(fd);
-  if (code != Errno::ok) return fail(code, "quota", "cannot sync " + path);
-  return Void{};
-}
 
 }  // namespace
 
@@ -71,19 +60,17 @@ Result<Void> StateFile::write(const SavedState& state) const {
     text.append(state.ledger.encode_links()).append(separator);
     text.append(state.ledger.encode_holes()).append(separator);
   }
-  const std::string fresh = path() + ".new";
-  TRY_VOID(write_private_file(fresh, text));
-  if (state.is_exact) TRY_VOID(sync_path(directory_, ::syncfs));
-  TRY_VOID(sync_path(fresh, ::fsync));
-  if (std::rename(fresh.c_str(), path().c_str()) != 0)
-    return fail(last_errno(), "quota", "cannot replace " + path());
-  return sync_path(directory_, ::fsync);
+  Errno code = state.is_exact ? sync_file_system(directory_) : Errno::ok;
+  if (code == Errno::ok) code = replace_file(path(), text, SyncPolicy::contents_and_name);
+  if (code != Errno::ok) return fail(code, "quota", "cannot write " + path());
+  return Void{};
 }
 
 Result<Void> StateFile::remove() const {
-  if (::unlink(path().c_str()) != 0 && errno != ENOENT)
-    return fail(last_errno(), "quota", "cannot remove " + path());
-  return sync_path(directory_, ::fsync);
+  const bool is_gone = ::unlink(path().c_str()) == 0 || errno == ENOENT;
+  const Errno code = is_gone ? sync_directory(directory_) : last_errno();
+  if (code != Errno::ok) return fail(code, "quota", "cannot remove " + path());
+  return Void{};
 }
 
 }  // namespace ashlar::quota

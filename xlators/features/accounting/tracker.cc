@@ -105,7 +105,7 @@ bool Tracker::lacks_handle(const Gfid& gfid) const {
   const std::string path = handle_path(".", gfid);
   return root_ && offload_brief([&] {
            struct stat st{};
-           return ::fstatat(::dirfd(root_.get()), path.c_str(), &st, AT_SYMLINK_NOFOLLOW) != 0 &&
+           return ::fstatat(root_.get(), path.c_str(), &st, AT_SYMLINK_NOFOLLOW) != 0 &&
                   errno == ENOENT;
          });
 }

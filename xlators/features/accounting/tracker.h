@@ -1,18 +1,17 @@
 // Tracker: keeps a brick's ledger in step with its disk, through fops and through counts.
 #pragma once
 
-#include <dirent.h>
-
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "core/files.h"
 #include "core/xlator.h"
+#include "protocol/qos/pacer.h"
 #include "protocol/quota_charge.h"
 #include "xlators/features/accounting/ledger.h"
 
@@ -76,7 +75,8 @@ class Tracker {
     std::vector<std::string> new_names_;
   };
 
-  /// Replaces the ledger with a count of all gfid handles, while fops continue. Suspends.
+  /// Replaces the ledger with a count of all gfid handles, while fops continue. Suspends, and
+  /// pauses while clients are active.
   /// errors  canceled · those of listing a directory of handles; the old ledger stays
   Result<Void> count();
 
@@ -114,6 +114,7 @@ class Tracker {
     /// of date, so their InodeState is used instead.
     std::unordered_map<Gfid, InodePtr, GfidHash> touched;
     std::vector<Gfid> with_unknown_names;
+    qos::Pacer pacer;
   };
   using Charges = std::vector<std::pair<Gfid, Charge>>;
   using Names = std::map<Gfid, std::vector<std::string>>;
@@ -134,12 +135,12 @@ class Tracker {
   Result<Void> count_group(Count& count);
   Result<Charges> read_group(Count& count);
   Charge complete(Count& count, const Gfid& gfid, Result<Charge> charge);
-  Result<Names> search_names(const std::vector<Gfid>& files) const;
+  Result<Names> search_names(const std::vector<Gfid>& files, qos::Pacer pacer = {}) const;
 
   Xlator& owner_;
   const std::string brick_;
-  /// The brick's directory, or null. storage/posix has it open, so this does not block.
-  const std::unique_ptr<DIR, int (*)(DIR*)> root_{::opendir(brick_.c_str()), ::closedir};
+  /// The brick's directory, if it can be opened. storage/posix has it open, so this does not block.
+  const Descriptor root_{::open(brick_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   const Log log_{"quota"};
   Ledger ledger_;
   bool is_exact_;

@@ -11,11 +11,11 @@
 #include <charconv>
 #include <cstddef>
 #include <cstring>
-#include <filesystem>
 #include <set>
 #include <span>
 #include <string_view>
 
+#include "core/files.h"
 #include "protocol/crc32c.h"
 
 namespace ashlar::journal {
@@ -54,12 +54,7 @@ class File {
   File(std::string path, int flags)
       : path_(std::move(path)),
         fd_(::open(path_.c_str(), flags | O_CLOEXEC | O_NOFOLLOW, 0600)),
-        open_error_(fd_ < 0 ? last_errno() : Errno::ok) {}
-  ~File() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  File(const File&) = delete;
-  File& operator=(const File&) = delete;
+        open_error_(fd_ ? Errno::ok : last_errno()) {}
 
   /// Returns the block at `offset` and advances that, unless the block is unreadable or damaged.
   std::optional<Block> read_block(std::uint64_t& offset) const {
@@ -77,11 +72,11 @@ class File {
 
   /// Writes and syncs `bytes` as the end of the file.
   Result<Void> write_end(std::string_view bytes, std::uint64_t offset) const {
-    if (fd_ < 0) return fail(open_error_, {}, "cannot open " + path_);
+    if (!fd_) return fail(open_error_, {}, "cannot open " + path_);
     errno = ENOSPC;  // the cause of a short write
-    if (::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset)) ==
+    if (::pwrite(fd_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) ==
             std::ssize(bytes) &&
-        ::fdatasync(fd_) == 0)
+        ::fdatasync(fd_.get()) == 0)
       return Void{};
     const Errno code = last_errno();
     cut(offset);
@@ -90,28 +85,28 @@ class File {
 
   /// If this fails, readers take the torn block for a gap.
   void cut(std::uint64_t size) const {
-    [[maybe_unused]] const int outcome = ::ftruncate(fd_, static_cast<off_t>(size));
+    [[maybe_unused]] const int outcome = ::ftruncate(fd_.get(), static_cast<off_t>(size));
   }
 
   Result<Void> sync() const {
-    if (fd_ >= 0 && ::fsync(fd_) == 0) return Void{};
-    const Errno code = fd_ < 0 ? open_error_ : last_errno();
+    if (fd_ && ::fsync(fd_.get()) == 0) return Void{};
+    const Errno code = fd_ ? last_errno() : open_error_;
     return fail(code, {}, "cannot sync " + path_);
   }
 
   std::optional<std::uint64_t> size() const {
     struct stat st{};
-    if (::fstat(fd_, &st) != 0) return {};
+    if (::fstat(fd_.get(), &st) != 0) return {};
     return st.st_size;
   }
 
  private:
   bool read(void* into, std::size_t size, std::uint64_t offset) const {
-    return ::pread(fd_, into, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size);
+    return ::pread(fd_.get(), into, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size);
   }
 
   const std::string path_;
-  const int fd_;
+  const Descriptor fd_;
   const Errno open_error_;
 };
 
@@ -164,16 +159,12 @@ std::optional<Segment> Segments::load_header(std::uint64_t number) {
 
 Result<std::optional<std::int64_t>> Segments::load() {
   std::set<std::uint64_t> numbers;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(directory_, error), end; !error && entry != end;
-       entry.increment(error)) {
-    const std::string name = entry->path().filename();
+  TRY(const std::vector<std::string> names, list_directory(directory_));
+  for (const std::string& name : names) {
     std::uint64_t number = 0;
     std::from_chars(name.data(), name.data() + name.size(), number);
     if (number != 0 && name == std::to_string(number)) numbers.insert(number);
   }
-  if (error && error != std::errc::no_such_file_or_directory)
-    return fail(static_cast<Errno>(error.value()), {}, "cannot list " + directory_);
   for (const std::uint64_t number : numbers)
     if (const std::optional<Segment> segment = load_header(number)) list_.push_back(*segment);
   if (list_.empty()) return std::nullopt;

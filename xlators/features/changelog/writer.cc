@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "protocol/journal/codec.h"
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar::journal {
 namespace {
@@ -30,7 +31,7 @@ bool is_empty_brick(const std::string& brick) {
   std::error_code error;
   for (std::filesystem::directory_iterator entry(brick, error), end; !error && entry != end;
        entry.increment(error))
-    if (entry->path().filename() != ".glusterfs") return false;
+    if (entry->path().filename() != root_names::private_dir) return false;
   return !error;
 }
 

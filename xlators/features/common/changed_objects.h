@@ -9,6 +9,7 @@
 
 #include "core/gfid.h"
 #include "core/result.h"
+#include "protocol/brick/handle_walk.h"
 
 namespace ashlar {
 
@@ -18,9 +19,8 @@ struct ChangeScan {
 
   std::string handles;       ///< The brick's directory .glusterfs.
   std::int64_t since_s = 0;  ///< The oldest ctime of interest, as the file system keeps it.
-  /// The first two bytes of the gfids to begin with, as one number.
-  std::uint32_t cursor = 0;
-  std::uint32_t end = 65536;  ///< The same of the first gfids to leave out.
+  /// The range of positions, as in HandleWalk.
+  std::uint32_t cursor = 0, end = HandleWalk::positions;
   Kind kind = Kind::all;
   /// Evict the files found from the page cache. After a write-back error the cache can hold data
   /// that the disk lacks, and a comparison with the peers would then find nothing wrong.

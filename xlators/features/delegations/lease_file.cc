@@ -1,7 +1,6 @@
 // Reads and writes the lease file: the boot id, a line "HOLDER END" for each lease, and "end".
 #include "lease_file.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -11,6 +10,7 @@
 #include <mutex>
 #include <utility>
 
+#include "core/files.h"
 #include "core/process.h"
 
 namespace ashlar::delegation {
@@ -74,14 +74,8 @@ Result<Void> LeaseFile::store(HolderId holder, Nanos end) {
   std::string text = boot_id_ + '\n';
   for (const auto& [id, lease_end] : leases) text += fmt::format("{} {}\n", id, lease_end.count());
   text += "end\n";
-  const Errno outcome = offload_brief([&] {
-    const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0) return last_errno();
-    const ssize_t written = ::pwrite(fd, text.data(), text.size(), 0);
-    const Errno code = written < 0 ? last_errno() : Errno::nospc;
-    ::close(fd);
-    return std::cmp_equal(written, text.size()) ? Errno::ok : code;
-  });
+  const Errno outcome =
+      offload_brief([&] { return overwrite_sector(path_, text, SyncPolicy::none); });
   if (outcome != Errno::ok) return fail(outcome, {}, "cannot write " + path_);
   recorded_ = std::move(leases);
   return Void{};

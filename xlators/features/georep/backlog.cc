@@ -144,8 +144,8 @@ Result<bool> Backlog::work(const Round& round) {
   // A sharded file works on the names of its shards, so their own items must not run meanwhile.
   std::vector<Name> of_shards, others;
   for (Name& name : due(dirty_names_)) {
-    const bool is_of_shard =
-        name.parent == shards::directory_gfid || name == Name{Gfid::root(), shards::directory_name};
+    const bool is_of_shard = name.parent == shards::directory_gfid ||
+                             name == Name{Gfid::root(), std::string(shards::directory_name)};
     (is_of_shard ? of_shards : others).push_back(std::move(name));
   }
   work_on_names(std::move(of_shards), Scope::additions);

@@ -115,7 +115,8 @@ Result<Copied> Objects::copy(const Source& source, const Iatt& target, Ranges ra
 Result<Void> Objects::complete_shards(const Gfid& file, std::uint64_t first, std::uint64_t last) {
   if (last == 0) return Void{};
   Names::Effects effects;  // the records of /.shard lead to its attributes
-  TRY_VOID(make_name_equal({Gfid::root(), shards::directory_name}, Scope::additions, effects));
+  TRY_VOID(make_name_equal({Gfid::root(), std::string(shards::directory_name)}, Scope::additions,
+                           effects));
   if (!effects.wanted) return Void{};
   TRY(const std::vector<Name> names, shard_names(file, std::max<std::uint64_t>(first, 1), last));
   Result<Void> outcome = Void{};

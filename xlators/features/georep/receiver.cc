@@ -16,6 +16,7 @@
 
 #include "core/graph.h"
 #include "protocol/georep.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/features/georep/digests.h"
 #include "xlators/features/georep/home.h"
 #include "xlators/features/georep/salvage.h"
@@ -173,8 +174,8 @@ class Receiver final : public EveryFopXlator<Receiver> {
     if (state || options_.is_forced) return std::string();
     TRY(Site::Listing listing, site_.list(Gfid::root()));
     std::erase_if(listing, [](const auto& entry) {
-      return entry.first == home_name || entry.first == ".trashcan" ||
-             entry.first == ".recycle-bin" || entry.first.starts_with(".glusterfs-");
+      const ReservedName* const reserved = find_reserved_name(entry.first);
+      return (reserved != nullptr && reserved->stays_on_primary) || recycle::is_bin(entry.second);
     });
     return listing.empty() ? "" : fmt::format("volume {} is not empty; {}", volume, remedy);
   }

@@ -14,8 +14,8 @@ namespace ashlar::georep::shards {
 inline constexpr std::string_view block_size_xattr = "trusted.glusterfs.shard.block-size",
                                   size_xattr = "trusted.glusterfs.shard.file-size",
                                   reach_xattr = "trusted.glusterfs.shard.reach";
-inline constexpr const char* directory_name = ".shard";
 using shard::directory_gfid;
+using shard::directory_name;
 
 inline Name name_of(const Gfid& file, std::uint64_t block) {
   return {directory_gfid, file.text() + '.' + std::to_string(block)};

@@ -11,6 +11,7 @@
 
 #include "core/xlator.h"
 #include "protocol/journal.h"
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar::georep {
 
@@ -26,7 +27,7 @@ constexpr Gfid own_gfid(std::uint64_t number) {
   return gfid;
 }
 bool is_own(const Gfid& gfid);
-inline constexpr const char* home_name = ".georep";
+inline constexpr const char* home_name = root_names::georep;
 inline constexpr Gfid home_gfid = own_gfid(0x6765'6f72'6570'0001);
 /// /.georep/parked has the objects that have no other name at the moment, named by their gfids.
 inline constexpr Gfid parking_gfid = own_gfid(0x6765'6f72'6570'0002);

@@ -8,6 +8,7 @@
 #include <climits>
 #include <utility>
 
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/features/georep/shards.h"
 
 namespace ashlar::georep {
@@ -37,15 +38,12 @@ Result<Source> read_source(Site& primary, const Iatt& stat) {
 
 bool is_copied_xattr(std::string_view name) {
   if (name.starts_with("user.") || name.starts_with("system.posix_acl_") ||
-      name.starts_with("trusted.glusterfs.shard.") || name == "trusted.glusterfs.selinux")
+      name.starts_with("trusted.glusterfs.shard."))
     return true;
   if (name.starts_with("security.")) return name != "security.selinux";  // the brick's own label
-  constexpr std::string_view internal[] = {
-      "trusted.glusterfs.", "trusted.afr",     "trusted.ec.",      "trusted.gfid",
-      "trusted.pgfid.",     "trusted.ashlar.", "trusted.bit-rot.", "trusted.SGI_"};
-  return name.starts_with("trusted.") && !name.contains(".stripe-") &&
-         std::ranges::none_of(internal,
-                              [&](std::string_view one) { return name.starts_with(one); });
+  // A replicated secondary would refuse any name that begins with trusted.afr.
+  return name.starts_with("trusted.") && !is_internal_xattr(name) &&
+         !name.starts_with("trusted.afr");
 }
 
 bool is_essential_xattr(std::string_view name) {

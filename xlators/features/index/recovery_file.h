@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "core/files.h"
 #include "core/result.h"
 #include "protocol/recovery/record.h"
 
@@ -13,16 +14,11 @@ namespace ashlar {
 /// place, so an update is atomic and needs no free space on XFS and ext4. Everything blocks.
 class RecoveryFile {
  public:
-  RecoveryFile() = default;
-  ~RecoveryFile();
-  RecoveryFile(const RecoveryFile&) = delete;
-  RecoveryFile& operator=(const RecoveryFile&) = delete;
-
   /// Opens the directory; write-back errors from now on make sync_file_system() fail.
   Errno open(const std::string& directory);
   /// See read_recovery_record().
   std::optional<RecoveryRecord> read() const {
-    return read_recovery_record(directory_, RecoveryRecord::file_name);
+    return read_recovery_record(directory_.get(), RecoveryRecord::file_name);
   }
   /// Returns when the record is on the disk.
   Errno write(const RecoveryRecord& record) const;
@@ -31,7 +27,7 @@ class RecoveryFile {
   Errno sync_file_system() const;
 
  private:
-  int directory_ = -1;
+  Descriptor directory_;
 };
 
 }  // namespace ashlar

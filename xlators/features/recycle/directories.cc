@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <ranges>
 #include <string>
 #include <utility>
@@ -13,20 +12,11 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/delegation.h"
+#include "protocol/names/internal_xattrs.h"
 #include "protocol/recycle/restore.h"
 
 namespace ashlar::recycle {
 namespace {
-
-/// Leaves out what bricks and cluster translators store about the copies of the old directory.
-bool is_restored_xattr(std::string_view name) {
-  constexpr std::array<std::string_view, 9> internal = {
-      "trusted.gfid",   "trusted.glusterfs.", "trusted.afr.",
-      "trusted.ec.",    "trusted.ashlar.",    "trusted.bit-rot.",
-      "trusted.pgfid.", "trusted.SGI_",       "trusted.distribute."};
-  if (name == "trusted.glusterfs.selinux") return true;  // as features/selinux stores a label
-  return std::ranges::none_of(internal, [&](auto prefix) { return name.starts_with(prefix); });
-}
 
 bool is_acl_xattr(std::string_view name) {
   return name == keys::acl_access.text || name == keys::acl_default.text;
@@ -86,7 +76,7 @@ Result<FullRecord> Directories::describe_removal(const Call& caller, const Loc& 
     const std::string_view name = key.text();
     if (delegation::is_cached_xattr(name) && (may_read || !name.starts_with("user.")))
       record.open.xattrs.set(key, value);
-    else if (is_restored_xattr(name))
+    else if (!is_internal_xattr(name))
       record.hidden_xattrs.set(key, value);
   }
   return record;

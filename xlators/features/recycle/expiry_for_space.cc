@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "expiry.h"
-#include "protocol/names/reserved_names.h"
+#include "protocol/cluster/shard_directory.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -89,8 +89,7 @@ Result<Expiry::Share> Expiry::share_of_shards(const Subvolume& subvolume, const 
     const std::uint64_t bytes = file.blocks * 512 / subvolumes_below(owner_).size();
     return Share{.bytes = bytes, .inodes = bytes / block_bytes};
   }
-  const Gfid shards = Gfid::parse(find_reserved_name(".shard")->gfid_prefix).value_or(Gfid::null());
-  const InodePtr directory = owner_.inodes().intern(shards, S_IFDIR);
+  const InodePtr directory = owner_.inodes().intern(shard::directory_gfid, S_IFDIR);
   Share share;
   for (std::uint64_t index = 1; index <= count; ++index) {
     const Loc loc = Loc::of(directory, file.gfid.text() + "." + std::to_string(index));

@@ -14,6 +14,7 @@
 #include <array>
 #include <functional>
 
+#include "protocol/names/reserved_names.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -421,7 +422,7 @@ Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& ino
     Readdir read{.fd = opened.fd, .size = 4096};
     TRY(const Readdir::Reply listed, at(child, own, read));
     return std::ranges::any_of(listed.entries, [](const DirEntry& entry) {
-      return entry.name != "." && entry.name != ".." && entry.name != ".trashcan";
+      return entry.name != "." && entry.name != ".." && entry.name != root_names::trash;
     });
   });
   for (const auto& answer : has_names)

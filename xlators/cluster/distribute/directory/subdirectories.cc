@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <span>
 
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -24,7 +25,7 @@ Result<Void> DirectoryHeal::complete_subdirectories(const Call& caller, const In
   });
   for (const auto& outcome : listed)
     if (!outcome && !is_absent(outcome.error().code)) return outcome;
-  if (parent->is_root()) names.erase(".trashcan");
+  if (parent->is_root()) names.erase(root_names::trash);
   return complete_directories(caller, parent, names);
 }
 

@@ -13,6 +13,7 @@
 #include <ranges>
 #include <set>
 
+#include "protocol/names/reserved_names.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -299,8 +300,8 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
     for (DirEntry entry : batch.entries) {
       offset = entry.d_off;
       if (entry.name == "." || entry.name == "..") continue;
-      if (directory.inode->is_root() && entry.name == ".trashcan") continue;
       if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) continue;
+      if (directory.inode->is_root() && is_trash_directory(entry.name, entry.stat.gfid)) continue;
       if (entry.stat.is_dir())
         directory.subdirectories.insert(entry.name);
       else if (command_ != Command::fix_layout)

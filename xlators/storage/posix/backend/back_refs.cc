@@ -20,13 +20,8 @@ Errno find_names(const Brick& brick, const Gfid& parent, ino_t ino,
   // A pgfid xattr may outlive the directory that it names.
   if (!directory)
     return is_storage_error(directory.error().code) ? directory.error().code : Errno::ok;
-  const int fd = ::openat((*directory)->get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return last_errno();
-  OpenDir dir(::fdopendir(fd));
-  if (!dir) {
-    ::close(fd);
-    return Errno::nomem;
-  }
+  const OpenDir dir = open_dir_stream(".", (*directory)->get());
+  if (!dir) return last_errno();
   for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
     if (entry->d_ino == ino) locations.push_back({.parent = parent, .name = entry->d_name});
   return last_errno();

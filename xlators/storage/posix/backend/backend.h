@@ -2,7 +2,6 @@
 // attributes. docs/internals/on-disk-format.md describes the layout.
 #pragma once
 
-#include <dirent.h>
 #include <sys/stat.h>
 
 #include <array>
@@ -14,10 +13,12 @@
 #include <string_view>
 #include <vector>
 
+#include "core/files.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
 #include "core/log.h"
 #include "core/result.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/storage/posix/backend/change_counter.h"
 #include "xlators/storage/posix/fragments/change_records.h"
 #include "xlators/storage/posix/fragments/undo_logs.h"
@@ -28,29 +29,11 @@ namespace ashlar::posix {
 
 class Checksums;
 
-/// Owns a file descriptor.
-class Descriptor {
- public:
-  Descriptor() = default;
-  explicit Descriptor(int fd) : fd_(fd) {}
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Descriptor();
-  int get() const { return fd_; }
-  explicit operator bool() const { return fd_ >= 0; }
-
- private:
-  int fd_ = -1;
-};
-using OpenDir = std::unique_ptr<DIR, decltype([](DIR* dir) { ::closedir(dir); })>;
 /// Shared, so that work in flight keeps a descriptor open that the cache has evicted.
 using SharedFd = std::shared_ptr<const Descriptor>;
 
 namespace names {
-inline constexpr const char* private_dir = ".glusterfs";
+inline constexpr const char* private_dir = root_names::private_dir;
 inline constexpr const char* gfid = "trusted.gfid";
 inline constexpr const char* mdata = "trusted.glusterfs.mdata";
 inline constexpr const char* gfid2path = "trusted.gfid2path.";

@@ -204,12 +204,12 @@ Result<Void> Brick::prepare_landfill(const Log& log) {
   // Before GlusterFS 3.3 the landfill was a visible directory. A user's directory of that name has
   // a gfid.
   struct stat st;
-  const Node old = Node::of_name(root(), ".landfill");
+  const Node old = Node::of_name(root(), root_names::landfill);
   if (old.stat(st) != Errno::ok || !S_ISDIR(st.st_mode)) return Void{};
   char gfid[16];
   if (old.get_xattr(names::gfid, gfid, sizeof gfid) != -ENODATA) return Void{};
   const std::string name = "old-" + std::to_string(st.st_ino);
-  if (::renameat(root(), ".landfill", landfill_.get(), name.c_str()) != 0)
+  if (::renameat(root(), root_names::landfill, landfill_.get(), name.c_str()) != 0)
     log.warning("cannot move {}/.landfill into .glusterfs/landfill: {}", path(),
                 describe(last_errno()));
   return Void{};

@@ -6,9 +6,6 @@
 
 namespace ashlar::posix {
 
-/// Returns the sorted names in a directory, except those that begin with a dot. Blocks.
-Result<std::vector<std::string>> names_in_directory(int parent, const char* name);
-
 /// Answers a virtual xattr of protocol/rebalance_keys.h. Blocks; any thread.
 /// errors  nodata: unknown name · those of the disk
 /// cost    a count reads a few thousand handles; a list of gfids reads a sixteenth of all handles

@@ -45,12 +45,6 @@ bool is_storage_error(Errno code) {
   return std::ranges::find(codes, static_cast<int>(code)) != codes.end();
 }
 
-Descriptor::~Descriptor() {
-  // An error of close(2) is ignored: an earlier fsync would have reported it, and no caller is
-  // left.
-  if (fd_ >= 0) ::close(fd_);
-}
-
 Node Node::of_fd(int fd) {
   Node node;
   node.fd_ = fd;

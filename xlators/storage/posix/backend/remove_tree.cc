@@ -13,13 +13,7 @@ struct Level {
   std::string name;
 };
 
-OpenDir open_below(int dirfd, const char* name) {
-  const int fd = ::openat(dirfd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  if (fd < 0) return nullptr;
-  OpenDir dir(::fdopendir(fd));
-  if (!dir) ::close(fd);
-  return dir;
-}
+OpenDir open_below(int dirfd, const char* name) { return open_dir_stream(name, dirfd, O_NOFOLLOW); }
 
 }  // namespace
 

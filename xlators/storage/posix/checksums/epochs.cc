@@ -8,12 +8,12 @@
 #include <algorithm>
 #include <sstream>
 
-#include "xlators/storage/posix/backend/backend.h"
+#include "core/files.h"
 
 namespace ashlar::posix {
 namespace {
 
-constexpr std::size_t epoch_record_bytes = 512, invalid_ranges_max = 16;
+constexpr std::size_t invalid_ranges_max = 16;
 /// Releases that know only version 1 do not maintain the lengths of files. They discard a record of
 /// version 2, and so all checksums, before they change a file.
 constexpr int epoch_record_version = 2, epoch_record_version_without_lengths = 1;
@@ -45,10 +45,9 @@ void Epochs::Record::skip_recent(bool are_valid) {
 }
 
 std::optional<Epochs::Record> Epochs::read() const {
-  const Descriptor file(::openat(directory_, file_name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
-  std::string text(epoch_record_bytes, '\0');
-  if (!file || ::pread(file.get(), text.data(), text.size(), 0) != std::ssize(text)) return {};
-  std::istringstream words(text);
+  const Result<std::string> text = read_sector(file_name, directory_);
+  if (!text) return {};
+  std::istringstream words(*text);
   Record record;
   int version = 0;
   std::size_t ranges = 0;
@@ -64,20 +63,17 @@ std::optional<Epochs::Record> Epochs::read() const {
 }
 
 /// The caller holds transition_. The record is on the disk before any file gets its stamp.
+/// The name of a new file need not be. The first checkpoint syncs it, and a power loss before that
+/// invalidates all checksums of the generation whether the file survives or not.
 Errno Epochs::commit(Record record) {
   std::string text =
       fmt::format("{} {} {} {:d} {}\n", epoch_record_version, record.current.generation,
                   record.current.epoch, record.is_stopped, record.invalid.size());
   for (const auto& [first, last] : record.invalid) text += fmt::format("{} {}\n", first, last);
-  text.resize(epoch_record_bytes - 1, ' ');
+  text.resize(disk_sector_bytes - 1, ' ');
   text += '\n';
-  const Descriptor file(
-      ::openat(directory_, file_name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
-  if (!file) return last_errno();
-  errno = ENOSPC;  // the cause of a short write
-  if (::pwrite(file.get(), text.data(), text.size(), 0) != std::ssize(text) ||
-      ::fsync(file.get()) != 0)
-    return last_errno();
+  const Errno written = overwrite_sector(file_name, text, SyncPolicy::contents, directory_);
+  if (written != Errno::ok) return written;
   const std::lock_guard lock(mutex_);
   record_ = std::move(record);
   return Errno::ok;

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/file_read.h"
-#include "xlators/storage/posix/backend/inventory.h"
 #include "xlators/storage/posix/checksums/file_checksums.h"
 
 namespace ashlar::posix {
@@ -112,8 +111,7 @@ Descriptor open_for_scrub(const Node& handle) {
 }  // namespace
 
 void ScrubPass::rewind() {
-  first_level_ = -1;
-  second_level_.clear();
+  walk_.reset();
   files_.clear();
 }
 
@@ -121,9 +119,8 @@ void ScrubPass::rewind() {
 void ScrubPass::remove_orphans(const Gfid& prefix) const {
   const Brick& brick = checksums_.brick();
   const std::string path = Checksums::path_of(prefix);
-  const auto names =
-      names_in_directory(brick.private_dir(), path.substr(0, path.rfind('/')).c_str());
-  if (!names) return;  // there are none, or the next pass tries again
+  const auto names = list_directory(path.substr(0, path.rfind('/')), brick.private_dir());
+  if (!names) return;  // the next pass tries again
   for (const std::string& name : *names) {
     const std::optional<Gfid> gfid = Gfid::parse(name);
     struct stat st{};
@@ -134,29 +131,19 @@ void ScrubPass::remove_orphans(const Gfid& prefix) const {
 }
 
 /// Lists one more directory of handles. Returns false if there is none.
-bool ScrubPass::list_next_files(const Gfid& from) {
-  const Brick& brick = checksums_.brick();
-  const bool enters = second_level_.empty();
-  if (enters) first_level_ = std::max<int>(first_level_ + 1, from.bytes[0]);
-  if (first_level_ > UINT8_MAX) return false;
-  Gfid prefix;
-  prefix.bytes[0] = static_cast<std::uint8_t>(first_level_);
-  const std::string directory = enters ? "." : second_level_.front();
-  if (enters)
-    remove_orphans(prefix);
-  else
-    second_level_.pop_front();
-  const auto names = names_in_directory(brick.first_level(prefix), directory.c_str());
-  if (!names) {
-    checksums_.log().error("the scrubber skips {}/.glusterfs/{:02x}/{}: {}", brick.path(),
-                           first_level_, directory, describe(names.error()));
-    return true;
-  }
-  for (const std::string& name : *names) {
-    if (enters && (first_level_ > from.bytes[0] || name >= HandleName(from).second_level()))
-      second_level_.push_back(name);
-    if (const auto gfid = Gfid::parse(name); !enters && gfid && *gfid >= from)
-      files_.push_back(*gfid);
+bool ScrubPass::list_next_files(ScrubProgress& progress) {
+  if (!walk_)
+    walk_.emplace(checksums_.brick().path() + "/.glusterfs",
+                  HandleWalk::position_of(progress.gfid));
+  if (walk_->is_done()) return false;
+  const Gfid prefix{.bytes = {static_cast<std::uint8_t>(walk_->cursor() / HandleWalk::fan_out)}};
+  const Result<std::vector<Gfid>> gfids = walk_->next();
+  if (walk_->cursor() % HandleWalk::fan_out == 0) remove_orphans(prefix);
+  if (gfids) {
+    files_.assign(std::ranges::lower_bound(*gfids, progress.gfid), gfids->end());
+  } else {
+    ++progress.skipped;
+    checksums_.log().error("the scrubber skips a directory: {}", describe(gfids.error()));
   }
   return true;
 }
@@ -201,7 +188,7 @@ ScrubProgress ScrubPass::step(ScrubProgress progress) {
   std::uint64_t blocks_read = 0;
   for (std::uint64_t turn = 0; turn < step_files && blocks_read < step_blocks; ++turn) {
     if (files_.empty()) {
-      progress.is_running = list_next_files(progress.gfid);
+      progress.is_running = list_next_files(progress);
       if (!progress.is_running) break;
       continue;
     }

@@ -3,8 +3,9 @@
 
 #include <cstdint>
 #include <deque>
-#include <string>
+#include <optional>
 
+#include "protocol/brick/handle_walk.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 
 namespace ashlar::posix {
@@ -18,7 +19,9 @@ struct ScrubProgress {
   std::uint64_t elapsed_ms = 0;  ///< Without pauses and downtime.
 
   /// In thousandths. Gfids are random, so the position among them is a fair estimate.
-  std::uint64_t permille() const { return (gfid.bytes[0] * 256u + gfid.bytes[1]) * 1000 / 65536; }
+  std::uint64_t permille() const {
+    return HandleWalk::position_of(gfid) * 1000 / HandleWalk::positions;
+  }
 };
 
 /// Gives each file checksums if it has none. One thread at a time; everything blocks.
@@ -27,22 +30,21 @@ class ScrubPass {
   /// verifies  also compare the files that have checksums with the disk
   ScrubPass(Checksums& checksums, bool verifies) : checksums_(checksums), verifies_(verifies) {}
 
-  /// Reads about 1 MiB, or examines a few dozen files, and returns the new progress. A file that
-  /// fails is logged and counted as skipped.
+  /// Reads about 1 MiB, or examines a few dozen files, and returns the new progress. A file or a
+  /// directory of handles that fails is logged and counted as skipped.
   ScrubProgress step(ScrubProgress progress);
   /// Call this before step() gets a progress that it has not returned.
   void rewind();
 
  private:
-  bool list_next_files(const Gfid& from);
+  bool list_next_files(ScrubProgress& progress);
   void remove_orphans(const Gfid& prefix) const;
   Result<bool> scrub_part(ScrubProgress& progress, std::uint64_t& blocks_read) const;
 
   Checksums& checksums_;
   const bool verifies_;
-  int first_level_ = -1;                  ///< The directory of handles that is being walked.
-  std::deque<std::string> second_level_;  ///< Its directories that are left.
-  std::deque<Gfid> files_;                ///< What is left of one of those.
+  std::optional<HandleWalk> walk_;
+  std::deque<Gfid> files_;  ///< What is left of the last directory of the walk.
 };
 
 }  // namespace ashlar::posix

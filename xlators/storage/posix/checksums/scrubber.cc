@@ -1,12 +1,9 @@
 // The scrubber's schedule, its throttle, and its state in .glusterfs/checksums/scrub.
 #include "xlators/storage/posix/checksums/scrubber.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <chrono>
-#include <cstdio>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -17,7 +14,6 @@ namespace ashlar::posix {
 namespace {
 
 constexpr const char* scrub_state_path = "checksums/scrub";
-constexpr const char* new_scrub_state_path = "checksums/scrub.new";
 constexpr int scrub_state_version = 1;
 constexpr Nanos scrub_save_interval = std::chrono::seconds(5);
 constexpr Nanos scrub_sleep_min = std::chrono::milliseconds(10);
@@ -46,17 +42,9 @@ void decode_progress(std::istream& in, ScrubProgress& progress) {
 
 /// The file is not synced: after a power loss, an older state or none only repeats some work.
 Errno write_scrub_state(const Checksums& checksums, const std::string& text) {
-  const int directory = checksums.brick().private_dir();
   if (const Errno made = checksums.make_directories(scrub_state_path); made != Errno::ok)
     return made;
-  const Descriptor file(::openat(directory, new_scrub_state_path,
-                                 O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
-  if (!file) return last_errno();
-  errno = ENOSPC;  // the cause of a short write
-  const bool is_done =
-      ::write(file.get(), text.data(), text.size()) == std::ssize(text) &&
-      ::renameat(directory, new_scrub_state_path, directory, scrub_state_path) == 0;
-  return is_done ? Errno::ok : last_errno();
+  return replace_file(scrub_state_path, text, SyncPolicy::none, checksums.brick().private_dir());
 }
 
 }  // namespace

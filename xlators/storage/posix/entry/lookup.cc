@@ -94,27 +94,17 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
 /// which the handle leads. Both have one gfid, so the entries keep their parent. The emptied
 /// directory stays, because heal would restore it.
 Result<Void> join_shard_directories(const NamedLookup& lookup, int dirfd, int current) {
-  const int fd = ::openat(dirfd, lookup.op.loc.name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return fail(last_errno());
-  const OpenDir hidden(::fdopendir(fd));
-  if (!hidden) {
-    ::close(fd);
-    return fail(Errno::nomem);
-  }
-  for (;;) {
-    errno = 0;
-    const dirent* entry = ::readdir(hidden.get());
-    if (!entry && errno != 0) return fail(last_errno());
-    if (!entry) return Void{};
-    const std::string_view name = entry->d_name;
-    if (name == "." || name == "..") continue;
-    if (::renameat2(fd, entry->d_name, current, entry->d_name, RENAME_NOREPLACE) == 0) continue;
+  TRY(const std::vector<std::string> shards, list_directory(lookup.op.loc.name, dirfd));
+  for (const std::string& name : shards) {
+    const std::string hidden = lookup.op.loc.name + '/' + name;
+    if (::renameat2(dirfd, hidden.c_str(), current, name.c_str(), RENAME_NOREPLACE) == 0) continue;
     const Errno code = last_errno();
     if (code == Errno::noent) continue;  // another lookup has moved it
     if (code != Errno::exist) return fail(code, "cannot move a hidden shard into place");
     lookup.log.error("{}/{} is an older version of a shard, and is not used; check that file",
                      describe(lookup.op.loc), name);
   }
+  return Void{};
 }
 
 /// As heal_file_handle, for a directory, whose rename may have been interrupted too.

@@ -139,21 +139,16 @@ void add_gfids(const Call& call, int dirfd, std::vector<DirEntry>& entries, Cach
 /// See listing_keys::digest. The root's private entries differ between bricks, and are left out.
 /// cost  4 syscalls, 1 for each 32 KiB of names, and with sizes 1 for each regular file
 Result<std::uint64_t> digest_of_directory(int dirfd, bool is_root, listing_keys::Digest digest) {
-  const int fd = ::openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOATIME);
-  if (fd < 0) return fail(last_errno());
-  const OpenDir dir(::fdopendir(fd));
-  if (!dir) {
-    ::close(fd);
-    return fail(Errno::nomem);
-  }
+  const OpenDir dir = open_dir_stream(".", dirfd, O_NOATIME);
+  if (!dir) return fail(last_errno());
   std::uint64_t sum = 0;
   for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0) {
     const std::string_view name = entry->d_name;
-    if (is_root && (name.starts_with(names::private_dir) || name == ".landfill")) continue;
+    if (is_root && (name.starts_with(names::private_dir) || name == root_names::landfill)) continue;
     struct stat st{};
     const bool has_size = digest == listing_keys::Digest::names_and_sizes &&
                           (entry->d_type == DT_REG || entry->d_type == DT_UNKNOWN) &&
-                          ::fstatat(fd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                          ::fstatat(dirfd, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
                           S_ISREG(st.st_mode);
     sum += XXH64(name.data(), name.size(), has_size ? static_cast<std::uint64_t>(st.st_size) : 0);
   }

@@ -44,16 +44,10 @@ bool is_intact(const Gfid& gfid, const ChangeRecord& record, std::span<const std
 Errno ChangeRecords::open(int private_dir) {
   static_assert(sizeof(RecordSlot) == slot_bytes);
   private_dir_ = private_dir;
-  const int fd = ::openat(private_dir, records_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
-  const OpenDir open_dir(::fdopendir(fd));
-  if (!open_dir) {
-    ::close(fd);
-    return Errno::nomem;
-  }
-  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
-    if (const auto gfid = Gfid::parse(entry->d_name)) files_.insert(*gfid);
-  if (errno != 0) return last_errno();
+  const Result<std::vector<std::string>> names = list_directory(records_directory, private_dir);
+  if (!names) return names.error().code;
+  for (const std::string& name : *names)
+    if (const auto gfid = Gfid::parse(name)) files_.insert(*gfid);
   const Errno loaded = load_slots(false);
   return loaded == Errno::noent ? Errno::ok : loaded;
 }

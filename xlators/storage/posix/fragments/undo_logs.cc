@@ -121,17 +121,11 @@ Result<UndoRecord> read_record(const DataFile& file, std::uint64_t offset, std::
 
 Errno UndoLogs::open(int private_dir) {
   private_dir_ = private_dir;
-  const int fd = ::openat(private_dir, undo_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return errno == ENOENT ? Errno::ok : last_errno();
-  const OpenDir open_dir(::fdopendir(fd));
-  if (!open_dir) {
-    ::close(fd);
-    return Errno::nomem;
-  }
-  for (errno = 0; const dirent* entry = ::readdir(open_dir.get()); errno = 0)
-    if (const auto gfid = Gfid::parse(entry->d_name))
-      logs_.emplace(*gfid, std::make_shared<Index>());
-  return last_errno();
+  const Result<std::vector<std::string>> names = list_directory(undo_directory, private_dir);
+  if (!names) return names.error().code;
+  for (const std::string& name : *names)
+    if (const auto gfid = Gfid::parse(name)) logs_.emplace(*gfid, std::make_shared<Index>());
+  return Errno::ok;
 }
 
 Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {
@@ -166,15 +160,13 @@ Result<int> UndoLogs::open_for_writing(const Gfid& gfid, Index& index) const {
   constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
   const std::string path = undo_path(gfid);
   if (!index.has_durable_name) {
-    if (::mkdirat(private_dir_, undo_directory, 0700) == 0) {
-      const Descriptor parent(::openat(private_dir_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-      if (!parent || ::fsync(parent.get()) != 0) return fail(last_errno());
-    }
+    if (::mkdirat(private_dir_, undo_directory, 0700) == 0)
+      if (const Errno synced = sync_directory(".", private_dir_); synced != Errno::ok)
+        return fail(synced);
     const Descriptor log(::openat(private_dir_, path.c_str(), flags, 0600));
     if (!log) return fail(last_errno());
-    const Descriptor parent(
-        ::openat(private_dir_, undo_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!parent || ::fsync(parent.get()) != 0) return fail(last_errno());
+    if (const Errno synced = sync_directory(undo_directory, private_dir_); synced != Errno::ok)
+      return fail(synced);
     index.has_durable_name = true;
   }
   const int fd = ::openat(private_dir_, path.c_str(), flags, 0600);

@@ -36,13 +36,8 @@ bool is_pathinfo(std::string_view name) {
 Result<std::string> find_real_filename(const XattrQuery& query) {
   if (!query.target.is_dir()) return fail(Errno::notdir);
   const std::string wanted(query.name.substr(real_filename.size()));
-  const int fd = ::openat(query.target.fd(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return fail(last_errno());
-  OpenDir dir(::fdopendir(fd));
-  if (!dir) {
-    ::close(fd);
-    return fail(Errno::nomem);
-  }
+  const OpenDir dir = open_dir_stream(".", query.target.fd());
+  if (!dir) return fail(last_errno());
   for (errno = 0; const dirent* entry = ::readdir(dir.get()); errno = 0)
     if (::strcasecmp(entry->d_name, wanted.c_str()) == 0) return std::string(entry->d_name);
   return fail(errno == 0 ? Errno::nodata : last_errno());

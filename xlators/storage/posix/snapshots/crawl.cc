@@ -119,12 +119,9 @@ Result<Copier::Level> Copier::enter(const Level* parent, const Entry& entry, con
 /// The name is tried first, because a crash can leave a directory without a handle.
 Result<OpenDir> Copier::open_listing(const Level* parent, const Entry& entry, const Item& item) {
   const auto open = [&](int at, const char* name) -> Result<OpenDir> {
-    const int fd = ::openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_NOATIME | O_CLOEXEC);
-    if (fd < 0) return fail(last_errno());
-    OpenDir listing(::fdopendir(fd));
-    if (!listing) ::close(fd);
-    if (!listing) return fail(Errno::nomem);
-    TRY(const Gfid found, identify(Node::of_fd(fd)));
+    OpenDir listing = open_dir_stream(name, at, O_NOFOLLOW | O_NOATIME);
+    if (!listing) return fail(last_errno());
+    TRY(const Gfid found, identify(Node::of_fd(::dirfd(listing.get()))));
     if (found != entry.gfid && !is_temporary(entry.gfid)) return fail(Errno::stale);
     return listing;
   };

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <system_error>
 
 #include "protocol/snapshot.h"
@@ -52,11 +51,9 @@ Errno add_index_entry(const Brick& copy, const std::string& list, const std::str
 Errno index_changed_names(const Brick& source, const Brick& copy, const Gfid& gfid,
                           std::set<std::string> changed) {
   const std::string list = "entry-changes/" + gfid.text();
-  std::error_code error;
-  for (std::filesystem::directory_iterator at(source.path() + "/.glusterfs/indices/" + list, error);
-       !error && at != std::filesystem::directory_iterator(); at.increment(error))
-    changed.insert(at->path().filename());
-  if (error && error.value() != ENOENT) return static_cast<Errno>(error.value());
+  const auto indexed = list_directory("indices/" + list, source.private_dir());
+  if (!indexed) return indexed.error().code;
+  changed.insert(indexed->begin(), indexed->end());
   for (const std::string& name : changed)
     if (const Errno added = add_index_entry(copy, list, name); added != Errno::ok) return added;
   return Errno::ok;

@@ -46,17 +46,19 @@ class AccountingTest : public testing::TestWithParam<int> {
     lane.run();
   }
   GraphSpec spec() const {
-    return {{"posix",
-             "storage/posix",
-             {{"directory", brick.path()}, {"health-check-interval", "0"}},
-             {}},
-            {"accounting",
-             "features/accounting",
-             {{"directory", brick.path()},
-              {"server-quota", "on"},
-              {"deem-statfs", "on"},
-              {"quota-version", std::to_string(version)}},
-             {"posix"}}};
+    GraphSpec layers = {{"posix",
+                         "storage/posix",
+                         {{"directory", brick.path()}, {"health-check-interval", "0"}},
+                         {}},
+                        {"accounting",
+                         "features/accounting",
+                         {{"directory", brick.path()},
+                          {"server-quota", "on"},
+                          {"deem-statfs", "on"},
+                          {"quota-version", std::to_string(version)}},
+                         {"posix"}}};
+    if (has_io_threads) layers.push_back({"threads", "performance/io-threads", {}, {"accounting"}});
+    return layers;
   }
   /// The inode table is tiny, so that charges are often loaded again.
   void start() {
@@ -262,6 +264,7 @@ class AccountingTest : public testing::TestWithParam<int> {
   }
 
   TemporaryBrick brick;
+  bool has_io_threads = false;
   XlatorLoader loader{places::built_xlators()};
   std::unique_ptr<Graph> graph;
   int version = 1;
@@ -314,6 +317,45 @@ TEST_F(AccountingTest, OnlyACleanStopSparesTheCountAndLimitsHoldMeanwhile) {
     EXPECT_EQ(resize(file, 10'241), Errno::dquot);
     EXPECT_EQ(state(), "counting");
     EXPECT_EQ(resize(file, 10'240), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, ACountDoesNotEndWhileADirectoryOfHandlesIsUnreadable) {
+  run(1, [&] {
+    mknod(Gfid::root(), "file");
+    const std::string damaged = brick.path() + "/.glusterfs/80/01";
+    std::ofstream(damaged) << "not a directory";
+    crash_and_start();
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    EXPECT_EQ(state(), "counting");
+    fs::remove(damaged);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, ACountYieldsToActiveClients) {
+  has_io_threads = true;
+  run(1, [&] {
+    await_count();
+    const Call client{.client = ClientPtr(new Client("busy"))};
+    // Background work may use the first quarter of each second while clients are active.
+    const auto state_late_in_a_second = [&](bool is_busy) {
+      const auto pass_until = [&](Nanos time) {
+        while (graph->lane().now() < time) {
+          if (is_busy) outcome(Stat{.loc = Loc::of(inode(Gfid::root()))}, client);
+          this_fiber::sleep_for(std::chrono::milliseconds(10));
+        }
+      };
+      const Nanos second =
+          std::chrono::ceil<std::chrono::seconds>(graph->lane().now()) + std::chrono::seconds(10);
+      pass_until(second + std::chrono::milliseconds(500));
+      control("recount");
+      pass_until(second + std::chrono::milliseconds(900));
+      return state();
+    };
+    EXPECT_EQ(state_late_in_a_second(false), "exact");
+    EXPECT_EQ(state_late_in_a_second(true), "recounting");
     expect_exact();
   });
 }

@@ -443,6 +443,16 @@ TEST_F(ChecksumsTest, ChecksumsWithoutLengthsStayValidAndGetThem) {
   });
 }
 
+TEST_F(ChecksumsTest, AScrubCountsADirectoryOfHandlesThatItCannotRead) {
+  serve([&] {
+    make("f", "data");
+    std::ofstream(path(".glusterfs/00/01")) << "not a directory";
+    scrub();
+    EXPECT_EQ(status("skipped_files"), 1);
+    EXPECT_EQ(status("scrubbed_files"), 1);
+  });
+}
+
 TEST_F(ChecksumsTest, AScrubListsAFileUntilItHasANameAgain) {
   serve([&] {
     const Gfid gfid = make("f", "data")->gfid();
