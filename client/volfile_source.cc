@@ -193,8 +193,15 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
   text_ = reply.spec;
   has_text_ = true;
   arrived_.notify_all();
-  if (!is_first && is_new && changed_) nursery_.spawn([this, text = text_] { changed_(text); });
+  if (is_first || !is_new) return Void{};
+  has_missed_change_ = !changed_;
+  if (changed_) nursery_.spawn([this, text = text_] { changed_(text); });
   return Void{};
+}
+
+void VolfileSource::watch(std::function<void(const std::string&)> changed) {
+  changed_ = std::move(changed);
+  if (has_missed_change_) nursery_.spawn([this, text = text_] { changed_(text); });
 }
 
 /// Pins the id of a client's volume with the first volfile, and compares it for later ones.

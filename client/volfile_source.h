@@ -30,7 +30,8 @@ class VolfileSource {
   /// errors  those of the file system or of glusterd · notconn: no server was reached
   Result<std::string> first();
   /// From now on, calls `changed(text)` on a fiber whenever glusterd has a different volfile.
-  void watch(std::function<void(const std::string&)> changed) { changed_ = std::move(changed); }
+  /// A change since first() is reported too.
+  void watch(std::function<void(const std::string&)> changed);
   /// Calls `dump` on a fiber whenever glusterd wants this process to write a statedump.
   void on_statedump(std::function<void()> dump) { dump_wanted_ = std::move(dump); }
   /// The id that the volume had when a client got its first volfile. A volume that is created later
@@ -77,6 +78,7 @@ class VolfileSource {
   Gfid foreign_id_;  ///< The last mismatching volume id that was logged.
   Error last_error_{Errno::notconn};
   bool has_text_ = false;
+  bool has_missed_change_ = false;
   bool is_refused_ = false;
   bool gave_up_ = false;
   std::uint16_t port_ = 0;

@@ -1,4 +1,4 @@
-// Startup, graph switches, statedumps and shutdown of a glusterfs process.
+// Startup, statedumps and shutdown of a glusterfs process.
 #include "glusterfsd/service.h"
 
 #include <fmt/format.h>
@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "client/implicit_xlators.h"
 #include "client/places.h"
 #include "core/check.h"
 #include "glusterfsd/statedump_directory.h"
@@ -16,8 +17,6 @@
 namespace ashlar {
 namespace {
 
-/// A mount waits this long for its bricks and then continues without them, as GlusterFS does.
-constexpr Nanos bricks_wait = std::chrono::seconds(20);
 constexpr Nanos unmount_grace = std::chrono::seconds(5);
 /// How many unreferenced inodes stay cached. A mount needs few, because the kernel holds its
 /// inodes.
@@ -41,49 +40,6 @@ std::string statedump_prefix(const Arguments& arguments) {
   return prefix;
 }
 
-bool has_remote_bricks(const Graph& graph) {
-  return std::ranges::any_of(graph.xlators(),
-                             [](const auto& one) { return one->type() == "protocol/client"; });
-}
-
-bool has_brick(const GraphSpec& spec, const XlatorSpec& wanted) {
-  const auto same = [&](const XlatorSpec& one, std::string_view option) {
-    const auto a = one.options.find(option), b = wanted.options.find(option);
-    return a != one.options.end() && b != wanted.options.end() && a->second == b->second;
-  };
-  return std::ranges::any_of(spec, [&](const XlatorSpec& one) {
-    return same(one, "remote-host") && same(one, "remote-subvolume");
-  });
-}
-
-/// Waits for newly added bricks, which may still be starting, so that applications do not see them
-/// as down. A brick that is not up within `wait_max` is treated like any offline brick. Suspends.
-void await_new_bricks(const GraphSpec& before, Graph& next) {
-  constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(50);
-  const Nanos end = next.lane().now() + wait_max;
-  for (const XlatorSpec& one : next.spec()) {
-    if (one.type != "protocol/client" || has_brick(before, one)) continue;
-    while (next.lane().now() < end) {
-      Call call{.deadline = end};
-      Lookup lookup{.loc = Loc::of(next.inodes().root())};
-      const auto found = next.find(one.name)->fop(call, lookup);
-      if (found || found.error() != Errno::notconn) break;
-      if (this_fiber::sleep_for(pause) == Wake::canceled) return;
-    }
-  }
-}
-
-/// Logs the changed options. Both graphs have the same translators.
-void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after) {
-  for (std::size_t i = 0; i < after.size(); ++i) {
-    for (const auto& [key, value] : after[i].options) {
-      const auto old = before[i].options.find(key);
-      if (old == before[i].options.end() || old->second != value)
-        log.debug("{}: option {} is {} now", after[i].name, key, value);
-    }
-  }
-}
-
 }  // namespace
 
 Service::Service(RealLane& lane, const Arguments& arguments, Daemon& daemon)
@@ -91,9 +47,26 @@ Service::Service(RealLane& lane, const Arguments& arguments, Daemon& daemon)
       arguments_(arguments),
       daemon_(daemon),
       loader_(places::xlator_dir),
-      source_(lane, arguments) {}
+      source_(lane, arguments),
+      follower_(lane, arguments, loader_,
+                arguments.mount_point.empty() ? brick_lru_max : client_lru_max, hooks()) {}
 
 Service::~Service() = default;
+
+VolfileFollower::Hooks Service::hooks() {
+  VolfileFollower::Hooks made;
+  // A daemon's graph has no open files above it.
+  if (!arguments_.mount_point.empty())
+    made.move_files = [this](Graph& next) { return bridge_->switch_to(next); };
+  made.event = [this](const Event& event) {
+    if (bridge_) bridge_->notify(event);
+  };
+  made.reconfigured = [this] {
+    follow_tracing();
+    if (bridge_) bridge_->forget_attributes();
+  };
+  return made;
+}
 
 int Service::run() {
   log_.info("started, version {}", places::version);
@@ -114,23 +87,20 @@ int Service::run() {
 }
 
 Result<Void> Service::bring_up() {
-  TRY(const std::string text, source_.first());
-  TRY(const GraphSpec spec,
-      graph_spec(text, arguments_.volfile_id.empty() ? arguments_.volfile : arguments_.volfile_id,
-                 arguments_, source_.pinned_id()));
-  TRY(graph_, make_graph(spec));
+  TRY(std::string volfile, source_.first());
+  TRY_VOID(follower_.start(std::move(volfile), source_.pinned_id()));
   follow_tracing();
   if (!arguments_.socket_file.empty()) {
     BrickOps::Process process{.brick = arguments_.brick_name,
-                              .graph = [this] { return graph_.get(); },
+                              .graph = [this] { return follower_.graph(); },
                               .terminate = [this] { end("requested by glusterd"); },
                               .dump = [this] { dump(); }};
     brick_ops_ = std::make_unique<BrickOps>(lane_, std::move(process));
     TRY_VOID(brick_ops_->listen(arguments_.socket_file));
   }
   if (!arguments_.mount_point.empty()) TRY_VOID(mount());
-  if (arguments_.is_brick()) sign_in(spec);
-  source_.watch([this](const std::string& changed) { on_new_volfile(changed); });
+  if (arguments_.is_brick()) sign_in(follower_.graph()->spec());
+  follower_.follow(source_);
   source_.on_statedump([this] { dump(); });
   return Void{};
 }
@@ -144,46 +114,18 @@ void Service::sign_in(const GraphSpec& spec) {
   source_.sign_in(port, rdma_port);
 }
 
-Result<std::unique_ptr<Graph>> Service::make_graph(const GraphSpec& spec) {
-  const std::size_t lru_max = arguments_.mount_point.empty() ? brick_lru_max : client_lru_max;
-  TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max));
-  listen_to_events(*graph);
-  bricks_ = Bricks::unknown;
-  TRY_VOID(graph->start());
-  return graph;
-}
-
-void Service::listen_to_events(Graph& graph) {
-  graph.on_event([this, &graph](const Event& event) {
-    if (std::holds_alternative<ChildUp>(event)) bricks_ = Bricks::up;
-    if (std::holds_alternative<ChildDown>(event) && bricks_ != Bricks::refused)
-      bricks_ = Bricks::down;
-    if (const auto* refused = std::get_if<AuthFailed>(&event)) {
-      bricks_ = Bricks::refused;
-      refusal_ = refused->reason;
-    }
-    bricks_changed_.notify_all();
-    if (bridge_ && &graph == graph_.get()) bridge_->notify(event);
-  });
-}
-
-Result<Void> Service::wait_for_bricks(Graph& graph) {
-  if (!has_remote_bricks(graph)) return Void{};
-  bricks_changed_.wait_until([this] { return bricks_ != Bricks::unknown; },
-                             lane_.now() + bricks_wait);
-  if (bricks_ != Bricks::refused) return Void{};
-  return fail(Errno::acces, "glusterfs", "the volume's servers refuse this client: " + refusal_);
-}
-
 Result<Void> Service::mount() {
-  TRY_VOID(wait_for_bricks(*graph_));
+  // A mount continues without bricks that do not answer in time, as GlusterFS does.
+  TRY_VOID(follower_.wait_for_bricks());
+  Graph& graph = *follower_.graph();
   MountOptions options = arguments_.mount;
   if (options.source == MountOptions{}.source && !arguments_.volfile_servers.empty())
     options.source = arguments_.volfile_servers.front() + ":" + arguments_.volfile_id;
-  if (has_remote_bricks(*graph_)) options.subdir.clear();  // the bricks export it as the root
+  // Remote bricks export the subdirectory as the root.
+  if (find_type(graph.spec(), "protocol/client")) options.subdir.clear();
   if (arguments_.no_root_squash && !options.client_pid) options.client_pid = pids::no_root_squash;
   bridge_ = std::make_unique<FuseBridge>(lane_, options);
-  TRY_VOID(bridge_->use(*graph_));
+  TRY_VOID(bridge_->use(graph));
   TRY_VOID(bridge_->mount(arguments_.mount_point));
   nursery_.spawn([this] {
     bridge_->wait_unmounted();
@@ -193,69 +135,10 @@ Result<Void> Service::mount() {
   return Void{};
 }
 
-// --- Changes ------------------------------------------------------------------------------------
-
-/// Applies a new volfile. Bricks may be unreachable at this moment, for example while a restarted
-/// glusterd does not know their ports yet. The old graph then stays in use, and the switch is
-/// retried until it succeeds or a newer volfile arrives.
-void Service::on_new_volfile(const std::string& text) {
-  constexpr Nanos pause_first = std::chrono::milliseconds(100),
-                  pause_max = std::chrono::seconds(10);
-  newest_volfile_ = text;
-  changing_.lock();
-  for (Nanos pause = pause_first; newest_volfile_ == text; pause = std::min(pause * 2, pause_max)) {
-    const Result<Void> changed = use_volfile(text);
-    if (changed) break;
-    log_.error("the new volfile is not in force, the old one stays: {}", describe(changed.error()));
-    const bool may_pass = changed.error() == Errno::notconn || changed.error() == Errno::io;
-    if (!may_pass || this_fiber::sleep_for(pause) == Wake::canceled) break;
-  }
-  changing_.unlock();
-}
-
-Result<Void> Service::use_volfile(const std::string& text) {
-  const GraphSpec before = graph_->spec();
-  TRY(const GraphSpec spec,
-      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
-  TRY(const bool is_in_place, graph_->reconfigure(spec));
-  if (is_in_place) {
-    log_.info("the volfile's new options are in force");
-    log_changes(log_, before, graph_->spec());
-    follow_tracing();
-    if (bridge_) bridge_->forget_attributes();
-    return Void{};
-  }
-  if (bridge_) return switch_graph(spec);
-  if (!arguments_.is_brick()) return replace_graph(spec);
-  log_.info("the volfile has another structure now; it comes into force with the next start");
-  return Void{};
-}
-
 void Service::follow_tracing() {
   if (!arguments_.is_brick()) return;
-  if (const Result<Void> followed = spans_.follow(*graph_, loader_); !followed)
+  if (const Result<Void> followed = spans_.follow(*follower_.graph(), loader_); !followed)
     log_.error("this brick is not traced: {}", describe(followed.error()));
-}
-
-Result<Void> Service::switch_graph(const GraphSpec& spec) {
-  TRY(std::unique_ptr<Graph> next, make_graph(spec));
-  Result<Void> switched = wait_for_bricks(*next);
-  if (switched) await_new_bricks(graph_->spec(), *next);
-  if (switched) switched = bridge_->switch_to(*next);
-  if (switched) std::swap(graph_, next);
-  next->stop();
-  if (switched) log_.info("switched to graph {}", graph_->id());
-  return switched;
-}
-
-// A daemon's graph has no open files above it, so it can simply be replaced.
-Result<Void> Service::replace_graph(const GraphSpec& spec) {
-  TRY(std::unique_ptr<Graph> next, make_graph(spec));
-  std::swap(graph_, next);
-  next->stop();
-  retired_.push_back(std::move(next));
-  log_.info("replaced by graph {}", graph_->id());
-  return Void{};
 }
 
 // --- Signals and shutdown ------------------------------------------------------------------------
@@ -272,12 +155,13 @@ void Service::listen_to_signals() {
 }
 
 void Service::dump() {
-  if (!graph_) return;
+  Graph* graph = follower_.graph();
+  if (!graph) return;
   const auto dump_bridge = [this](StateDump& out) {
     if (bridge_) bridge_->dump(out);
   };
   const Result<Void> written = front::write_statedump(
-      statedump_directory(graph_->spec()), statedump_prefix(arguments_), *graph_, dump_bridge);
+      statedump_directory(graph->spec()), statedump_prefix(arguments_), *graph, dump_bridge);
   if (!written) log_.error("{}", describe(written.error()));
 }
 
@@ -298,7 +182,7 @@ void Service::shut_down() {
   }
   nursery_.close();
   if (brick_ops_) brick_ops_->stop();
-  if (graph_) graph_->stop();
+  follower_.stop();
 }
 
 }  // namespace ashlar

@@ -2,11 +2,9 @@
 #pragma once
 
 #include <memory>
-#include <string>
-#include <vector>
 
 #include "client/arguments.h"
-#include "client/volfile_source.h"
+#include "client/volfile_follower.h"
 #include "core/daemon.h"
 #include "core/graph.h"
 #include "core/real_lane.h"
@@ -29,18 +27,12 @@ class Service {
 
  private:
   Result<Void> bring_up();
-  Result<std::unique_ptr<Graph>> make_graph(const GraphSpec& spec);
-  Result<Void> wait_for_bricks(Graph& graph);
+  VolfileFollower::Hooks hooks();
   Result<Void> mount();
   void sign_in(const GraphSpec& spec);
-  void listen_to_events(Graph& graph);
   void listen_to_signals();
-  void on_new_volfile(const std::string& text);
-  Result<Void> use_volfile(const std::string& text);
   void follow_tracing();
   void dump();
-  Result<Void> switch_graph(const GraphSpec& spec);
-  Result<Void> replace_graph(const GraphSpec& spec);
   void shut_down();
   void end(const char* why);
 
@@ -51,19 +43,9 @@ class Service {
   XlatorLoader loader_;
   VolfileSource source_;
   BrickSpans spans_;
-  std::unique_ptr<Graph> graph_;
-  /// Replaced graphs. They are stopped, but a request from glusterd may still refer to them.
-  std::vector<std::unique_ptr<Graph>> retired_;
+  VolfileFollower follower_;
   std::unique_ptr<FuseBridge> bridge_;
   std::unique_ptr<BrickOps> brick_ops_;
-  std::uint32_t graphs_made_ = 0;
-  Mutex changing_;
-  std::string newest_volfile_;
-
-  enum class Bricks { unknown, up, down, refused };
-  Bricks bricks_ = Bricks::unknown;
-  std::string refusal_;
-  Condition bricks_changed_;
   bool ending_ = false;
   bool unmounted_ = false;
   Condition ended_;

@@ -8,13 +8,10 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
-#include <memory>
 #include <optional>
-#include <variant>
 
 #include "client/places.h"
-#include "client/volfile_source.h"
-#include "core/graph.h"
+#include "client/volfile_follower.h"
 #include "core/real_lane.h"
 
 namespace ashlar::journal {
@@ -23,7 +20,8 @@ namespace {
 constexpr std::size_t cached_inodes = 65536;
 constexpr Nanos connect_timeout = std::chrono::seconds(30);
 
-Result<GraphSpec> fetch_graph(Lane& lane, const std::string& volume) {
+Result<Void> run_graph(Lane& lane, const std::string& volume,
+                       const std::function<Result<Void>(Xlator&)>& work) {
   const Arguments arguments{.volfile_servers = {"localhost"},
                             .volfile_id = volume,
                             .volume_name = volume + "-dht",
@@ -33,28 +31,14 @@ Result<GraphSpec> fetch_graph(Lane& lane, const std::string& volume) {
   const Result<std::string> text = source.first();
   source.stop();
   if (!text) return std::unexpected(text.error());
-  return graph_spec(*text, volume, arguments, source.pinned_id());
-}
-
-Result<Void> run_graph(Lane& lane, const std::string& volume,
-                       const std::function<Result<Void>(Xlator&)>& work) {
-  TRY(const GraphSpec spec, fetch_graph(lane, volume));
   XlatorLoader loader(places::xlator_dir);
-  std::optional<bool> is_up;
-  Condition changed;
-  TRY(const std::unique_ptr<Graph> graph, Graph::build(spec, loader, lane, 0, cached_inodes));
-  graph->on_event([&](const Event& event) {
-    if (std::holds_alternative<ChildUp>(event)) is_up = true;
-    if (std::holds_alternative<ChildDown>(event) || std::holds_alternative<AuthFailed>(event))
-      is_up = false;
-    changed.notify_all();
-  });
-  TRY_VOID(graph->start());
-  changed.wait_until([&] { return is_up.has_value(); }, lane.now() + connect_timeout);
+  VolfileFollower follower(lane, arguments, loader, cached_inodes);
+  TRY_VOID(follower.start(*text, source.pinned_id()));
+  const Result<VolfileFollower::Bricks> bricks = follower.wait_for_bricks(connect_timeout);
   Result<Void> outcome = fail(Errno::ok, {}, fmt::format("Volume {} is not online", volume));
-  if (is_up.value_or(false)) outcome = work(graph->top());
+  if (bricks && *bricks == VolfileFollower::Bricks::up) outcome = work(follower.graph()->top());
   if (!outcome) outcome.error().origin = {};  // it may be the name of a translator
-  graph->stop();
+  follower.stop();
   return outcome;
 }
 

@@ -1,11 +1,8 @@
 // Starts and stops the client graph of a snapshot.
 #include "client/snapview-server/snapshot_client.h"
 
-#include <chrono>
 #include <mutex>
 #include <string>
-
-#include "client/volfile_source.h"
 
 namespace ashlar::snapview {
 
@@ -15,15 +12,8 @@ Result<Void> SnapshotClient::start() {
   const Result<std::string> text = source.first();
   source.stop();
   if (!text) return fail(Errno::notconn, {}, text.error().detail);
-  TRY(const GraphSpec spec, graph_spec(*text, arguments_.volfile_id, arguments_));
-  TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, 0, 4096));
-  graph->on_event([this](const Event& event) {
-    has_reported_ |= !std::holds_alternative<ChildConnecting>(event);
-    changed_.notify_all();
-  });
-  TRY_VOID(graph->start());
-  graph_ = std::move(graph);
-  changed_.wait_until([this] { return has_reported_; }, lane_.now() + std::chrono::seconds(20));
+  TRY_VOID(follower_.start(*text));
+  TRY_VOID(follower_.wait_for_bricks());
   return Void{};
 }
 
@@ -31,7 +21,7 @@ Result<SnapshotClient::Use> SnapshotClient::use() {
   Use use(*this);
   const std::lock_guard lock(starting_);
   if (is_closed_) return fail(Errno::stale);
-  if (!graph_) TRY_VOID(start());
+  if (!follower_.graph()) TRY_VOID(start());
   return use;
 }
 
@@ -40,8 +30,7 @@ void SnapshotClient::close() {
   is_closed_ = true;
   changed_.wait_until([this] { return users_ == 0; });
   files.clear();
-  if (graph_) graph_->stop();
-  graph_.reset();
+  follower_.stop();
 }
 
 }  // namespace ashlar::snapview

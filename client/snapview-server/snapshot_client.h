@@ -3,11 +3,9 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <utility>
 
-#include "client/arguments.h"
-#include "core/graph.h"
+#include "client/volfile_follower.h"
 
 namespace ashlar::snapview {
 
@@ -22,7 +20,7 @@ class SnapshotClient {
     ~Use() {
       if (client_ != nullptr && --client_->users_ == 0) client_->changed_.notify_all();
     }
-    Graph& graph() const { return *client_->graph_; }
+    Graph& graph() const { return *client_->follower_.graph(); }
 
    private:
     SnapshotClient* client_;
@@ -30,9 +28,11 @@ class SnapshotClient {
 
   /// arguments  name glusterd and the snapshot's volfile
   SnapshotClient(Lane& lane, XlatorLoader& loader, Arguments arguments)
-      : lane_(lane), loader_(loader), arguments_(std::move(arguments)) {}
+      : lane_(lane),
+        arguments_(std::move(arguments)),
+        follower_(lane, arguments_, loader, /*lru_max=*/4096) {}
 
-  /// Suspends. errors  stale: it is closed · notconn: no brick answers · those of glusterd
+  /// Suspends. errors  stale: it is closed · notconn: no volfile · acces: the bricks refuse it
   Result<Use> use();
   /// Waits for all uses to end, closes the files and stops the graph. Suspends.
   void close();
@@ -44,13 +44,12 @@ class SnapshotClient {
   Result<Void> start();
 
   Lane& lane_;
-  XlatorLoader& loader_;
   const Arguments arguments_;
-  std::unique_ptr<Graph> graph_;
+  VolfileFollower follower_;
   Mutex starting_;
   Condition changed_;
   std::size_t users_ = 0;
-  bool has_reported_ = false, is_closed_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace ashlar::snapview

@@ -194,24 +194,34 @@ void Monitor::collect_volumes(NodeFacts& facts) {
   }
 }
 
-Result<Json> Monitor::ask_brick(const BrickFacts& brick, const char* what, Nanos wait) {
+bool Monitor::has_option(const BrickFacts& brick, std::string_view key) const {
+  const VolumeRecord* record = cluster_.state().find(brick.volume);
+  return record != nullptr && is_enabled(record->volume, key);
+}
+
+Result<Json> Monitor::ask_brick(const BrickFacts& brick, msg::BrickOpProc procedure,
+                                const Json& question, Nanos wait) {
   const VolumeRecord* record = cluster_.state().find(brick.volume);
   const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, brick.name);
   BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
   if (process == nullptr) return fail(Errno::notconn, "glusterd");
-  return process->ask(msg::xlator_info, {{"action", "monitor"}, {"what", what}}, wait);
+  if (procedure == msg::node_bitrot && is_arbiter(record->volume, *found))
+    return fail(Errno::nodata, "glusterd");  // an arbiter has no checksums
+  return process->ask(procedure, question, wait);
 }
 
 void Monitor::collect_disks(NodeFacts& facts) {
   std::vector<DiskWatch::Query> queries;
   queries.reserve(facts.bricks.size());
-  for (const BrickFacts& brick : facts.bricks)
-    queries.push_back({brick.path, [this, brick] {
-                         // A brick that is down or of an older release cannot probe its disk.
-                         const Result<Json> probed = ask_brick(brick, "disk", probe_timeout);
-                         return probed ||
-                                (probed.error() != Errno::io && probed.error() != Errno::timedout);
-                       }});
+  for (const BrickFacts& brick : facts.bricks) {
+    const auto probe = [this, brick] {
+      // A brick that is down or of an older release cannot probe its disk.
+      const Result<Json> probed = ask_brick(
+          brick, msg::xlator_info, {{"action", "monitor"}, {"what", "disk"}}, probe_timeout);
+      return probed || (probed.error() != Errno::io && probed.error() != Errno::timedout);
+    };
+    queries.push_back({brick.path, probe});
+  }
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(queries, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) {
     BrickFacts& brick = facts.bricks[i];
@@ -227,7 +237,8 @@ void Monitor::collect_disks(NodeFacts& facts) {
 
 void Monitor::ask_for_traffic(NodeFacts& facts) {
   parallel(facts.bricks, [this](BrickFacts& brick) {
-    const Result<Json> answer = ask_brick(brick, "traffic", disk_timeout);
+    const Result<Json> answer = ask_brick(
+        brick, msg::xlator_info, {{"action", "monitor"}, {"what", "traffic"}}, disk_timeout);
     brick.is_responsive = answer || answer.error() != Errno::timedout;
     // A brick of another release may lack the counters, or have them in another form.
     if (Result<Traffic> traffic = value_of_json<Traffic>(answer.value_or(Json()), brick.name))
@@ -247,13 +258,9 @@ void Monitor::ask_for_heals(NodeFacts& facts) {
 
 void Monitor::ask_for_journals(NodeFacts& facts) {
   parallel(facts.bricks, [this](BrickFacts& brick) {
-    const VolumeRecord* record = cluster_.state().find(brick.volume);
-    if (record == nullptr || !is_enabled(record->volume, "changelog.changelog")) return Void{};
-    const Brick* found = find_brick(record->volume, brick.name);
-    BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
-    if (process == nullptr) return Void{};
+    if (!has_option(brick, "changelog.changelog")) return Void{};
     const Result<Json> status =
-        process->ask(msg::brick_status, {{"what", "journal"}}, brick_timeout);
+        ask_brick(brick, msg::brick_status, {{"what", "journal"}}, brick_timeout);
     if (!status) return Void{};
     brick.journal = {.is_failing = number_in(*status, "failing") != 0,
                      .records = number_in(*status, "records"),
@@ -267,14 +274,9 @@ void Monitor::ask_for_journals(NodeFacts& facts) {
 
 void Monitor::ask_for_checksums(NodeFacts& facts) {
   parallel(facts.bricks, [this](BrickFacts& brick) {
-    const VolumeRecord* record = cluster_.state().find(brick.volume);
-    if (record == nullptr || !is_enabled(record->volume, "features.bitrot")) return Void{};
-    const Brick* found = find_brick(record->volume, brick.name);
-    if (found == nullptr || is_arbiter(record->volume, *found)) return Void{};
-    BrickProcess* process = bricks_.find(brick.volume, *found);
-    if (process == nullptr) return Void{};
+    if (!has_option(brick, "features.bitrot")) return Void{};
     const Result<Json> status =
-        process->ask(msg::node_bitrot, {{"action", "status"}}, brick_timeout);
+        ask_brick(brick, msg::node_bitrot, {{"action", "status"}}, brick_timeout);
     if (!status) return Void{};
     brick.checksums = {.is_enabled = number_in(*status, "enabled") != 0,
                        .is_paused = number_in(*status, "paused") != 0,
@@ -292,15 +294,11 @@ void Monitor::ask_for_checksums(NodeFacts& facts) {
 // Bricks count fops only while profiling is on, because counting costs time.
 void Monitor::ask_for_profiles(NodeFacts& facts) {
   const auto ask = [this](BrickFacts& brick) {
-    const VolumeRecord* record = cluster_.state().find(brick.volume);
-    if (record == nullptr || !is_enabled(record->volume, "diagnostics.latency-measurement") ||
-        !is_enabled(record->volume, "diagnostics.count-fop-hits"))
+    if (!has_option(brick, "diagnostics.latency-measurement") ||
+        !has_option(brick, "diagnostics.count-fop-hits"))
       return Void{};
-    const Brick* found = find_brick(record->volume, brick.name);
-    BrickProcess* process = found == nullptr ? nullptr : bricks_.find(brick.volume, *found);
-    if (process == nullptr) return Void{};
-    const Result<Json> answer = process->ask(
-        msg::xlator_info, {{"action", "profile"}, {"info", "cumulative"}}, brick_timeout);
+    const Result<Json> answer = ask_brick(
+        brick, msg::xlator_info, {{"action", "profile"}, {"info", "cumulative"}}, brick_timeout);
     if (answer) brick.profile = profile_of(*answer);
     return Void{};
   };

@@ -55,7 +55,9 @@ class Monitor {
   std::string metrics();
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
-  Result<nlohmann::json> ask_brick(const BrickFacts& brick, const char* what, Nanos wait);
+  bool has_option(const BrickFacts& brick, std::string_view key) const;
+  Result<nlohmann::json> ask_brick(const BrickFacts& brick, msg::BrickOpProc procedure,
+                                   const nlohmann::json& question, Nanos wait);
   void ask_for_traffic(NodeFacts& facts);
   void ask_for_profiles(NodeFacts& facts);
   void ask_for_checksums(NodeFacts& facts);

@@ -10,6 +10,7 @@
 #include "core/log_settings.h"
 #include "core/report.h"
 #include "glusterd/services/process.h"
+#include "glusterd/state/json_text.h"
 #include "protocol/cli_protocol.h"
 #include "protocol/json/bytes.h"
 
@@ -40,6 +41,57 @@ Result<Void> make_directory_of(const std::string& file) {
   if (!error) return Void{};
   return fail(static_cast<Errno>(error.value()), "glusterd",
               fmt::format("cannot make {}", directory.string()));
+}
+
+/// Sends requests to a control socket. It stays valid if its ServiceProcess is destroyed meanwhile.
+struct ControlChannel {
+  ConnectionPtr connection;
+  std::string name, label;
+  Nanos deadline;
+
+  Result<nlohmann::json> send(msg::BrickOpProc procedure, const nlohmann::json& question) const {
+    msg::BrickOpRequest request{.name = name};
+    request.input.dict.set_text(DictKey("question"), json_bytes::encode(question));
+    TRY(auto reply,
+        connection->ask<msg::BrickOpReply>(msg::programs::brick_op, procedure, request, deadline));
+    if (reply.op_ret != 0)
+      return fail(static_cast<Errno>(reply.op_errno), "brick", std::move(reply.op_errstr));
+    const auto text = reply.output.dict.get_text("answer");
+    nlohmann::json answer = cli_protocol::parse_json(text.value_or(""));
+    if (answer.is_object()) return answer;
+    return fail(Errno::proto, "glusterd",
+                fmt::format("cannot parse the reply of {}; restart it with this release (volume "
+                            "start force)",
+                            label));
+  }
+};
+
+/// A process of version 0.1.0 mistakes an unknown action for another one, such as "statedump", so
+/// it must not get one. Sets `refuses_unknown` if the process is of a later version. Suspends.
+/// errors  opnotsupp: the process lacks the action · those of the channel
+Result<Void> check_action(const ControlChannel& channel, const std::string& action,
+                          bool& refuses_unknown) {
+  // There are two builds of 0.1.0. The second one added actions.
+  constexpr std::string_view of_first_build[] = {"barrier", "blame",     "clear-locks", "heal",
+                                                 "profile", "rebalance", "statedump",   "top"};
+  constexpr std::string_view of_second_build[] = {
+      "accept", "damage",  "georep", "heal-progress", "lost-brick", "monitor",
+      "quota",  "recycle", "scrub",  "snapshot",      "status"};
+  if (refuses_unknown || std::ranges::count(of_first_build, action) > 0) return Void{};
+  // Both builds refuse an unknown status with EINVAL.
+  const Result<nlohmann::json> version = channel.send(msg::brick_status, {{"what", "version"}});
+  refuses_unknown = version.has_value();
+  if (version) return Void{};
+  if (version.error() != Errno::inval) return std::unexpected(version.error());
+  if (std::ranges::count(of_second_build, action) > 0) {
+    // The first build lacks this procedure, and the second one rejects the empty request.
+    const Result<nlohmann::json> probe = channel.send(msg::node_bitrot, nlohmann::json::object());
+    if (probe || probe.error() == Errno::inval) return Void{};
+    if (probe.error() != Errno::opnotsupp) return std::unexpected(probe.error());
+  }
+  return fail(Errno::opnotsupp, "glusterd",
+              fmt::format("{} runs an earlier release that lacks the action \"{}\"; restart it",
+                          channel.label, action));
 }
 
 }  // namespace
@@ -122,6 +174,7 @@ void ServiceProcess::connect() {
   hooks.find = [this]() -> Result<Endpoint> { return Endpoint::unix_socket(service_.socket); };
   hooks.up = [this](Connection& connection) {
     connection.trust();  // answers may be long
+    refuses_unknown_ = std::make_shared<bool>(false);
     announce(true);
     changed_.notify_all();
   };
@@ -188,20 +241,12 @@ Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
   if (!is_online()) {
     return fail(Errno::notconn, "glusterd", fmt::format("{} is offline", service_.label));
   }
-  msg::BrickOpRequest request{.name = service_.name};
-  request.input.dict.set_text(DictKey("question"), json_bytes::encode(question));
-  const ConnectionPtr connection = client_->connection();
-  TRY(auto reply, connection->ask<msg::BrickOpReply>(msg::programs::brick_op, procedure, request,
-                                                     lane_.now() + wait));
-  if (reply.op_ret != 0)
-    return fail(static_cast<Errno>(reply.op_errno), "brick", std::move(reply.op_errstr));
-  const auto text = reply.output.dict.get_text("answer");
-  nlohmann::json answer = cli_protocol::parse_json(text.value_or(""));
-  if (answer.is_object()) return answer;
-  return fail(
-      Errno::proto, "glusterd",
-      fmt::format("cannot parse the reply of {}; restart it with this release (volume start force)",
-                  service_.label));
+  const ControlChannel channel{client_->connection(), service_.name, service_.label,
+                               lane_.now() + wait};
+  const std::shared_ptr<bool> refuses_unknown = refuses_unknown_;
+  if (question.contains("action"))
+    TRY_VOID(check_action(channel, text_in(question, "action"), *refuses_unknown));
+  return channel.send(procedure, question);
 }
 
 }  // namespace ashlar::glusterd

@@ -63,7 +63,8 @@ class ServiceProcess {
   void disconnect();
 
   /// Sends a request as described in glusterfsd/admin/brick_ops.h. Suspends.
-  /// errors  notconn: the process is offline · the error that the process returns
+  /// errors  notconn: the process is offline · opnotsupp: its release lacks the action · the error
+  ///         that the process returns
   Result<nlohmann::json> ask(msg::BrickOpProc procedure, const nlohmann::json& question,
                              Nanos wait = std::chrono::seconds(30));
 
@@ -79,6 +80,9 @@ class ServiceProcess {
   const Log log_{"management"};
   std::unique_ptr<RpcClient> client_;
   std::function<void()> down_;
+  /// Whether the connected process is known to refuse unknown actions. Requests share the flag,
+  /// because they may outlive this object.
+  std::shared_ptr<bool> refuses_unknown_;
   bool is_announced_ = false;  // the last event was SVC_CONNECTED
   Condition changed_;
 };

@@ -29,12 +29,30 @@ Result<nlohmann::json> damaged_files(Graph& graph) {
   return files;
 }
 
-/// `path` may also be a gfid. Returns false if the brick has no such damaged file.
-Result<bool> accept_file(Graph& graph, const std::string& path) {
+}  // namespace
+
+Result<nlohmann::json> bitrot_status(Graph& graph, const nlohmann::json& question) {
+  TRY(nlohmann::json status,
+      ipc_as_json(brick_xlator(graph), bitrot::request(bitrot::Request::status)));
+  if (question.at("action") == "damage") {
+    TRY(status["files"], damaged_files(graph));
+  }
+  return status;
+}
+
+Result<nlohmann::json> start_scrub(Graph& graph, const nlohmann::json&) {
+  const Result<Dict> started = ask_posix(graph, bitrot::request(bitrot::Request::start_scrub));
+  if (!started && started.error() != Errno::busy) return std::unexpected(started.error());
+  return nlohmann::json{{"is_started", started.has_value()}};
+}
+
+Result<nlohmann::json> accept_damage(Graph& graph, const nlohmann::json& question) {
+  const std::string path = question.at("path");
   std::optional<Gfid> gfid = Gfid::parse(path);
   if (!gfid) {
     const Result<InodePtr> inode = find_path(graph, path);
-    if (!inode && (inode.error() == Errno::noent || inode.error() == Errno::notdir)) return false;
+    if (!inode && (inode.error() == Errno::noent || inode.error() == Errno::notdir))
+      return nlohmann::json{{"is_accepted", false}};
     if (!inode) return std::unexpected(inode.error());
     gfid = (*inode)->gfid();
   }
@@ -42,35 +60,7 @@ Result<bool> accept_file(Graph& graph, const std::string& path) {
   op.xdata.set_gfid(bitrot::gfid_key, *gfid);
   const Result<Dict> accepted = ask_posix(graph, std::move(op));
   if (!accepted && accepted.error() != Errno::nodata) return std::unexpected(accepted.error());
-  return accepted.has_value();
-}
-
-}  // namespace
-
-Result<nlohmann::json> answer_bitrot_question(Graph& graph, const nlohmann::json& question) {
-  const std::string action = question.at("action");
-  nlohmann::json answer = nlohmann::json::object();
-  if (action == "accept") {
-    TRY(answer["is_accepted"], accept_file(graph, question.at("path")));
-    return answer;
-  }
-  if (action == "scrub") {
-    const Result<Dict> started = ask_posix(graph, bitrot::request(bitrot::Request::start_scrub));
-    if (!started && started.error() != Errno::busy) return std::unexpected(started.error());
-    answer["is_started"] = started.has_value();
-    return answer;
-  }
-  if (action != "status" && action != "damage")
-    return fail(Errno::opnotsupp, "brick",
-                "this brick does not support the bitrot action " + action +
-                    "; restart it so that it runs the same release as glusterd");
-  TRY(const Dict status, ask_posix(graph, bitrot::request(bitrot::Request::status)));
-  for (const auto& [key, value] : status)
-    answer[std::string(key.text())] = status.get_int(key.text()).value_or(0);
-  if (action == "damage") {
-    TRY(answer["files"], damaged_files(graph));
-  }
-  return answer;
+  return nlohmann::json{{"is_accepted", accepted.has_value()}};
 }
 
 }  // namespace ashlar

@@ -1,4 +1,4 @@
-// The requests of `gluster volume bitrot` to a brick.
+// The requests of `gluster volume bitrot` to a brick. See docs/internals/checksums.md.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,8 +7,12 @@
 
 namespace ashlar {
 
-/// Serves the actions status, damage (status and the damaged files), scrub, and accept with `path`.
-/// See docs/internals/checksums.md. Suspends.
-Result<nlohmann::json> answer_bitrot_question(Graph& graph, const nlohmann::json& question);
+/// Returns the scrubber's counters and, for the action "damage", the damaged files. Suspends.
+Result<nlohmann::json> bitrot_status(Graph& graph, const nlohmann::json& question);
+/// Returns {is_started}, which is false if a scrub is already running. Suspends.
+Result<nlohmann::json> start_scrub(Graph& graph, const nlohmann::json& question);
+/// Accepts the contents of `path`, which may also be a gfid. Returns {is_accepted}, which is false
+/// if the brick has no such damaged file. Suspends.
+Result<nlohmann::json> accept_damage(Graph& graph, const nlohmann::json& question);
 
 }  // namespace ashlar

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
+#include <variant>
 
 #include "protocol/heal.h"
 
@@ -24,6 +26,18 @@ Result<std::string> get_text(Graph& graph, InodePtr inode, const std::string& na
 Xlator& brick_xlator(Graph& graph) {
   Xlator& top = graph.top();
   return top.type() == "protocol/server" && !top.children().empty() ? *top.children().front() : top;
+}
+
+Result<nlohmann::json> ipc_as_json(Xlator& xlator, Ipc op, Call call) {
+  TRY(const Ipc::Reply reply, xlator.fop(call, op));
+  nlohmann::json fields = nlohmann::json::object();
+  for (const auto& [key, value] : reply.xdata) {
+    if (const auto* text = std::get_if<DictText>(&value))
+      fields[std::string(key.text())] = text->text;
+    else
+      fields[std::string(key.text())] = reply.xdata.get_int(key.text()).value_or(0);
+  }
+  return fields;
 }
 
 Result<InodePtr> find_path(Graph& graph, std::string_view path) {

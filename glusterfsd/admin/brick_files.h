@@ -1,6 +1,7 @@
 // Administrative operations on a brick's files: resolve paths, clear locks and blame new replicas.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,9 @@ namespace ashlar {
 
 /// The translator that serves a brick's clients: the child of protocol/server, or else the top.
 Xlator& brick_xlator(Graph& graph);
+
+/// Sends an IPC fop and returns the xdata of the reply as an object of texts and numbers. Suspends.
+Result<nlohmann::json> ipc_as_json(Xlator& xlator, Ipc op, Call call = {});
 
 /// Resolves a path from the root. Suspends.
 /// errors  inval: the path is not absolute · those of lookup

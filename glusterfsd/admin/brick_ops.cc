@@ -7,19 +7,20 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "client/places.h"
 #include "glusterfsd/admin/brick_bitrot.h"
 #include "glusterfsd/admin/brick_files.h"
-#include "glusterfsd/admin/brick_journal.h"
 #include "glusterfsd/admin/brick_monitor.h"
 #include "glusterfsd/admin/brick_profile.h"
 #include "glusterfsd/admin/brick_qos.h"
 #include "glusterfsd/admin/brick_status.h"
-#include "glusterfsd/admin/georep_ops.h"
 #include "glusterfsd/admin/heal_ops.h"
 #include "glusterfsd/admin/lost_brick.h"
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
+#include "protocol/georep.h"
+#include "protocol/journal.h"
 #include "protocol/json/bytes.h"
 #include "protocol/recycle.h"
 
@@ -35,16 +36,10 @@ Result<Json> question_of(const msg::BrickOpRequest& request) {
   return fail(Errno::inval, "brick", "the request has no question; is glusterd of this release?");
 }
 
-std::unexpected<Error> unknown_action(const Json& question) {
-  return fail(Errno::opnotsupp, "brick",
-              fmt::format("this process does not support the action {}; restart it so that it runs "
-                          "the same release as glusterd",
-                          question.at("action").dump()));
-}
-
 /// Waits until the barrier option, which arrives with the new volfile, is in effect. Suspends.
 /// errors  timedout: the volfile did not arrive
-Result<Void> await_barrier(const Graph& graph, bool is_up) {
+Result<Json> await_barrier(Graph& graph, const Json& question) {
+  const bool is_up = question.at("is_up");
   constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(5);
   const auto holds = [&](const XlatorSpec& one) {
     const auto option = one.options.find("barrier");
@@ -58,20 +53,76 @@ Result<Void> await_barrier(const Graph& graph, bool is_up) {
                   "the volfile with the new barrier setting did not arrive within 10 s");
     if (this_fiber::sleep_for(pause) == Wake::canceled) return fail(Errno::canceled);
   }
-  return Void{};
+  return Json::object();
 }
 
-Result<Json> recycle_status(Graph& graph) {
-  Call call;
-  Ipc op{.op = recycle::status_ipc};
-  TRY(const Ipc::Reply reply, graph.top().fop(call, op));
-  Json status = Json::object();
-  for (const auto& [key, value] : reply.xdata) {
-    const auto* text = std::get_if<DictText>(&value);
-    status[std::string(key.text())] =
-        text ? Json(text->text) : Json(reply.xdata.get_int(key.text()).value_or(0));
-  }
-  return status;
+Result<Json> answer_clear_locks(Graph& graph, const Json& question) {
+  TRY(std::string cleared, clear_locks(graph, {.path = question.at("path"),
+                                               .kind = question.at("kind"),
+                                               .type = question.at("type"),
+                                               .range = question.at("opts")}));
+  return Json{{"cleared", std::move(cleared)}};
+}
+
+Result<Json> answer_blame(Graph& graph, const Json& question) {
+  TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
+  return Json{{"has_noted", true}};
+}
+
+struct RequestHandler {
+  msg::BrickOpProc procedure;
+  std::string_view action;  ///< Empty for all remaining actions of the procedure.
+  std::function<Result<Json>(Graph&, const Json&)> answer;
+};
+
+/// `name` is the name in the request, which for a brick is its directory.
+std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
+                                             const std::string& name) {
+  return {
+      {msg::brick_status, "version",
+       [](Graph&, const Json&) { return Json{{"version", places::version}}; }},
+      {msg::brick_status, "journal",
+       [](Graph& graph, const Json&) {
+         return ipc_as_json(brick_xlator(graph), {.op = journal::status_ipc});
+       }},
+      {msg::brick_status, "qos", brick_qos_counters},
+      {msg::brick_status, "",
+       [](Graph& graph, const Json& question) { return brick_status(graph, question.at("what")); }},
+      {msg::xlator_info, "monitor",
+       [&](Graph& graph, const Json& question) {
+         return answer_monitor_question(graph, name, question.at("what"));
+       }},
+      {msg::xlator_info, "top",
+       [&](Graph& graph, const Json& question) { return brick_top_lists(graph, name, question); }},
+      {msg::xlator_info, "profile", brick_profile},
+      {msg::xlator_op, "georep",  // the request also renews the worker's lease
+       [](Graph& graph, const Json&) {
+         return ipc_as_json(graph.top(), {.op = georep::ipc::status}, {.pid = pids::gsyncd});
+       }},
+      {msg::xlator_op, "heal", answer_heal_question},
+      {msg::xlator_op, "heal-progress", report_heal_progress},
+      {msg::xlator_op, "lost-brick", check_lost_brick},
+      {msg::xlator_op, "remaining-bricks", check_remaining_bricks},
+      {msg::xlator_op, "rebalance", answer_rebalance_question},
+      {msg::node_bitrot, "status", bitrot_status},
+      {msg::node_bitrot, "damage", bitrot_status},
+      {msg::node_bitrot, "scrub", start_scrub},
+      {msg::node_bitrot, "accept", accept_damage},
+      {msg::brick_operation, "barrier", await_barrier},
+      {msg::brick_operation, "blame", answer_blame},
+      {msg::brick_operation, "clear-locks", answer_clear_locks},
+      {msg::brick_operation, "quota", answer_quota_question},
+      {msg::brick_operation, "snapshot", answer_snapshot_question},
+      {msg::brick_operation, "recycle",
+       [](Graph& graph, const Json&) {
+         return ipc_as_json(graph.top(), {.op = recycle::status_ipc});
+       }},
+      {msg::brick_operation, "statedump",
+       [&](Graph&, const Json&) {
+         process.dump();
+         return Json::object();
+       }},
+  };
 }
 
 }  // namespace
@@ -123,64 +174,18 @@ Result<Json> BrickOps::answer(std::uint32_t procedure, const msg::BrickOpRequest
   if (!graph) return fail(Errno::again, "brick", "the brick is still starting; try again");
   TRY(const Json question, question_of(request));
   try {
-    switch (procedure) {
-      case msg::brick_status:
-        if (question.at("what") == "journal") return journal_status(*graph);
-        if (question.at("what") == "qos") return brick_qos_counters(*graph);
-        return brick_status(*graph, question.at("what"));
-      case msg::xlator_info:
-        if (question.at("action") == "monitor")
-          return answer_monitor_question(*graph, request.name, question.at("what"));
-        if (question.at("action") == "top") return brick_top_lists(*graph, request.name, question);
-        if (question.at("action") == "profile") return brick_profile(*graph, question);
-        return unknown_action(question);
-      case msg::xlator_op:
-        if (question.at("action") == "georep") return answer_georep_question(*graph);
-        if (question.at("action") == "lost-brick") return check_lost_brick(*graph, question);
-        if (question.at("action") == "remaining-bricks")
-          return check_remaining_bricks(*graph, question);
-        if (question.at("action") == "rebalance")
-          return answer_rebalance_question(*graph, question);
-        if (question.at("action") == "heal" || question.at("action") == "heal-progress")
-          return answer_heal_question(*graph, question);
-        return unknown_action(question);
-      case msg::node_bitrot:
-        return answer_bitrot_question(*graph, question);
-      case msg::brick_operation:
-        return operate(*graph, question);
-      default:
-        return fail(
-            Errno::opnotsupp, "brick",
-            fmt::format("brick operation {} of {} is not supported yet", procedure, request.name));
-    }
+    const std::string action = question.at(procedure == msg::brick_status ? "what" : "action");
+    for (const RequestHandler& handler : request_handlers(process_, request.name))
+      if (handler.procedure == procedure && (handler.action == action || handler.action.empty()))
+        return handler.answer(*graph, question);
+    return fail(Errno::opnotsupp, "brick",
+                fmt::format("this process does not support the action \"{}\" of procedure {}; "
+                            "restart it so that it runs the same release as glusterd",
+                            action, procedure));
   } catch (const Json::exception& error) {
     return fail(Errno::inval, "brick",
                 fmt::format("invalid request from glusterd: {}", error.what()));
   }
-}
-
-Result<Json> BrickOps::operate(Graph& graph, const Json& question) {
-  if (question.at("action") == "clear-locks") {
-    TRY(std::string cleared, clear_locks(graph, {.path = question.at("path"),
-                                                 .kind = question.at("kind"),
-                                                 .type = question.at("type"),
-                                                 .range = question.at("opts")}));
-    return Json{{"cleared", std::move(cleared)}};
-  }
-  if (question.at("action") == "quota") return answer_quota_question(graph, question);
-  if (question.at("action") == "snapshot") return answer_snapshot_question(graph, question);
-  if (question.at("action") == "recycle") return recycle_status(graph);
-  if (question.at("action") == "blame") {
-    TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
-    return Json{{"has_noted", true}};
-  }
-  if (question.at("action") == "barrier") {
-    TRY_VOID(await_barrier(graph, question.at("is_up")));
-    return Json::object();
-  }
-  if (question.at("action") != "statedump") return unknown_action(question);
-  process_.dump();
-  return Json::object();
 }
 
 }  // namespace ashlar

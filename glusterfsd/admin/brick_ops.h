@@ -11,25 +11,8 @@
 namespace ashlar {
 
 /// Serves the RPC program "Gluster Brick operations" on a unix socket. Request and reply are JSON
-/// objects, stored as text under the dict keys "question" and "answer". The replies have the fields
-/// listed in docs/internals/cli-protocol.md.
-///
-/// | procedure       | question |
-/// |-----------------|----------|
-/// | terminate       | – ; the process exits, unless it serves another brick than the named one |
-/// | brick_status    | what: clients, client-list, mem, inode, fd, callpool |
-/// | xlator_info     | action profile: info, peek |
-/// | xlator_info     | action monitor: what; see brick_monitor.h |
-/// | xlator_info     | action top: what, list_count, block_size, block_count |
-/// | xlator_op       | action heal: op (self-heal daemons) |
-/// | xlator_op       | action rebalance: op status, stop (rebalance processes) |
-/// | node_bitrot     | action status, damage, scrub, accept: path |
-/// | brick_operation | action statedump |
-/// | brick_operation | action barrier: is_up; replies once it is in effect |
-/// | brick_operation | action clear-locks: path, kind, type, opts |
-/// | brick_operation | action quota: request; see quota_ops.h |
-/// | brick_operation | action snapshot: see protocol/snapshot.h |
-/// | brick_operation | action blame: counters, is_granular; the reply has `has_noted` |
+/// objects, stored as text under the dict keys "question" and "answer". docs/internals/cli-protocol.md
+/// lists the requests and their fields. An unknown request fails with EOPNOTSUPP.
 class BrickOps final : private Program {
  public:
   /// Callbacks into the process. `graph` returns the active graph or nullptr. `dump` writes a
@@ -50,7 +33,6 @@ class BrickOps final : private Program {
  private:
   void serve(IncomingCall& call) override;
   Result<nlohmann::json> answer(std::uint32_t procedure, const msg::BrickOpRequest& request);
-  Result<nlohmann::json> operate(Graph& graph, const nlohmann::json& question);
 
   const Process process_;
   RpcServer server_;

@@ -12,7 +12,7 @@
 
 namespace ashlar {
 
-Result<nlohmann::json> brick_qos_counters(Graph& graph) {
+Result<nlohmann::json> brick_qos_counters(Graph& graph, const nlohmann::json&) {
   TRY(const Dict counters, get_xattr(graph.top(), graph.inodes().root(), qos::counters.text));
   nlohmann::json rules = nlohmann::json::object();
   for (const auto& [subject, value] : counters) {

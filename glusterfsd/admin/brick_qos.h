@@ -8,6 +8,6 @@
 namespace ashlar {
 
 /// Returns {time_us, rules: {SUBJECT: {requests, bytes, delayed}}}.
-Result<nlohmann::json> brick_qos_counters(Graph& graph);
+Result<nlohmann::json> brick_qos_counters(Graph& graph, const nlohmann::json& question);
 
 }  // namespace ashlar

@@ -100,7 +100,7 @@ Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};
   if (what == "fd") return Json{{"fd_tables", fd_tables_json(graph)}};
   if (what == "callpool") return Json{{"calls", calls_json(graph)}};
-  return fail(Errno::inval, "brick", fmt::format("there is no status called {}", what));
+  return fail(Errno::opnotsupp, "brick", fmt::format("there is no status called {}", what));
 }
 
 }  // namespace ashlar

@@ -10,7 +10,7 @@ namespace ashlar {
 
 /// Returns the field that `volume status VOLUME WHAT` adds to this process's Node
 /// (docs/internals/cli-protocol.md).
-/// errors  inval: `what` is unknown
+/// errors  opnotsupp: `what` is unknown
 Result<nlohmann::json> brick_status(Graph& graph, const std::string& what);
 
 }  // namespace ashlar

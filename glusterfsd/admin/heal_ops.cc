@@ -93,8 +93,9 @@ Result<Json> for_each_brick(Graph& graph, Ask ask) {
   return Json{{"groups", std::move(all)}};
 }
 
-/// A set whose bricks do not answer is null.
-Result<Json> heal_progress(Graph& graph) {
+}  // namespace
+
+Result<Json> report_heal_progress(Graph& graph, const Json&) {
   TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   return Json{{"sets", parallel(groups, [&](Xlator* group) {
                  Json set;
@@ -106,10 +107,7 @@ Result<Json> heal_progress(Graph& graph) {
                })}};
 }
 
-}  // namespace
-
 Result<Json> answer_heal_question(Graph& graph, const Json& question) {
-  if (question.value("action", "") == "heal-progress") return heal_progress(graph);
   const auto op = static_cast<HealOp>(question.at("op").get<int>());
   switch (op) {
     case HealOp::index:

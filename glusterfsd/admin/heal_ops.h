@@ -13,4 +13,7 @@ namespace ashlar {
 /// errors  opnotsupp: the operation is unknown, or the graph is neither replicated nor dispersed
 Result<nlohmann::json> answer_heal_question(Graph& graph, const nlohmann::json& question);
 
+/// Returns {sets}, with the progress of each set, or null if its bricks do not answer. Suspends.
+Result<nlohmann::json> report_heal_progress(Graph& graph, const nlohmann::json& question);
+
 }  // namespace ashlar

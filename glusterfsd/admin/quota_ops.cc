@@ -99,15 +99,10 @@ Result<Json> answer_quota_question(Graph& graph, const Json& question) {
   if (question.at("request") == "lineages") return find_lineages(graph, question);
   for (const auto& xlator : graph.xlators()) {
     if (xlator->type() != "features/accounting") continue;
-    Call call;
     Ipc op{.op = quota_keys::control_ipc};
     for (const auto& field : question.items())
       op.xdata.set_text(DictKey(field.key()), field.value().get<std::string>());
-    TRY(const Ipc::Reply reply, xlator->fop(call, op));
-    Json answer = Json::object();
-    for (const auto& [key, value] : reply.xdata)
-      answer[std::string(key.text())] = reply.xdata.get_text(key.text()).value_or("");
-    return answer;
+    return ipc_as_json(*xlator, std::move(op));
   }
   return fail(Errno::opnotsupp, "brick", "the brick's volfile has no features/quota");
 }

@@ -36,16 +36,7 @@ Result<nlohmann::json> answer_snapshot_question(Graph& graph, const nlohmann::js
   Xlator* first = &brick_xlator(graph);
   for (const auto& xlator : graph.xlators())
     if (xlator->type() == "features/locks") first = xlator.get();
-  Call call;
-  TRY(const Ipc::Reply reply, first->fop(call, op));
-  nlohmann::json answer;
-  for (const KeyName key :
-       {fields::state, fields::error, fields::warning, fields::changes, fields::late_changes})
-    answer[std::string(key.text)] = reply.xdata.get_text(key).value_or("");
-  for (const KeyName key :
-       {fields::files, fields::bytes, fields::files_estimate, fields::changes_owed})
-    answer[std::string(key.text)] = reply.xdata.get_int(key).value_or(0);
-  return answer;
+  return ipc_as_json(*first, std::move(op));
 }
 
 }  // namespace ashlar

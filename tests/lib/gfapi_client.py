@@ -6,7 +6,7 @@ PROGRAM = """
 import ctypes, errno, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
-lib.glfs_new.restype = c_void_p
+lib.glfs_new.restype = lib.glfs_creat.restype = c_void_p
 def outcome(status):
     return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
 fs = c_void_p(lib.glfs_new(sys.argv[2].encode()))
@@ -23,6 +23,15 @@ for line in sys.stdin:
         if child == 0:
             os._exit(lib.glfs_mkdir(fs, words[0], 0o755) != 0)
         answer = "failed" if os.waitpid(child, 0)[1] else "ok"
+    elif verb == b"create":
+        fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
+        is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
+        answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
+    elif verb == b"rmdir":
+        answer = outcome(lib.glfs_rmdir(fs, words[0]))
+    elif verb == b"volfile-has":
+        lib.glfs_get_volfile(fs, buffer, c_size_t(len(buffer)))
+        answer = "yes" if words[0] in buffer.value else "no"
     elif verb == b"unlink":
         answer = outcome(lib.glfs_unlink(fs, words[0]))
     elif verb == b"getxattr":

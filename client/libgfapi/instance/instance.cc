@@ -151,11 +151,11 @@ Result<Void> Instance::write_statedump() {
 Result<std::unique_ptr<Session>> Instance::begin_session() {
   auto session = std::make_unique<Session>();
   const Result<Void> up = session->thread.run([&]() -> Result<Void> {
-    session->volume =
-        std::make_unique<Volume>(session->thread.lane(), arguments_, servers_, client_pid_);
-    session->volume->on_upcall([this, callbacks = &session->callbacks](const Event& event) {
+    const auto listener = [this, callbacks = &session->callbacks](const Event& event) {
       upcalls_->handle_event(event, *callbacks);
-    });
+    };
+    session->volume = std::make_unique<Volume>(session->thread.lane(), arguments_, servers_,
+                                               client_pid_, listener);
     return session->volume->bring_up();
   });
   if (up) return session;

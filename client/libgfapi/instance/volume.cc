@@ -1,4 +1,4 @@
-// Builds the graph of a libgfapi instance, switches it when the volfile changes, and shuts it down.
+// Starts the graph of a libgfapi instance, moves its files to a new graph, and shuts it down.
 #include "client/libgfapi/instance/volume.h"
 
 #include <dlfcn.h>
@@ -12,9 +12,6 @@
 namespace ashlar::gfapi {
 namespace {
 
-/// How long glfs_init waits for a brick that neither answers nor refuses the connection.
-constexpr Nanos bricks_wait = std::chrono::seconds(20);
-constexpr Nanos root_wait = std::chrono::seconds(10);
 /// How long glfs_fini waits for calls in flight, as in GlusterFS.
 constexpr Nanos fini_timeout = std::chrono::seconds(10);
 /// The number of unreferenced inodes that stay cached.
@@ -32,11 +29,14 @@ std::string xlator_path() {
 }  // namespace
 
 Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
-               std::optional<std::int32_t> client_pid)
+               std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener)
     : lane_(lane),
       arguments_(std::move(arguments)),
       loader_(xlator_path()),
       source_(lane, arguments_, std::move(servers)),
+      follower_(lane, arguments_, loader_, lru_max,
+                {.move_files = [this](Graph& next) { return switch_to(next); },
+                 .event = std::move(listener)}),
       client_pid_(client_pid.value_or(::getpid())),
       lock_owner_(LkOwner::from_number(lane.random() | 1)) {
   source_.try_each_server_once();
@@ -54,72 +54,20 @@ Result<Void> Volume::bring_up() {
     if (!is_answer) text.error().code = Errno::notconn;
     return std::unexpected(text.error());
   }
-  volfile_ = *std::move(text);
-  Result<GraphSpec> spec =
-      graph_spec(volfile_, arguments_.volfile_id, arguments_, source_.pinned_id());
-  if (!spec) return fail(Errno::inval, "gfapi", describe(spec.error()));
-  TRY(graph_, make_graph(*spec));
+  TRY_VOID(follower_.start(*std::move(text), source_.pinned_id()));
+  const Result<VolfileFollower::Bricks> bricks = follower_.wait_for_bricks();
+  if (!bricks) return fail(Errno::io, "gfapi", bricks.error().detail);
+  if (*bricks == VolfileFollower::Bricks::down)
+    return fail(Errno::io, "gfapi",
+                fmt::format("no brick of volume {} can be reached; is it started (gluster volume "
+                            "status)?",
+                            arguments_.volfile_id));
+  TRY_VOID(follower_.look_up_root(*follower_.graph()));
   use_ = std::make_unique<front::GraphUse>();
-  use_->graph = graph_.get();
-  source_.watch([this](const std::string& changed) { take_volfile(changed); });
+  use_->graph = follower_.graph();
+  follower_.follow(source_);
   log_.info("volume {} is usable", arguments_.volfile_id);
   return Void{};
-}
-
-/// Builds and starts a graph, and looks up its root. A graph that fails is stopped again.
-Result<std::unique_ptr<Graph>> Volume::make_graph(const GraphSpec& spec) {
-  TRY(std::unique_ptr<Graph> graph, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max));
-  graph->on_event([this, made = graph.get()](const Event& event) { handle_event(*made, event); });
-  bricks_ = Bricks::unknown;
-  TRY_VOID(graph->start());
-  Result<Void> usable = wait_for_bricks();
-  if (usable) usable = look_up_root(*graph);
-  if (usable) return graph;
-  graph->stop();
-  return std::unexpected(usable.error());
-}
-
-void Volume::handle_event(const Graph& graph, const Event& event) {
-  if (&graph == graph_.get()) {
-    if (listener_) listener_(event);
-    return;
-  }
-  if (std::holds_alternative<ChildUp>(event)) bricks_ = Bricks::up;
-  if (std::holds_alternative<ChildDown>(event) || std::holds_alternative<AuthFailed>(event))
-    bricks_ = Bricks::down;
-  bricks_changed_.notify_all();
-  if (const auto* refused = std::get_if<AuthFailed>(&event))
-    log_.error("the volume's servers refuse this client: {}", refused->reason);
-}
-
-Result<Void> Volume::wait_for_bricks() {
-  bricks_changed_.wait_until([this] { return bricks_ != Bricks::unknown; },
-                             lane_.now() + bricks_wait);
-  if (bricks_ != Bricks::down) return Void{};
-  return fail(Errno::io, "gfapi",
-              fmt::format("no brick of volume {} can be reached; is it started (gluster volume "
-                          "status)?",
-                          arguments_.volfile_id));
-}
-
-Result<Void> Volume::look_up_root(Graph& graph) {
-  Result<Lookup::Reply> seen = fail(Errno::timedout);
-  bool is_done = false;
-  Condition done;
-  Nursery nursery;
-  nursery.spawn([&] {
-    Call call;
-    Lookup look{.loc = Loc::of(graph.inodes().root())};
-    seen = graph.top().fop(call, look);
-    is_done = true;
-    done.notify_all();
-  });
-  done.wait_until([&] { return is_done; }, lane_.now() + root_wait);
-  nursery.close();
-  if (seen) return Void{};
-  return fail(Errno::io, "gfapi",
-              fmt::format("the root of volume {} cannot be read: {}", arguments_.volfile_id,
-                          describe(seen.error())));
 }
 
 Result<Gfid> Volume::id() {
@@ -140,42 +88,10 @@ front::GraphUse& Volume::join() {
 
 void Volume::set_option(XlatorOverride option) {
   arguments_.overrides.push_back(std::move(option));
-  if (!changing_.try_lock()) return;  // the graph being built will have it
-  if (const Result<Void> changed = use_volfile(volfile_); !changed)
-    log_.error("cannot apply the translator option: {}", describe(changed.error()));
-  changing_.unlock();
+  follower_.reapply();
 }
 
-/// Applies a new volfile. The bricks may be unreachable, for example while a restarted glusterd
-/// does not know their ports yet. The old graph then stays in use, and the switch is retried until
-/// it succeeds or glusterd sends a newer volfile.
-void Volume::take_volfile(const std::string& text) {
-  constexpr Nanos pause_first = std::chrono::milliseconds(100),
-                  pause_max = std::chrono::seconds(10);
-  newest_volfile_ = text;
-  changing_.lock();
-  for (Nanos pause = pause_first; newest_volfile_ == text; pause = std::min(pause * 2, pause_max)) {
-    const Result<Void> changed = use_volfile(text);
-    if (changed) {
-      volfile_ = text;
-      break;
-    }
-    log_.warning("cannot apply the new volfile, keeping the old one: {}",
-                 describe(changed.error()));
-    if (changed.error() != Errno::io || this_fiber::sleep_for(pause) == Wake::canceled) break;
-  }
-  changing_.unlock();
-}
-
-Result<Void> Volume::use_volfile(const std::string& text) {
-  TRY(const GraphSpec spec,
-      graph_spec(text, arguments_.volfile_id, arguments_, source_.pinned_id()));
-  TRY(const bool is_in_place, graph_->reconfigure(spec));
-  return is_in_place ? Void{} : switch_graph(spec);
-}
-
-Result<Void> Volume::switch_graph(const GraphSpec& spec) {
-  TRY(std::unique_ptr<Graph> next, make_graph(spec));
+Result<Void> Volume::switch_to(Graph& next) {
   Shield shield;  // a switch must not stop halfway
   is_switching_ = true;
   for (WaitingLock& waiting : waiting_locks) {
@@ -183,17 +99,14 @@ Result<Void> Volume::switch_graph(const GraphSpec& spec) {
     waiting.fiber->request_cancel();
   }
   use_->wait_unused(lane_.now() + front::switch_timeout);
-  graph_->catch_up();
-  move_files(*graph_, *next);
+  graph().catch_up();
+  move_files(graph(), next);
   const std::unique_ptr<front::GraphUse> old =
       std::exchange(use_, std::make_unique<front::GraphUse>());
-  use_->graph = next.get();
-  std::swap(graph_, next);
+  use_->graph = &next;
   is_switching_ = false;
   switched_.notify_all();
   old->wait_unused();
-  next->stop();
-  log_.info("switched to graph {}", graph_->id());
   return Void{};
 }
 
@@ -243,7 +156,7 @@ void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
 
 void Volume::opened(glfs_fd& file, Graph& graph) {
   files_.insert(&file);
-  if (&graph != graph_.get()) move_file(graph, *graph_, file);
+  if (&graph != use_->graph) move_file(graph, *use_->graph, file);
 }
 
 void Volume::adopt(const std::vector<glfs_fd*>& files) {
@@ -252,11 +165,11 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     const std::uint32_t type = file->fd->inode()->type();
     // The reference belongs to the parent's graph, so it is leaked instead of released.
     new (&file->fd) FdPtr();
-    const InodePtr inode = graph_->inodes().intern(gfid, type);
+    const InodePtr inode = graph().inodes().intern(gfid, type);
     Call call = caller_flags::for_housekeeping({.pid = client_pid_});
     Result<FdPtr> fd = file->flags & O_PATH
                            ? Fd::anonymous(inode, O_PATH)
-                           : front::open_by_gfid(*graph_, call, inode, file->flags, file->is_dir);
+                           : front::open_by_gfid(graph(), call, inode, file->flags, file->is_dir);
     if (!fd) {
       log_.error("cannot reopen <gfid:{}> after fork: {}", gfid.text(), describe(fd.error()));
       file->broken = fd.error().code;
@@ -289,7 +202,7 @@ void Volume::drop_locks(const Gfid& gfid, const LkOwner& owner) {
 // --- Shutdown -----------------------------------------------------------------------------------
 
 void Volume::catch_up() {
-  if (graph_) graph_->catch_up();
+  if (use_) graph().catch_up();
 }
 
 void Volume::end_calls() {
@@ -309,7 +222,7 @@ void Volume::release_locks() {
     if (!locks || !locks->has_owner(owner)) continue;
     Call call{.pid = client_pid_, .lk_owner = owner};
     Flush flush{.fd = file->fd};
-    if (const auto flushed = graph_->top().fop(call, flush); !flushed)
+    if (const auto flushed = graph().top().fop(call, flush); !flushed)
       log_.debug("cannot release the locks on <gfid:{}>: {}", file->fd->gfid().text(),
                  describe(flushed.error()));
     drop_locks(file->fd->gfid(), owner);
@@ -326,7 +239,7 @@ void Volume::take_down() {
     file->close();
   }
   files_.clear();
-  if (graph_) graph_->stop();
+  follower_.stop();
 }
 
 }  // namespace ashlar::gfapi

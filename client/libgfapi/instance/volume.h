@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/libgfapi/request/setid_files.h"
-#include "client/volfile_source.h"
+#include "client/volfile_follower.h"
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
@@ -39,8 +39,9 @@ struct WaitingLock {
 /// on it. It belongs to the lane, and requests (request/request.h) operate on it.
 class Volume {
  public:
+  /// listener  receives the events of the graph, such as upcalls
   Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
-         std::optional<std::int32_t> client_pid);
+         std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener);
   ~Volume();
   Volume(const Volume&) = delete;
   Volume& operator=(const Volume&) = delete;
@@ -72,18 +73,15 @@ class Volume {
   /// Sets an option in the current graph and in all later ones. Suspends.
   void set_option(XlatorOverride option);
 
-  /// Sets the function that receives the events of the current graph, such as upcalls.
-  void on_upcall(std::function<void(const Event&)> listener) { listener_ = std::move(listener); }
-
   RealLane& lane() const { return lane_; }
   /// Returns the current graph and counts one more request on it. Suspends during a graph switch.
   front::GraphUse& join();
   /// Registers the fiber of a request, so that end_calls() can cancel it.
   void began(Fiber& fiber) { request_fibers_.insert(&fiber); }
   void ended(Fiber& fiber) { request_fibers_.erase(&fiber); }
-  Graph& graph() const { return *graph_; }
+  Graph& graph() const { return *use_->graph; }
   const std::string& name() const { return arguments_.volfile_id; }
-  const std::string& volfile() const { return volfile_; }
+  const std::string& volfile() const { return follower_.volfile(); }
   /// The pid that the bricks see, and the lock owner of files that have none of their own.
   std::int32_t client_pid() const { return client_pid_; }
   const LkOwner& lock_owner() const { return lock_owner_; }
@@ -102,14 +100,7 @@ class Volume {
   std::list<WaitingLock> waiting_locks;
 
  private:
-  enum class Bricks : std::uint8_t { unknown, up, down };
-  Result<std::unique_ptr<Graph>> make_graph(const GraphSpec& spec);
-  void handle_event(const Graph& graph, const Event& event);
-  Result<Void> wait_for_bricks();
-  Result<Void> look_up_root(Graph& graph);
-  void take_volfile(const std::string& text);
-  Result<Void> use_volfile(const std::string& text);
-  Result<Void> switch_graph(const GraphSpec& spec);
+  Result<Void> switch_to(Graph& next);
   void release_locks();
   void move_files(Graph& from, Graph& next);
   void move_file(Graph& from, Graph& next, glfs_fd& file);
@@ -119,23 +110,16 @@ class Volume {
   const Log log_{"gfapi"};
   XlatorLoader loader_;
   VolfileSource source_;
-  std::string volfile_, newest_volfile_;
+  VolfileFollower follower_;
   Gfid id_;
-  std::unique_ptr<Graph> graph_;
   std::unique_ptr<front::GraphUse> use_;
-  std::uint32_t graphs_made_ = 0;
   bool is_switching_ = false;
   Condition switched_;
-  Mutex changing_;
-
-  Bricks bricks_ = Bricks::unknown;
-  Condition bricks_changed_;
   const std::int32_t client_pid_;
   const LkOwner lock_owner_;
   std::set<Fiber*> request_fibers_;
   std::set<glfs_fd*> files_;
   std::unordered_map<Gfid, front::LockRecords, GfidHash> locks_;
-  std::function<void(const Event&)> listener_;
 };
 
 }  // namespace ashlar::gfapi

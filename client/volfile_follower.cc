@@ -1,0 +1,170 @@
+// Builds graphs from volfiles, waits for their bricks, and switches between them.
+#include "client/volfile_follower.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/implicit_xlators.h"
+
+namespace ashlar {
+namespace {
+
+bool has_brick(const GraphSpec& spec, const XlatorSpec& wanted) {
+  const auto same = [&](const XlatorSpec& one, std::string_view option) {
+    const auto a = one.options.find(option), b = wanted.options.find(option);
+    return a != one.options.end() && b != wanted.options.end() && a->second == b->second;
+  };
+  return std::ranges::any_of(spec, [&](const XlatorSpec& one) {
+    return same(one, "remote-host") && same(one, "remote-subvolume");
+  });
+}
+
+/// Waits for newly added bricks, which may still be starting, so that applications do not see them
+/// as down. A brick that is not up within `wait_max` is treated like any offline brick. Suspends.
+void await_new_bricks(const GraphSpec& before, Graph& next) {
+  constexpr Nanos wait_max = std::chrono::seconds(10), pause = std::chrono::milliseconds(50);
+  const Nanos end = next.lane().now() + wait_max;
+  for (const XlatorSpec& one : next.spec()) {
+    if (one.type != "protocol/client" || has_brick(before, one)) continue;
+    while (next.lane().now() < end) {
+      Call call{.deadline = end};
+      Lookup lookup{.loc = Loc::of(next.inodes().root())};
+      const auto found = next.find(one.name)->fop(call, lookup);
+      if (found || found.error() != Errno::notconn) break;
+      if (this_fiber::sleep_for(pause) == Wake::canceled) return;
+    }
+  }
+}
+
+/// Logs the changed options. Both graphs have the same translators.
+void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after) {
+  for (std::size_t i = 0; i < after.size(); ++i) {
+    for (const auto& [key, value] : after[i].options) {
+      const auto old = before[i].options.find(key);
+      if (old == before[i].options.end() || old->second != value)
+        log.debug("{}: option {} is {} now", after[i].name, key, value);
+    }
+  }
+}
+
+}  // namespace
+
+Result<Void> VolfileFollower::start(std::string volfile, const Gfid& volume_id) {
+  volfile_ = std::move(volfile);
+  volume_id_ = volume_id;
+  const Result<GraphSpec> spec = spec_of(volfile_);
+  if (!spec) return fail(Errno::inval, spec.error().origin, spec.error().detail);
+  TRY_VOID(start_next(*spec));
+  graph_ = std::move(next_);
+  return Void{};
+}
+
+void VolfileFollower::stop() {
+  if (graph_) graph_->stop();
+}
+
+Result<GraphSpec> VolfileFollower::spec_of(const std::string& volfile) const {
+  const std::string& name =
+      arguments_.volfile_id.empty() ? arguments_.volfile : arguments_.volfile_id;
+  return graph_spec(volfile, name, arguments_, volume_id_);
+}
+
+Result<Void> VolfileFollower::start_next(const GraphSpec& spec) {
+  TRY(next_, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max_));
+  bricks_ = find_type(spec, "protocol/client") ? Bricks::unknown : Bricks::up;
+  next_->on_event([this, id = next_->id()](const Event& event) {
+    if (hooks_.event) hooks_.event(event);
+    if (id + 1 != graphs_made_) return;  // `bricks_` describes a newer graph
+    if (std::holds_alternative<ChildUp>(event)) bricks_ = Bricks::up;
+    if (std::holds_alternative<ChildDown>(event) && bricks_) bricks_ = Bricks::down;
+    if (const auto* refused = std::get_if<AuthFailed>(&event))
+      bricks_ = fail(Errno::acces, "glusterfs",
+                     "the volume's servers refuse this client: " + refused->reason);
+    bricks_changed_.notify_all();
+  });
+  return next_->start();
+}
+
+Result<VolfileFollower::Bricks> VolfileFollower::wait_for_bricks(Nanos wait) {
+  bricks_changed_.wait_until([this] { return !bricks_ || *bricks_ != Bricks::unknown; },
+                             lane_.now() + wait);
+  return bricks_;
+}
+
+Result<Void> VolfileFollower::look_up_root(Graph& graph) {
+  Call call{.deadline = lane_.now() + std::chrono::seconds(10)};
+  Lookup lookup{.loc = Loc::of(graph.inodes().root())};
+  const Result<Lookup::Reply> seen = graph.top().fop(call, lookup);
+  if (seen) return Void{};
+  return fail(Errno::io, "glusterfs",
+              fmt::format("the root of volume {} cannot be read: {}", arguments_.volfile_id,
+                          describe(seen.error())));
+}
+
+void VolfileFollower::reapply() {
+  is_reapply_due_ = !changing_.try_lock();
+  if (is_reapply_due_) return;
+  if (const Result<Void> applied = apply(volfile_); !applied)
+    log_.error("cannot apply the translator option: {}", describe(applied.error()));
+  changing_.unlock();
+}
+
+/// Bricks may be unreachable at this moment, for example while a restarted glusterd does not know
+/// their ports yet. The old graph then stays in use, and the switch is retried until it succeeds or
+/// a newer volfile arrives.
+void VolfileFollower::on_new_volfile(const std::string& volfile) {
+  constexpr Nanos pause_first = std::chrono::milliseconds(100),
+                  pause_max = std::chrono::seconds(10);
+  newest_volfile_ = volfile;
+  changing_.lock();
+  for (Nanos pause = pause_first; newest_volfile_ == volfile;
+       pause = std::min(pause * 2, pause_max)) {
+    const Result<Void> applied = apply(volfile);
+    if (applied) {
+      volfile_ = volfile;
+      break;
+    }
+    log_.error("the new volfile is not in force, the old one stays: {}", describe(applied.error()));
+    const Errno code = applied.error().code;
+    const bool may_pass = code == Errno::notconn || code == Errno::io || code == Errno::acces;
+    if (!may_pass || this_fiber::sleep_for(pause) == Wake::canceled) break;
+  }
+  changing_.unlock();
+  if (is_reapply_due_) reapply();
+}
+
+Result<Void> VolfileFollower::apply(const std::string& volfile) {
+  const GraphSpec before = graph_->spec();
+  TRY(const GraphSpec spec, spec_of(volfile));
+  TRY(const bool is_in_place, graph_->reconfigure(spec));
+  if (is_in_place) {
+    log_.info("the volfile's new options are in force");
+    log_changes(log_, before, spec);
+    if (hooks_.reconfigured) hooks_.reconfigured();
+    return Void{};
+  }
+  if (arguments_.is_brick()) {
+    log_.info("the volfile has another structure now; it comes into force with the next start");
+    return Void{};
+  }
+  TRY_VOID(start_next(spec));
+  Result<Void> moved = hooks_.move_files ? move_to(*next_) : Void{};
+  if (moved) std::swap(graph_, next_);
+  const Shield shield;  // the graph may still have to send acknowledged writes
+  next_->stop();
+  if (!moved) return moved;
+  if (!hooks_.move_files) retired_.push_back(std::move(next_));
+  next_.reset();
+  log_.info("switched to graph {}", graph_->id());
+  return Void{};
+}
+
+Result<Void> VolfileFollower::move_to(Graph& next) {
+  TRY_VOID(wait_for_bricks());
+  await_new_bricks(graph_->spec(), next);
+  TRY_VOID(look_up_root(next));
+  return hooks_.move_files(next);
+}
+
+}  // namespace ashlar
