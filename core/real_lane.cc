@@ -12,6 +12,7 @@
 #include <algorithm>
 
 #include "core/check.h"
+#include "core/exit_cause.h"
 #include "core/processor_wait.h"
 
 namespace ashlar {
@@ -97,6 +98,7 @@ std::uint64_t RealLane::random() {
 // --- Running ------------------------------------------------------------------------------------
 
 void RealLane::run() {
+  const exit_cause::SignalStack signal_stack;
   check(current_slot() == nullptr, "a thread runs one lane");
   Runner runner{.thread = ::gettid()};
   {
@@ -289,6 +291,7 @@ void RealLane::run_offloaded(Priority priority, Task& work) {
 }
 
 void RealLane::serve_pool() {
+  const exit_cause::SignalStack signal_stack;
   std::unique_lock lock(pool_mutex_);
   for (;;) {
     auto queue = std::ranges::find_if(jobs_, [](const auto& q) { return !q.empty(); });
@@ -330,6 +333,7 @@ void RealLane::add_standby_locked() {
 }
 
 void RealLane::stand_by() {
+  const exit_cause::SignalStack signal_stack;
   std::unique_lock lock(standby_mutex_);
   while (!standby_stop_) {
     if (has_watcher_) {

@@ -105,26 +105,29 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
             pool_.serve(std::move(transport), std::move(ticket));
           }) {}
 
+// In the order in which they close: a component comes before those that it starts processes with.
+std::vector<Component*> Glusterd::components() {
+  return {&snapshots_, &snapshots_.processes, &quorum_, &recycle_daemons_, &snapshot_daemons_,
+          &self_heal_, &rebalances_,          &georep_, &quotas_,          &bricks_};
+}
+
+void Glusterd::wake_components() {
+  for (Component* component : components()) component->wake();
+}
+
 Result<Void> Glusterd::run(const std::function<void()>& ready) {
   const Result<Void> up = bring_up();
   if (up) {
     ready();
     if (!settings_.upgrades_only) {
       nursery_.spawn([this] {
-        bricks_.reconcile();
-        nursery_.spawn([this] { rebalances_.supervise(); });
-        nursery_.spawn([this] { snapshots_.supervise(); });
-        nursery_.spawn([this] { georep_.supervise(); });
-        nursery_.spawn([this] { bricks_.supervise(); });
-        nursery_.spawn([this] { recycle_daemons_.supervise(); });
-        nursery_.spawn([this] { snapshot_daemons_.supervise(); });
-        nursery_.spawn([this] { quorum_.supervise(); });
-        nursery_.spawn([this] { quotas_.supervise(); });
+        bricks_.bring_up();
+        for (Component* component : components())
+          nursery_.spawn([component] { component->supervise(); });
         if (!is_ending_)
           spares_.start(services_, [this](const cli_protocol::Request& request) {
             return cli_.answer(request, false);
           });
-        self_heal_.supervise();
       });
       nursery_.spawn([this] {
         pool_.run(
@@ -146,18 +149,10 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   reports_.close();
   monitor_.close();
   orphan_rollback_.close();
-  snapshots_.close();
-  bricks_.close();
-  quorum_.close();
-  recycle_daemons_.close();
-  snapshot_daemons_.close();
-  self_heal_.close();
-  rebalances_.close();
-  georep_.close();
-  quotas_.close();
+  for (Component* component : components()) component->close();
   nursery_.close();
   hooks_.stop();
-  bricks_.disconnect();
+  bricks_.close();  // a fiber of the nursery may have connected to a brick again
   return up;
 }
 
@@ -176,22 +171,12 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     webhooks_.follow_settings();
-    self_heal_.wake();
-    snapshot_daemons_.wake();
-    snapshots_.wake();
-    recycle_daemons_.wake();
-    georep_.wake();
-    quorum_.wake();
-    quotas_.wake();
+    wake_components();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
   monitor_.watch_recycle(recycle_daemons_);
-  pool_.on_peer_change([this] {
-    recycle_daemons_.wake();
-    quorum_.wake();
-    quotas_.wake();
-  });
+  pool_.on_peer_change([this] { wake_components(); });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
   events_.on_post([this](const NodeEvent& event) { webhooks_.deliver(event); });
   monitor_.add_metrics([this](MetricsText& out) {

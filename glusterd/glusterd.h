@@ -1,6 +1,8 @@
 // Glusterd: owns all components of the management daemon and runs them from startup to shutdown.
 #pragma once
 
+#include <vector>
+
 #include "core/real_lane.h"
 #include "glusterd/commands/spares/spares.h"
 #include "glusterd/events/event_log.h"
@@ -36,6 +38,8 @@ class Glusterd {
   Result<Void> run(const std::function<void()>& ready);
 
  private:
+  std::vector<Component*> components();
+  void wake_components();
   Result<Void> bring_up();
   Result<Void> listen();
   void forward_hooks();
@@ -65,8 +69,8 @@ class Glusterd {
   GeorepSupervisor georep_;
   Quotas quotas_;
   Spares spares_;
-  VolumeDaemons recycle_daemons_{lane_, settings_, cluster_, recycle_daemon(settings_, bricks_)};
-  VolumeDaemons snapshot_daemons_{lane_, settings_, cluster_, snapshot_daemon(settings_, portmap_)};
+  VolumeDaemons recycle_daemons_{lane_, cluster_, recycle_daemon(settings_, bricks_)};
+  VolumeDaemons snapshot_daemons_{lane_, cluster_, snapshot_daemon(settings_, portmap_)};
   Monitor monitor_;
   Health health_{services_};
   Dashboard dashboard_{settings_,

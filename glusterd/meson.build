@@ -75,6 +75,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'quota/soft_limit_alerts.cc',
   'commands/checks/taken_names.cc', 'quota/successors.cc',
   'events/process_events.cc', 'snapshots/capture_events.cc',
+  'services/process_supervisor.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -14,6 +14,7 @@
 #include "client/arguments.h"
 #include "client/places.h"
 #include "core/daemon.h"
+#include "core/exit_cause.h"
 #include "core/io_slabs.h"
 #include "core/log_writer.h"
 #include "glusterfsd/command_line.h"
@@ -101,6 +102,7 @@ int run(int argc, char** argv) {
   }
   // The process does not fork after this point.
   if (!arguments->is_brick()) io_slabs::share();
+  if (arguments->is_brick() && pid_file >= 0) exit_cause::enable(arguments->pid_file);
   if (arguments->is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.
   ::umask(0);

@@ -10,6 +10,7 @@
 #include "client/implicit_xlators.h"
 #include "client/places.h"
 #include "core/check.h"
+#include "core/exit_cause.h"
 #include "glusterfsd/statedump_directory.h"
 #include "rpc/rdma/module.h"
 #include "xlators/mount/front/statedump.h"
@@ -167,6 +168,7 @@ void Service::dump() {
 
 void Service::end(const char* why) {
   if (ending_) return;
+  exit_cause::record(nullptr);
   log_.info("ending: {}", why);
   ending_ = true;
   ended_.notify_all();

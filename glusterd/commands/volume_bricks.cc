@@ -253,6 +253,8 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
   command.target = brick;
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, volume, command.source));
+  // A brick that has crashed must not be restarted on the new disk before it is marked for heal.
+  services.bricks.stop(volume, {brick});
   TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
   return replaced_with(services, force ? "reset-brick commit force" : "reset-brick commit", old,
                        command.target);

@@ -88,7 +88,7 @@ Outcome<Json> clear_locks(Services& services, const Fields& fields) {
 Outcome<Void> rotate_log(Services& services, const Volume& volume, const Brick& brick) {
   BrickProcess* process = services.bricks.find(volume.name, brick);
   if (process == nullptr) return Void{};  // never started, so it has no log
-  const std::string log = process->names().log_file;
+  const std::string log = process->service().log_file;
   const std::string rotated = fmt::format("{}.{}", log, services.lane.wall_time().sec);
   const Errno error = offload(
       [&] { return std::rename(log.c_str(), rotated.c_str()) == 0 ? Errno::ok : last_errno(); });

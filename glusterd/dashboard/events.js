@@ -28,6 +28,8 @@ const SENTENCES = {
   BRICK_CONNECTED: 'Brick {peer}:{brick} of volume {volume} came online',
   BRICK_DISCONNECTED: 'Brick {peer}:{brick} of volume {volume} went offline',
   BRICK_START_FAILED: 'Brick {peer}:{brick} of volume {volume} could not start',
+  BRICK_CRASHED: 'Brick {peer}:{brick} of volume {volume} crashed with {signal}',
+  BRICK_KEEPS_CRASHING: 'Brick {peer}:{brick} of volume {volume} has crashed {crashes} times in ten minutes',
   BRICK_REPLACE: 'Brick {destination-brick} replaced {source-brick} in volume {volume}',
   BRICK_RESET_START: 'Brick {source-brick} of volume {volume} was stopped for a reset',
   BRICK_RESET_COMMIT: 'Brick {source-brick} of volume {volume} was reset',

@@ -44,7 +44,7 @@ void report_down(Services& services, const Volume& volume, const Brick& brick, b
                     name, volume.name),
         "Bring the other nodes back; see 'gluster peer status'");
   }
-  const BrickNames names(services.settings, volume, brick);
+  const ServiceNames names = names_of_brick(services.settings, volume, brick);
   const std::string reason = offload([&] { return last_error_in(names.log_file); });
   findings.problem("bricks",
                    fmt::format("brick {} of volume {} does not run{}{}", name, volume.name,
@@ -134,6 +134,9 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
     const auto volume = std::ranges::find(volumes, one.volume, &Volume::name);
     const Brick* brick = volume == volumes.end() ? nullptr : find_brick(*volume, one.name);
     if (brick == nullptr) continue;  // removed meanwhile
+    if (one.restarts.keeps_crashing())
+      findings.problem("bricks", fmt::format("brick {} {}", one.name, one.restarts.crash_text()),
+                       RestartFacts::crash_remedy(brick->host));
     if (!one.is_responsive) {
       findings.problem("bricks", fmt::format("brick {} runs but does not respond", one.name),
                        fmt::format("If its process is stopped or stuck, kill it and run 'gluster "

@@ -42,12 +42,18 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
                      fmt::format("brick {} cannot {} snapshot {}: {}", brick_name(brick),
                                  restores ? "restore" : "delete", snapshot.name, failure),
                      "glusterd retries. If the disk is lost, replace the brick");
-  } else if (const std::string failure =
-                 services.snapshots.processes.status(snapshot, brick).failure;
-             !failure.empty()) {
+    return;
+  }
+  const RestartFacts restarts = services.snapshots.processes.status(snapshot, brick).restarts;
+  if (restarts.keeps_crashing()) {
+    findings.warning("snapshots",
+                     fmt::format("the brick of snapshot {} on {} {}", snapshot.name,
+                                 brick_name(brick), restarts.crash_text()),
+                     RestartFacts::crash_remedy(brick.host));
+  } else if (!restarts.failure.empty()) {
     findings.warning("snapshots",
                      fmt::format("brick {} does not serve snapshot {}: {}", brick_name(brick),
-                                 snapshot.name, failure),
+                                 snapshot.name, restarts.failure),
                      "A brick that was replaced lacks the older snapshots. Delete them when you no "
                      "longer need them");
   }

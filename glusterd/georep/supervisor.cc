@@ -1,10 +1,9 @@
-// Starts, adopts, restarts and stops the processes of geo-replication.
+// The volfiles and command lines of the processes of geo-replication, and their status.
 #include "glusterd/georep/supervisor.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "core/options.h"
@@ -31,16 +30,22 @@ bool GeorepSupervisor::runs_workers_of(const Volume& volume) const {
   return false;
 }
 
-std::map<std::string, GeorepSupervisor::Wanted> GeorepSupervisor::wanted() const {
-  std::map<std::string, Wanted> all;
+ProcessSpecs GeorepSupervisor::wanted() {
+  ProcessSpecs all;
+  const auto add = [&](const std::string& key, const std::string& volfile,
+                       const std::string& volume, const std::string& secondary) {
+    all[key] = spec_of(key, volfile);
+    roles_[key].volume = volume;
+    roles_[key].secondary = secondary;
+  };
   for (const auto& [name, record] : cluster_.state().volumes) {
     const Georep& georep = record.georep;
     if (record.volume.status != VolumeStatus::started || georep == Georep()) continue;
     const Volume volume = with_effective_options(record.volume);
     if (georep.is_secondary() &&
         std::ranges::count(volume.bricks, cluster_.state().node, &Brick::node) > 0)
-      all[name + ".receiver"] = {print_volfile(georep_receiver_volfile(volume, georep.acceptance)),
-                                 name};
+      add(name + ".receiver", print_volfile(georep_receiver_volfile(volume, georep.acceptance)),
+          name, "");
     for (const GeorepSession& session : georep.sessions) {
       if (session.state != "Started" || !runs_workers_of(volume)) continue;
       const auto generation = georep.generations.find(session.secondary.volume);
@@ -53,8 +58,8 @@ std::map<std::string, GeorepSupervisor::Wanted> GeorepSupervisor::wanted() const
           session.checkpoint_s);
       add_georep_links(volfile, secondary_hosts(session));
       text += print_volfile(volfile);
-      all[fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume)] =
-          {std::move(text), name, session.url()};
+      add(fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume),
+          text, name, session.url());
     }
   }
   return all;
@@ -64,40 +69,43 @@ std::string GeorepSupervisor::path_of(const std::string& name, const char* endin
   return fmt::format("{}/georep/{}{}", settings_.run_directory, name, ending);
 }
 
-GeorepSupervisor::Running& GeorepSupervisor::running(const std::string& name) {
-  Running& one = running_[name];
-  if (one.process) return one;
+ProcessSpec GeorepSupervisor::spec_of(const std::string& name, const std::string& volfile) {
   const std::string pid_file = path_of(name, ".pid");
-  one.process = std::make_unique<ServiceProcess>(
-      lane_,
-      ServiceNames{.label = "the geo-replication process " + name,
-                   .name = "georep",
-                   .pid_file = pid_file,
-                   .socket = service_socket(settings_.run_directory, pid_file),
-                   .log_file = fmt::format("{}/georep-{}.log", settings_.log_directory, name),
-                   .identity = {{"-f", path_of(name, ".vol")}}});
-  one.wanted.volfile = offload([&] { return read_file(path_of(name, ".vol")).value_or(""); });
-  return one;
+  return {.names = {.label = "the geo-replication process " + name,
+                    .name = "georep",
+                    .pid_file = pid_file,
+                    .socket = service_socket(settings_.run_directory, pid_file),
+                    .log_file = fmt::format("{}/georep-{}.log", settings_.log_directory, name),
+                    .identity = {{"-f", path_of(name, ".vol")}}},
+          .revision = volfile,
+          .launch = [this, name, volfile](ServiceProcess& process) {
+            return or_refuse(launch(process, name, volfile));
+          }};
 }
 
-void GeorepSupervisor::stop(const std::string& name) {
-  Running& one = running(name);
-  portmap_.connection_lost(&one);
-  one.process->stop();
-  one.status = {};
-  one.next_start = {};
-  if (const auto removed = offload([&] { return DiskOps().remove_file(path_of(name, ".vol")); });
-      !removed)
-    log_.warning("{}", describe(removed.error()));
+ProcessSpecs GeorepSupervisor::leftovers() {
+  ProcessSpecs all;
+  const auto files = offload([&] { return list_directory(settings_.run_directory + "/georep"); });
+  for (const std::string& file : files.value_or(std::vector<std::string>())) {
+    if (!file.ends_with(".vol")) continue;
+    const std::string name = file.substr(0, file.size() - 4);
+    all[name] =
+        spec_of(name, offload([&] { return read_file(path_of(name, ".vol")).value_or(""); }));
+    roles_.try_emplace(name);
+  }
+  return all;
 }
 
-Result<Void> GeorepSupervisor::start(const std::string& name, Running& one) {
-  const ServiceNames& service = one.process->service();
-  const std::string& text = one.wanted.volfile;
+Result<Void> GeorepSupervisor::launch(ServiceProcess& process, const std::string& name,
+                                      const std::string& volfile) {
+  const ServiceNames& service = process.service();
+  Role& role = roles_.at(name);
+  portmap_.connection_lost(&role);
+  role.status = {};
   const auto outcome = offload([&]() -> Result<Void> {
     DiskOps disk;
     TRY_VOID(disk.make_directory(settings_.run_directory + "/georep", 0700));
-    return disk.write_unsynced(path_of(name, ".vol"), text, 0600);
+    return disk.write_unsynced(path_of(name, ".vol"), volfile, 0600);
   });
   TRY_VOID(outcome);
   std::vector<std::string> words = {settings_.client_program,
@@ -111,7 +119,7 @@ Result<Void> GeorepSupervisor::start(const std::string& name, Running& one) {
                                     service.socket,
                                     "--process-name",
                                     "georep"};
-  if (one.wanted.secondary.empty()) {
+  if (role.secondary.empty()) {
     const std::optional<std::uint16_t> port =
         offload_brief([&, taken = portmap_.ports(), first = lane_.random()] {
           return free_port(settings_.base_port, settings_.max_port, first % 65536, taken);
@@ -121,98 +129,71 @@ Result<Void> GeorepSupervisor::start(const std::string& name, Running& one) {
     words.insert(words.end(), {"--xlator-option", fmt::format("{}{}", port_option, *port)});
   } else {
     words.push_back("--log-level=" +
-                    text.substr(0, text.find('\n')).substr(log_level_comment.size()));
+                    volfile.substr(0, volfile.find('\n')).substr(log_level_comment.size()));
   }
-  log_.info("starting {}", service.label);
-  return one.process->run(words);
+  return process.run(words);
 }
 
-void GeorepSupervisor::keep_running(const std::string& name, const Wanted& wanted) {
-  Running& one = running(name);
-  if (one.wanted.volfile != wanted.volfile) stop(name);
-  one.wanted = wanted;
-  if (!one.process->is_online()) {
-    portmap_.connection_lost(&one);
-    one.status = {};
-    if (lane_.now() < one.next_start) return;
-    const Result<Void> started = one.process->adopt() ? Void{} : start(name, one);
-    one.next_start = lane_.now() + std::chrono::seconds(started ? 1 : 10);
-    one.problem = started ? "" : describe(started.error());
-    if (!started) return log_.error("{}", one.problem);
-  }
-  if (!wanted.secondary.empty()) {
+void GeorepSupervisor::poll(ServiceProcess& process, Role& role) {
+  if (!process.is_online()) {
+    portmap_.connection_lost(&role);
+    role.status = {};
+  } else if (!role.secondary.empty()) {
     // The request also renews the worker's lease.
-    one.status = one.process->ask(msg::xlator_op, {{"action", "georep"}}, std::chrono::seconds(3))
-                     .value_or(nlohmann::json{{"state", "Faulty"},
-                                              {"fault", "the worker does not respond"}});
-  } else if (const std::string key = georep_receiver_name(wanted.volume); !portmap_.port_of(key)) {
-    const pid_t pid = offload_brief([&] { return one.process->find_pid().value_or(0); });
+    role.status = process.ask(msg::xlator_op, {{"action", "georep"}}, std::chrono::seconds(3))
+                      .value_or(nlohmann::json{{"state", "Faulty"},
+                                               {"fault", "the worker does not respond"}});
+  } else if (const std::string key = georep_receiver_name(role.volume); !portmap_.port_of(key)) {
+    const pid_t pid = offload_brief([&] { return process.find_pid().value_or(0); });
     const std::string option =
         argument_after(offload_brief([&] { return process_arguments(pid); }), "--xlator-option");
     if (const auto port = option_text::parse_int(option.substr(option.find('=') + 1)))
-      portmap_.sign_in(&one, key, static_cast<std::uint16_t>(*port), pid);
+      portmap_.sign_in(&role, key, static_cast<std::uint16_t>(*port), pid);
   }
 }
 
-void GeorepSupervisor::reconcile() {
-  const std::lock_guard lock(changing_);
-  if (is_closing_) return;
-  if (std::exchange(is_first_pass_, false)) {
-    const auto files = offload([&] { return list_directory(settings_.run_directory + "/georep"); });
-    for (const std::string& file : files.value_or(std::vector<std::string>()))
-      if (file.ends_with(".vol")) running(file.substr(0, file.size() - 4));
-  }
-  const std::map<std::string, Wanted> all = wanted();
-  for (auto one = running_.begin(); one != running_.end();) {
-    const bool is_wanted = all.contains(one->first);
-    if (!is_wanted) stop(one->first);
-    one = is_wanted ? std::next(one) : running_.erase(one);
-  }
-  parallel(all, [this](const auto& entry) {
-    keep_running(entry.first, entry.second);
+Nanos GeorepSupervisor::after_pass() {
+  parallel(roles_, [this](auto& one) {
+    auto& [name, role] = one;
+    if (const auto process = find(name)) {
+      poll(*process, role);
+      return Void{};
+    }
+    portmap_.connection_lost(&role);
+    const std::string volfile = path_of(name, ".vol");
+    if (const auto removed = offload([&] { return DiskOps().remove_file(volfile); }); !removed)
+      log_.warning("{}", describe(removed.error()));
     return Void{};
   });
+  std::erase_if(roles_, [this](const auto& one) { return !entries_.contains(one.first); });
+  // Nothing announces that the pool has elected a leader, so a node with sessions polls.
+  const bool is_idle = std::ranges::all_of(cluster_.state().volumes, [](const auto& entry) {
+    return entry.second.georep.sessions.empty() && !entry.second.georep.is_secondary();
+  });
+  return is_idle ? never : lane_.now() + std::chrono::seconds(1);
 }
 
 void GeorepSupervisor::supervise() {
   while (!is_closing_) {
-    is_woken_ = false;
-    reconcile();
+    const Nanos next_pass = reconcile();
     for (const nlohmann::json& worker : workers())
       if (const std::string hosts = text_in(worker, "secondary_hosts"); !hosts.empty())
         store_secondary_hosts(cluster_, text_in(worker, "volume"), text_in(worker, "secondary"),
                               hosts);
-    // Nothing announces that the pool has elected a leader, so a node with sessions polls.
-    const bool is_idle = std::ranges::all_of(cluster_.state().volumes, [](const auto& entry) {
-      return entry.second.georep.sessions.empty() && !entry.second.georep.is_secondary();
-    });
-    woken_.wait_until([this] { return is_woken_ || is_closing_; },
-                      is_idle ? never : lane_.now() + std::chrono::seconds(1));
+    await_wake(next_pass);
   }
-}
-
-void GeorepSupervisor::wake() {
-  is_woken_ = true;
-  woken_.notify_all();
-}
-
-void GeorepSupervisor::close() {
-  is_closing_ = true;
-  woken_.notify_all();
-  const std::lock_guard lock(changing_);
-  for (auto& [name, one] : running_) one.process->disconnect();
 }
 
 std::vector<nlohmann::json> GeorepSupervisor::workers() const {
   std::vector<nlohmann::json> all;
-  for (const auto& [name, one] : running_) {
-    if (one.wanted.secondary.empty()) continue;
-    nlohmann::json status = one.status;
+  for (const auto& [name, role] : roles_) {
+    if (role.secondary.empty()) continue;
+    const std::string failure = restart_facts(name).failure;
+    nlohmann::json status = role.status;
     if (!status.is_object())
-      status = {{"state", one.problem.empty() ? "Initializing..." : "Faulty"},
-                {"fault", one.problem}};
-    status["volume"] = one.wanted.volume;
-    status["secondary"] = one.wanted.secondary;
+      status = {{"state", failure.empty() ? "Initializing..." : "Faulty"}, {"fault", failure}};
+    status["volume"] = role.volume;
+    status["secondary"] = role.secondary;
     status["node_uuid"] = cluster_.state().node.text();
     all.push_back(std::move(status));
   }
@@ -220,9 +201,10 @@ std::vector<nlohmann::json> GeorepSupervisor::workers() const {
 }
 
 std::string GeorepSupervisor::receiver_problem(const std::string& volume) const {
-  const auto one = running_.find(volume + ".receiver");
-  if (one == running_.end() || one->second.process->is_online()) return "";
-  return one->second.problem.empty() ? "it has just ended" : one->second.problem;
+  const std::shared_ptr<ServiceProcess> receiver = find(volume + ".receiver");
+  if (receiver == nullptr || receiver->is_online()) return "";
+  const std::string failure = restart_facts(volume + ".receiver").failure;
+  return failure.empty() ? "it has just ended" : failure;
 }
 
 }  // namespace ashlar::glusterd

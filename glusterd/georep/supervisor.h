@@ -2,38 +2,37 @@
 //
 // A receiver runs on every node that has a brick of a secondary. The worker of a session runs on
 // the node of the primary's first reachable brick, while that node has the pool's majority. A
-// process is restarted when its volfile changes.
+// process is restarted when its volfile changes. A worker pauses while glusterd is down.
 #pragma once
 
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/portmap.h"
-#include "glusterd/services/service_process.h"
+#include "glusterd/services/process_supervisor.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 
-class GeorepSupervisor {
+/// The key of a process is the base name of its files. Each pass also asks the workers for their
+/// status.
+class GeorepSupervisor : public ProcessSupervisor {
  public:
   /// The arguments must outlive this object.
   GeorepSupervisor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool,
                    Portmap& portmap)
-      : lane_(lane), settings_(settings), cluster_(cluster), pool_(pool), portmap_(portmap) {}
+      : ProcessSupervisor(lane),
+        settings_(settings),
+        cluster_(cluster),
+        pool_(pool),
+        portmap_(portmap) {}
 
-  /// Calls reconcile() every second while there are processes, until close(). Suspends.
-  void supervise();
-  /// Starts and stops processes, and asks the workers for their status. Suspends.
-  void reconcile();
-  /// The configuration or the peers may have changed. Does not suspend.
-  void wake();
-  /// The processes keep running, but a worker pauses until glusterd is back. Suspends.
-  void close();
+  /// Also stores the hosts that the workers have learned from their secondaries.
+  void supervise() override;
 
   /// The last status of each worker of this node, with the fields "volume" and "secondary".
   std::vector<nlohmann::json> workers() const;
@@ -41,35 +40,25 @@ class GeorepSupervisor {
   std::string receiver_problem(const std::string& volume) const;
 
  private:
-  struct Wanted {
-    std::string volfile, volume;
-    std::string secondary = {};  ///< Empty for a receiver.
-  };
-  struct Running {
-    std::unique_ptr<ServiceProcess> process;
-    Wanted wanted;
-    Nanos next_start{};
-    std::string problem;
+  struct Role {
+    std::string volume;
+    std::string secondary;  ///< Empty for a receiver.
     nlohmann::json status;
   };
-  std::map<std::string, Wanted> wanted() const;
+  ProcessSpecs wanted() override;
+  ProcessSpecs leftovers() override;
+  Nanos after_pass() override;
   bool runs_workers_of(const Volume& volume) const;
   std::string path_of(const std::string& name, const char* ending) const;
-  Running& running(const std::string& name);
-  void stop(const std::string& name);
-  Result<Void> start(const std::string& name, Running& one);
-  void keep_running(const std::string& name, const Wanted& wanted);
+  ProcessSpec spec_of(const std::string& name, const std::string& volfile);
+  Result<Void> launch(ServiceProcess& process, const std::string& name, const std::string& volfile);
+  void poll(ServiceProcess& process, Role& role);
 
-  Lane& lane_;
   const Settings& settings_;
   Cluster& cluster_;
   Pool& pool_;
   Portmap& portmap_;
-  const Log log_{"management"};
-  Mutex changing_;
-  std::map<std::string, Running> running_;  // by the base name of the process's files
-  bool is_first_pass_ = true, is_woken_ = false, is_closing_ = false;
-  Condition woken_;
+  std::map<std::string, Role> roles_;  // of the processes that have a volfile, by key
 };
 
 }  // namespace ashlar::glusterd

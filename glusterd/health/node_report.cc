@@ -23,9 +23,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Finding, topic, state, text, rem
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(EventReport, time, name, fields)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Load, requests, bytes, seconds)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickLoad, kinds, clients)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestartFacts, crashes, signal, has_crashed,
+                                                is_restarting, failure)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
-                                                load)
+                                                load, restarts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
@@ -56,7 +58,8 @@ NodeReport report_of(const NodeFacts& facts) {
                                                        .free_bytes = disk.space.bytes_free,
                                                        .unusable_bytes = disk.space.bytes_unusable,
                                                        .is_out_of_inodes = brick.is_out_of_inodes,
-                                                       .heal_pending = disk.heals_pending};
+                                                       .heal_pending = disk.heals_pending,
+                                                       .restarts = brick.restarts};
   }
   for (const HealFacts& heal : facts.heals)
     for (const std::optional<HealProgress>& set : heal.sets)

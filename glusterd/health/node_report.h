@@ -25,6 +25,7 @@ struct BrickReport {
   bool is_out_of_inodes = false;
   std::uint64_t heal_pending = 0;  // entries in the heal index
   BrickLoad load;
+  RestartFacts restarts;
 };
 
 struct TaskReport {

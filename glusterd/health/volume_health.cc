@@ -78,7 +78,7 @@ class VolumeJudge {
 
  private:
   Json judge_set(std::span<const Brick> set, std::size_t number);
-  void judge_brick(const Brick& brick, const std::string& state);
+  void judge_brick(const Brick& brick, const std::string& state, const RestartFacts& restarts);
   void judge_space(std::span<const Brick> set, std::size_t number);
   void judge_heals();
   Json judge_task();
@@ -102,16 +102,28 @@ class VolumeJudge {
 };
 
 // A brick in the state "unknown" has no problem of its own, because its node has one.
-void VolumeJudge::judge_brick(const Brick& brick, const std::string& state) {
+void VolumeJudge::judge_brick(const Brick& brick, const std::string& state,
+                              const RestartFacts& restarts) {
   const std::string name = fmt::format("brick {} of volume {}", brick_name(brick), volume_.name);
   const auto report = [&](std::string text, std::string remedy) {
     add(Severity::degraded, "bricks", std::move(text), std::move(remedy), host_of(brick));
   };
   const std::string start = fmt::format("'gluster volume start {} force'", volume_.name);
-  if (state == "offline")
-    report(name + " does not run",
-           fmt::format("{} starts it again. 'gluster doctor' on {} shows its last error", start,
-                       brick.host));
+  const std::string absent =
+      name + " does not run" +
+      (restarts.has_crashed ? " because it crashed with " + restarts.signal : "");
+  if (restarts.keeps_crashing())
+    add(Severity::degraded, "bricks",
+        fmt::format("{} keeps crashing: it {}", name, restarts.crash_text()),
+        RestartFacts::crash_remedy(brick.host), host_of(brick));
+  if (state == "offline" && restarts.is_restarting)
+    report(absent, restarts.failure.empty()
+                       ? "glusterd is about to start it again"
+                       : "glusterd keeps trying to start it. Remove the cause of the failure: " +
+                             restarts.failure);
+  else if (state == "offline")
+    report(absent, fmt::format("{} starts it again. 'gluster doctor' on {} shows its last error",
+                               start, brick.host));
   if (state == "held")
     report(name + " waits for server quorum",
            "Bring the other nodes back; see 'gluster peer status'");
@@ -182,7 +194,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
     const VolumeReport* there = host == nullptr ? nullptr : find_volume_report(*host, volume_);
     if (there != nullptr && !there->is_inspected)
       uninspected = std::max(uninspected, report.heal_pending);
-    judge_brick(brick, report.state);
+    judge_brick(brick, report.state, report.restarts);
     has_unknown = has_unknown || report.state == "unknown";
     is_online.push_back(report.state == "online");
     bricks.push_back({{"name", brick_name(brick)},

@@ -187,7 +187,8 @@ void Monitor::collect_volumes(NodeFacts& facts) {
                               .name = brick_name(brick),
                               .path = brick.path,
                               .is_up = process != nullptr && process->is_online(),
-                              .is_held = !quorum_.allows(volume)});
+                              .is_held = !quorum_.allows(volume),
+                              .restarts = bricks_.restart_facts(volume, brick)});
     }
     if (is_self_heal_compatible(volume))
       one.is_self_heal_up = self_heal_.facts_of(volume.name).is_online;

@@ -15,6 +15,7 @@
 #include "glusterd/monitor/recycle_facts.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
+#include "glusterd/services/restarts.h"
 
 namespace ashlar::glusterd {
 
@@ -57,6 +58,7 @@ struct BrickFacts {
   std::optional<ProfileFacts> profile;
   std::optional<ChecksumFacts> checksums;
   std::optional<JournalFacts> journal;
+  RestartFacts restarts;
 };
 
 struct VolumeFacts {

@@ -10,7 +10,7 @@
 namespace ashlar::glusterd {
 
 std::vector<RecycleFacts> collect_recycle_facts(const VolumeDaemons& daemons) {
-  return parallel(daemons.volumes(), [&](const std::string& volume) -> RecycleFacts {
+  return parallel(daemons.keys(), [&](const std::string& volume) -> RecycleFacts {
     const std::shared_ptr<ServiceProcess> process = daemons.find(volume);
     const Result<nlohmann::json> status =
         process

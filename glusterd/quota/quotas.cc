@@ -68,7 +68,7 @@ bool Quotas::is_supervised(const Volume& volume) const {
 }
 
 void Quotas::supervise() {
-  while (!nursery_.is_closing()) {
+  while (!is_closing_) {
     Nanos next = never;
     const auto& volumes = cluster_.state().volumes;
     std::erase_if(latest_, [&](const auto& one) {
@@ -86,7 +86,7 @@ void Quotas::supervise() {
       }
       next = std::min(next, due);
     }
-    if (woken_.wait(next) == Wake::canceled) return;
+    await_wake(next);
   }
 }
 
@@ -124,8 +124,8 @@ void Quotas::post_alerts(const Survey& survey) {
 }
 
 void Quotas::close() {
+  Component::close();
   nursery_.close();
-  wake();
 }
 
 Outcome<Survey> Quotas::survey(const std::string& volume, const quota::UsageTable& more_accounts) {

@@ -19,7 +19,7 @@ namespace ashlar::glusterd {
 /// An exchange depends on no earlier one, so any node may run one at any time. All methods that
 /// take a volume suspend. They fail if it does not exist, is stopped or has quota disabled, or if
 /// none of its bricks answers.
-class Quotas {
+class Quotas : public Component {
  public:
   /// The arguments must outlive this object.
   Quotas(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks, EventLog& events)
@@ -27,11 +27,8 @@ class Quotas {
 
   /// Runs the periodic exchanges of the volumes whose first reachable brick is on this node.
   /// Suspends until close().
-  void supervise();
-  /// Call this after a change of the configuration.
-  void wake() { woken_.notify_all(); }
-  /// Suspends.
-  void close();
+  void supervise() override;
+  void close() override;
 
   /// Returns the volume with its limits, which are first imported if GlusterFS has set them.
   Outcome<VolumeRecord> record_of(const std::string& volume);
@@ -83,7 +80,6 @@ class Quotas {
   std::map<std::string, Nanos> due_;  ///< The next exchange; `never` while one is running.
   /// Bricks with an overdue request. They are not asked again, so that they delay nothing else.
   std::set<std::string> late_;
-  Condition woken_;
   Nursery nursery_;
 };
 

@@ -8,9 +8,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-// The minimum time between restarts of a process.
-constexpr Nanos restart_interval = std::chrono::seconds(3);
-
 ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
                                 const Gfid& node) {
   const std::string pid_file =
@@ -76,7 +73,7 @@ RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, Rebalan
       process_(lane, names_of_rebalance(settings, spec_.volume, spec_.node)) {}
 
 Result<Void> RebalanceProcess::run() {
-  started_at_ = lane_.now();
+  backoff_.count_start(lane_.now());
   earlier_counts_ = progress_.counts;
   const std::uint32_t hash = spec_.part == RebalanceSpec::Part::whole
                                  ? commit_hash_at(lane_.wall_time())
@@ -90,11 +87,10 @@ Result<Void> RebalanceProcess::start() {
 }
 
 void RebalanceProcess::ensure_running() {
-  if (process_.is_online() || process_.adopt() || lane_.now() - started_at_ <= restart_interval)
-    return;
-  log_.info("{} is in progress, but has no process; starting one", process_.service().label);
+  if (process_.is_online() || process_.adopt() || lane_.now() < backoff_.next_start()) return;
+  log_.info("{} is in progress, but has no process", process_.service().label);
   if (const Result<Void> started = run(); !started)
-    log_.error("{}; retrying every 3 s", started.error().detail);
+    log_.error("{}; retrying with a backoff", started.error().detail);
 }
 
 bool RebalanceProcess::ask(bool stops) {

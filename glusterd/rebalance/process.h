@@ -2,6 +2,7 @@
 #pragma once
 
 #include "glusterd/rebalance/task.h"
+#include "glusterd/services/restarts.h"
 #include "glusterd/services/service_process.h"
 #include "glusterd/settings.h"
 
@@ -57,7 +58,7 @@ class RebalanceProcess {
   ServiceProcess process_;
   RebalanceProgress progress_;
   RebalanceCounts earlier_counts_;
-  Nanos started_at_{};
+  Backoff backoff_;
 };
 
 }  // namespace ashlar::glusterd

@@ -248,13 +248,12 @@ void Rebalances::supervise() {
       ask(volume, false);
     }
     jobs_.end_abandoned();
-    woken_.wait_until([this] { return is_closing_; }, lane_.now() + poll_interval);
+    await_wake(lane_.now() + poll_interval);
   }
 }
 
 void Rebalances::close() {
-  is_closing_ = true;
-  woken_.notify_all();
+  Component::close();
   const std::lock_guard lock(changing_);
   jobs_.close();
   for (auto& [volume, entry] : entries_)

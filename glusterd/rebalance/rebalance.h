@@ -15,12 +15,13 @@
 
 #include "glusterd/pool/pool.h"
 #include "glusterd/rebalance/node_jobs.h"
+#include "glusterd/services/component.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
 
-class Rebalances {
+class Rebalances : public Component {
  public:
   /// The arguments must outlive this object.
   Rebalances(Lane& lane, const Settings& settings, Cluster& cluster, const Pool& pool, FileOps& ops)
@@ -56,9 +57,9 @@ class Rebalances {
   }
 
   /// Polls running tasks and restarts their processes, until close(). Suspends.
-  void supervise();
+  void supervise() override;
   /// Stops this node's jobs. Processes that crawl a whole volume keep running. Suspends.
-  void close();
+  void close() override;
 
  private:
   struct Entry {
@@ -86,8 +87,6 @@ class Rebalances {
   const Log log_{"management"};
   Mutex changing_;
   std::map<std::string, Entry> entries_;
-  bool is_closing_ = false;
-  Condition woken_;
 };
 
 }  // namespace ashlar::glusterd

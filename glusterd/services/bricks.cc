@@ -5,11 +5,13 @@
 
 #include <array>
 #include <mutex>
+#include <utility>
 
 #include "core/report.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -26,8 +28,7 @@ void post_start_failure(const Lane& lane, const Volume& volume, const Brick& bri
 }  // namespace
 
 BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
-  const auto found = processes_.find({volume, brick_name(brick)});
-  return found == processes_.end() ? nullptr : found->second.get();
+  return ProcessSupervisor::find(key_of(volume, brick)).get();
 }
 
 bool Bricks::is_online(const std::string& volume, const Brick& brick) {
@@ -37,12 +38,6 @@ bool Bricks::is_online(const std::string& volume, const Brick& brick) {
   }
   const BrickProcess* process = find(volume, brick);
   return process != nullptr && process->is_online();
-}
-
-BrickProcess& Bricks::process_of(const Volume& volume, const Brick& brick) {
-  auto& process = processes_[{volume.name, brick_name(brick)}];
-  if (process == nullptr) process = std::make_unique<BrickProcess>(lane_, settings_, volume, brick);
-  return *process;
 }
 
 Outcome<Void> Bricks::check_start(const Volume& volume, bool force) {
@@ -93,25 +88,74 @@ Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>
     post_start_failure(lane_, volume, bricks[i], outcomes[i].error());
     if (!force && first_failure) first_failure = outcomes[i];
   }
+  wake();  // a brick may have crashed while it started
   return first_failure;
 }
 
 Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool force) {
-  held_.erase({volume.name, brick_name(brick)});
-  failed_.erase({volume.name, brick_name(brick)});
-  // At the end of the restore, follow() starts the brick only if it has no process yet.
-  TRY_VOID(check_is_restored(volume, brick));
-  BrickProcess& process = process_of(volume, brick);
-  if (process.adopt()) return Void{};
-  if (gate_ && !gate_(volume)) {
-    held_.insert({volume.name, brick_name(brick)});
-    return Void{};
+  held_.erase(key_of(volume.name, brick));
+  Entry& entry = entry_of(volume, brick);
+  entry.backoff = {};
+  if (Outcome<Void> restored = check_is_restored(volume, brick); !restored) {
+    entry.outage.is_retried = true;  // at the end of the restore
+    return restored;
   }
-  TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
-  if (!may_start)
-    return refuse(
-        fmt::format("brick directory {} is missing; check that its disk is mounted", brick.path));
-  return launch(process, volume.transport);
+  return start_process(entry, spec_of(volume, brick, force));
+}
+
+ProcessSpec Bricks::spec_of(const Volume& volume, const Brick& brick, bool force) {
+  return {.names = names_of_brick(settings_, volume, brick),
+          .launch = [this, volume, brick, force](BrickProcess& process) -> Outcome<Void> {
+            if (!gate_ || gate_(volume)) return launch(process, volume, brick, force);
+            held_.insert(key_of(volume.name, brick));
+            return Void{};
+          }};
+}
+
+bool Bricks::should_restart(const Volume& volume, const Brick& brick) const {
+  const auto found = entries_.find(key_of(volume.name, brick));
+  if (found == entries_.end() || found->second.process->is_online() ||
+      volume.status != VolumeStatus::started || held_.contains(found->first))
+    return false;
+  const Outage& outage = found->second.outage;
+  if (outage.has_disk_failed) return false;
+  const std::string policy = effective_value(volume, "cluster.brick-restart");
+  // An administrator who kills a brick during maintenance wants it to stay down.
+  const bool is_in_maintenance = cluster_.state().settings.of_node(brick.node).is_in_maintenance;
+  return outage.is_retried || (outage.has_crashed && policy != "off") ||
+         (policy == "always" && !is_in_maintenance);
+}
+
+// Every entry is kept, because `volume start` starts the bricks before it commits.
+ProcessSpecs Bricks::wanted() {
+  ProcessSpecs specs;
+  std::set<std::string> examined;  // a brick that ends meanwhile is left to the next pass
+  for (auto& [key, entry] : entries_) {
+    specs[key] = {.names = entry.process->service()};
+    if (entry.process->is_online()) continue;
+    read_exit_cause(entry);
+    examined.insert(key);
+  }
+  for (const auto& [name, record] : cluster_.state().volumes) {
+    for (const Brick& brick : local_bricks(record.volume)) {
+      const std::string key = key_of(name, brick);
+      if (!examined.contains(key) || !should_restart(record.volume, brick) ||
+          !check_is_restored(record.volume, brick))
+        continue;
+      specs[key].launch = [this, volume = record.volume, brick](BrickProcess& process) {
+        Outcome<Void> started = spec_of(volume, brick).launch(process);
+        if (!started) post_start_failure(lane_, volume, brick, started.error());
+        return started;
+      };
+    }
+  }
+  return specs;
+}
+
+RestartFacts Bricks::restart_facts(const Volume& volume, const Brick& brick) const {
+  RestartFacts facts = ProcessSupervisor::restart_facts(key_of(volume.name, brick));
+  facts.is_restarting = should_restart(volume, brick);
+  return facts;
 }
 
 Outcome<Void> Bricks::check_is_restored(const Volume& volume, const Brick& brick) const {
@@ -121,9 +165,15 @@ Outcome<Void> Bricks::check_is_restored(const Volume& volume, const Brick& brick
                             brick_name(brick), snapshot->name, brick.host));
 }
 
-Outcome<Void> Bricks::launch(BrickProcess& process, VolumeTransport transport) {
-  TRY(const ListenPorts ports, or_refuse(choose_ports(transport)));
-  const Result<Void> started = process.start(cluster_.state().node, ports);
+Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const Brick& brick,
+                             bool force) {
+  TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
+  if (!may_start)
+    return refuse(
+        fmt::format("brick directory {} is missing; check that its disk is mounted", brick.path));
+  TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
+  const Result<Void> started =
+      process.run(brick_command_line(settings_, volume, brick, cluster_.state().node, ports));
   std::erase(given_ports_, ports.tcp);
   std::erase(given_ports_, ports.rdma);
   if (!started) return refuse(started.error().detail);
@@ -167,9 +217,9 @@ void Bricks::stop_local(const Volume& volume, const std::vector<Brick>& bricks) 
   const VolumeRecord* record = cluster_.state().find(volume.name);
   const bool goes_on = record != nullptr && record->volume.status == VolumeStatus::started;
   for (const Brick& brick : bricks) {
-    const Key key{volume.name, brick_name(brick)};
+    const std::string key = key_of(volume.name, brick);
     held_.erase(key);
-    if (goes_on && find_brick(record->volume, key.second) != nullptr) held_.insert(key);
+    if (goes_on && find_brick(record->volume, brick_name(brick)) != nullptr) held_.insert(key);
   }
   end(volume, bricks);
 }
@@ -191,18 +241,16 @@ void Bricks::interrupt(const Volume& volume, const Brick& brick) {
 }
 
 void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
-  parallel(bricks, [&](const Brick& brick) {
-    if (is_local(brick)) process_of(volume, brick).stop();
-    return Void{};
-  });
+  std::vector<std::string> local;
   for (const Brick& brick : bricks) {
-    const Key key{volume.name, brick_name(brick)};
-    processes_.erase(key);
-    failed_.erase(key);
+    if (!is_local(brick)) continue;
+    entry_of(volume, brick);  // an earlier glusterd may have started it
+    local.push_back(key_of(volume.name, brick));
   }
+  stop_processes(local);
 }
 
-void Bricks::reconcile() {
+void Bricks::bring_up() {
   std::vector<std::string> names;
   for (const auto& [name, record] : cluster_.state().volumes) names.push_back(name);
   for (const std::string& name : names) {
@@ -226,17 +274,14 @@ void Bricks::on_sign_in(const std::string& name, const Brick& brick) {
   if (record == nullptr || find_brick(record->volume, brick_name(brick)) == nullptr) return;
   const Volume volume = record->volume;
   if (volume.status == VolumeStatus::started) {
-    if (BrickProcess& process = process_of(volume, brick); !process.is_online()) process.adopt();
+    if (Entry& entry = entry_of(volume, brick);
+        entry.process->is_online() || entry.process->adopt())
+      entry.outage = {};
   } else if (find(name, brick) == nullptr) {
     log_.warning("brick {} is running although volume {} is not started; stopping it",
                  brick_name(brick), name);
-    BrickProcess(lane_, settings_, volume, brick).stop();
+    end(volume, {brick});
   }
-}
-
-void Bricks::disconnect() {
-  const std::lock_guard lock(changing_);
-  for (auto& [name, process] : processes_) process->disconnect();
 }
 
 std::vector<Brick> Bricks::local_bricks(const Volume& volume, std::string_view name) const {
@@ -280,8 +325,8 @@ Bricks::Facts Bricks::facts_of(const std::string& volume, const Brick& brick) {
   Facts facts;
   BrickProcess* process = find(volume, brick);
   if (process == nullptr || !process->is_online()) return facts;
-  const BrickNames names = process->names();
-  const std::optional<pid_t> pid = offload_brief([&] { return read_pid_file(names.pid_file); });
+  const std::string pid_file = process->service().pid_file;
+  const std::optional<pid_t> pid = offload_brief([&] { return read_pid_file(pid_file); });
   facts.is_online = pid.has_value();
   if (!pid) return facts;
   facts.pid = *pid;

@@ -4,14 +4,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
-#include <memory>
 #include <set>
 #include <string>
 
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
 #include "glusterd/services/portmap.h"
+#include "glusterd/services/process_supervisor.h"
 #include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
@@ -39,11 +38,17 @@ inline constexpr const char* has_volume_id = "marked";
 inline constexpr const char* has_shards = "sharded";
 }  // namespace brick_action
 
-class Bricks {
+/// Commands and follow() add and remove the bricks. supervise() restarts those that
+/// cluster.brick-restart covers, and retries the failed starts of follow().
+class Bricks : public ProcessSupervisor {
  public:
   /// The arguments must outlive this object.
   Bricks(Lane& lane, const Settings& settings, Cluster& cluster, Portmap& portmap, Pool& pool)
-      : lane_(lane), settings_(settings), cluster_(cluster), portmap_(portmap), pool_(pool) {}
+      : ProcessSupervisor(lane),
+        settings_(settings),
+        cluster_(cluster),
+        portmap_(portmap),
+        pool_(pool) {}
 
   /// Sets the function that is consulted before a brick starts. If it returns false, its owner is
   /// responsible for starting the brick later. It must not suspend.
@@ -72,28 +77,25 @@ class Bricks {
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
   /// Stops a local brick until follow() or start() finds that it should run. Suspends.
   void interrupt(const Volume& volume, const Brick& brick);
-  /// Starts a brick process on free ports. The caller supervises it. Suspends.
-  Outcome<Void> launch(BrickProcess& process, VolumeTransport transport);
+  /// Checks the brick's directory and starts its process on free ports. The caller supervises it.
+  /// Suspends.
+  Outcome<Void> launch(BrickProcess& process, const Volume& volume, const Brick& brick, bool force);
   /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
   /// stops those that should no longer run. supervise() retries failed starts. Suspends.
   void follow(const std::vector<std::string>& volumes);
-  /// Retries failed starts with exponential backoff. Suspends until close().
-  void supervise();
-  void close();
   /// At glusterd's startup: adopts or starts the bricks of started volumes, and stops those of
   /// other volumes. Suspends.
-  void reconcile();
+  void bring_up();
   /// Handles the portmap sign-in of a local brick: adopts the brick, or stops it if its volume is
   /// not started. This covers a brick that was still starting when the previous glusterd was
   /// killed. Suspends.
   void on_sign_in(const std::string& volume, const Brick& brick);
-  /// Disconnects from all bricks, which keep running. Suspends.
-  void disconnect();
 
   /// Suspends if the brick is on another node.
   bool is_online(const std::string& volume, const Brick& brick);
   /// The brick's process, or nullptr when it was never started here.
   BrickProcess* find(const std::string& volume, const Brick& brick);
+  RestartFacts restart_facts(const Volume& volume, const Brick& brick) const;
   bool is_local(const Brick& brick) const { return brick.node == cluster_.state().node; }
 
   /// Sends the remote brick operation `action` to each connected peer that hosts any of `bricks`,
@@ -123,35 +125,31 @@ class Bricks {
   Facts facts_of(const std::string& volume, const Brick& brick);
 
  private:
-  struct Retry {
-    Nanos at{};
-    Nanos interval{};
-  };
-  using Key = std::pair<std::string, std::string>;  // volume, "HOST:/path"
-
+  /// "VOLUME HOST:/path"
+  static std::string key_of(const std::string& volume, const Brick& brick) {
+    return volume + " " + brick_name(brick);
+  }
+  ProcessSpecs wanted() override;
+  ProcessSpec spec_of(const Volume& volume, const Brick& brick, bool force = false);
+  bool should_restart(const Volume& volume, const Brick& brick) const;
   Result<nlohmann::json> ask_one(const Volume& volume, const Brick& brick,
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
   void follow_one(const std::string& name);
   void end(const Volume& volume, const std::vector<Brick>& bricks);
   Outcome<Void> check_is_restored(const Volume& volume, const Brick& brick) const;
   Outcome<Void> start_one(const Volume& volume, const Brick& brick, bool force);
-  BrickProcess& process_of(const Volume& volume, const Brick& brick);
+  Entry& entry_of(const Volume& volume, const Brick& brick) {
+    return ProcessSupervisor::entry_of(key_of(volume.name, brick), spec_of(volume, brick));
+  }
   Result<std::uint16_t> choose_port();
   Result<ListenPorts> choose_ports(VolumeTransport transport);
 
-  Lane& lane_;
   const Settings& settings_;
   Cluster& cluster_;
   Portmap& portmap_;
   Pool& pool_;
-  const Log log_{"management"};
   std::function<bool(const Volume&)> gate_;
-  Mutex changing_;
-  std::map<Key, std::unique_ptr<BrickProcess>> processes_;
-  std::map<Key, Retry> failed_;  // failed background starts
-  std::set<Key> held_;           // deliberately not running although their volume is started
-  bool is_closing_ = false;
-  Condition woken_;
+  std::set<std::string> held_;  // deliberately not running although their volume is started
   std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet
 };
 

@@ -1,9 +1,8 @@
-// The parts of Bricks that only a pool needs: sending remote brick operations, following committed
-// changes, and retrying failed starts.
+// The parts of Bricks that only a pool needs: sending remote brick operations, and following
+// committed changes.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <mutex>
 
 #include "glusterd/services/bricks.h"
 #include "glusterd/state/state_text.h"
@@ -12,10 +11,6 @@ namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-using std::chrono::seconds;
-
-constexpr Nanos first_start_retry = seconds(2);
-constexpr Nanos longest_start_retry = seconds(60);
 
 }  // namespace
 
@@ -75,11 +70,14 @@ void Bricks::follow_one(const std::string& name) {
   const Volume volume = record == nullptr ? Volume{.name = name} : record->volume;
   const bool is_started = record != nullptr && volume.status == VolumeStatus::started;
   std::vector<Brick> unwanted, missing;
-  for (const auto& [key, process] : processes_) {
-    if (key.first != name || (is_started && find_brick(volume, key.second) != nullptr)) continue;
-    const std::size_t colon = key.second.rfind(":/");
-    unwanted.push_back({.host = key.second.substr(0, colon),
-                        .path = key.second.substr(colon + 1),
+  const std::string prefix = name + " ";
+  for (const auto& [key, entry] : entries_) {
+    if (!key.starts_with(prefix)) continue;
+    const std::string brick = key.substr(prefix.size());
+    if (is_started && find_brick(volume, brick) != nullptr) continue;
+    const std::size_t colon = brick.rfind(":/");
+    unwanted.push_back({.host = brick.substr(0, colon),
+                        .path = brick.substr(colon + 1),
                         .node = cluster_.state().node});
   }
   if (!unwanted.empty()) {
@@ -87,54 +85,21 @@ void Bricks::follow_one(const std::string& name) {
     return follow_one(name);  // the volume may have been started meanwhile
   }
   if (!is_started) {
-    std::erase_if(held_, [&](const Key& key) { return key.first == name; });
+    std::erase_if(held_, [&](const std::string& key) { return key.starts_with(prefix); });
     return;
   }
   for (const Brick& brick : local_bricks(volume)) {
-    const Key key{name, brick_name(brick)};
-    if (!processes_.contains(key) && !held_.contains(key)) missing.push_back(brick);
+    const std::string key = key_of(name, brick);
+    if (!entries_.contains(key) && !held_.contains(key)) missing.push_back(brick);
   }
   bool has_started_some = false;
   for (const Brick& brick : missing) {
-    if (start_local(volume, {brick}, false)) {
+    if (start_local(volume, {brick}, false))
       has_started_some = true;
-      continue;
-    }
-    failed_[{name, brick_name(brick)}] = {.at = lane_.now() + first_start_retry,
-                                          .interval = first_start_retry};
-    woken_.notify_all();
+    else
+      entry_of(volume, brick).outage.is_retried = true;  // start_local() has woken supervise()
   }
   if (has_started_some) follow_one(name);  // the volume may have been stopped meanwhile
-}
-
-void Bricks::supervise() {
-  while (!is_closing_) {
-    Nanos next = never;
-    for (const auto& [key, retry] : failed_) next = std::min(next, retry.at);
-    woken_.wait(next);
-    if (is_closing_) return;
-    const std::map<Key, Retry> due = failed_;
-    for (const auto& [key, retry] : due) {
-      if (lane_.now() < retry.at) continue;
-      const VolumeRecord* record = cluster_.state().find(key.first);
-      const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, key.second);
-      failed_.erase(key);
-      if (found == nullptr || record->volume.status != VolumeStatus::started) continue;
-      const Volume volume = record->volume;
-      const Brick brick = *found;
-      if (start_local(volume, {brick}, false)) {
-        follow_one(key.first);
-        continue;
-      }
-      const Nanos interval = std::min(2 * retry.interval, longest_start_retry);
-      failed_[key] = {.at = lane_.now() + interval, .interval = interval};
-    }
-  }
-}
-
-void Bricks::close() {
-  is_closing_ = true;
-  woken_.notify_all();
 }
 
 }  // namespace ashlar::glusterd

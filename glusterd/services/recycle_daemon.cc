@@ -48,8 +48,10 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
             .identity = {{"--volfile-id", volume}, {"--process-name", name}},
             .daemon_of = volume};
   };
-  const auto arguments = [](const Volume&) {
-    return std::vector{fmt::format("--client-pid={}", pids::translator)};
+  const auto command_line = [&settings](const Volume&, const ServiceNames& service) {
+    std::vector<std::string> words = daemon_command_line(settings, service);
+    words.push_back(fmt::format("--client-pid={}", pids::translator));
+    return words;
   };
   const auto is_wanted = [&bricks](const Volume& volume) {
     // The bin of a geo-replication secondary follows that of its primary.
@@ -61,7 +63,7 @@ VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& brick
     return !reachable.empty() && bricks.is_local(reachable.front()) &&
            (keeps_deletions(volume) || has_recycle_bin(reachable.front()));
   };
-  return {.names = names, .arguments = arguments, .is_wanted = is_wanted};
+  return {.names = names, .command_line = command_line, .is_wanted = is_wanted, .is_polled = true};
 }
 
 }  // namespace ashlar::glusterd

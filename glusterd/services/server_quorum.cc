@@ -91,10 +91,9 @@ void ServerQuorum::supervise() {
   release_at_startup();
   woken_.wait_until([this] { return is_closing_ || is_met(); }, grace_end);
   while (!is_closing_) {
-    is_woken_ = false;
     const Nanos retry_at = catch_up() ? never : lane_.now() + std::chrono::seconds(1);
     for (const Volume& volume : started_volumes()) apply(volume);
-    woken_.wait_until([this] { return is_woken_ || is_closing_; }, retry_at);
+    await_wake(retry_at);
   }
 }
 
@@ -102,8 +101,11 @@ void ServerQuorum::apply(const Volume& volume) {
   const std::vector<Brick> here = bricks_.local_bricks(volume);
   if (here.empty()) return;
   if (!allows(volume)) {
-    const bool is_running = std::ranges::any_of(
-        here, [&](const Brick& brick) { return bricks_.facts_of(volume.name, brick).is_online; });
+    // A restart that is in progress has already passed may_start().
+    const bool is_running = std::ranges::any_of(here, [&](const Brick& brick) {
+      return bricks_.restart_facts(volume, brick).is_restarting ||
+             bricks_.facts_of(volume.name, brick).is_online;
+    });
     held_.insert(volume.name);
     if (!is_running) return;
     log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
@@ -115,16 +117,6 @@ void ServerQuorum::apply(const Volume& volume) {
     // start_local() logs each brick that fails to start.
     (void)bricks_.start_local(volume, here, false);
   }
-}
-
-void ServerQuorum::wake() {
-  is_woken_ = true;
-  woken_.notify_all();
-}
-
-void ServerQuorum::close() {
-  is_closing_ = true;
-  woken_.notify_all();
 }
 
 }  // namespace ashlar::glusterd

@@ -17,7 +17,7 @@ namespace ashlar::glusterd {
 /// cluster.server-quorum-ratio. Without it, a quorum is more than half.
 bool is_quorum(std::size_t reached, std::size_t nodes, const std::string* ratio);
 
-class ServerQuorum {
+class ServerQuorum : public Component {
  public:
   /// The arguments must outlive this object.
   ServerQuorum(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks)
@@ -33,10 +33,7 @@ class ServerQuorum {
   bool may_start(const Volume& volume);
 
   /// Stops and starts bricks as quorum is lost and regained, until close(). Suspends.
-  void supervise();
-  /// Connections or the configuration may have changed. Does not suspend.
-  void wake();
-  void close();
+  void supervise() override;
 
  private:
   /// Whether a brick of this node may have been replaced without its knowledge.
@@ -54,9 +51,6 @@ class ServerQuorum {
   std::set<std::string> held_;  // volumes whose bricks wait for quorum
   bool is_current_ = false;     // this node has caught up with the pool since it last had no quorum
   bool is_starting_ = true;
-  bool is_woken_ = false;
-  bool is_closing_ = false;
-  Condition woken_;
 };
 
 }  // namespace ashlar::glusterd

@@ -7,10 +7,12 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "core/exit_cause.h"
 #include "core/log_settings.h"
 #include "core/report.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/store/file_ops.h"
 #include "protocol/cli_protocol.h"
 #include "protocol/json/bytes.h"
 
@@ -129,6 +131,7 @@ bool ServiceProcess::adopt() {
 }
 
 Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
+  log_.info("starting {}", service_.label);
   // A predecessor that was killed may still hold the lock of the pid file.
   const std::optional<pid_t> previous = offload([&] { return read_pid_file(service_.pid_file); });
   const Nanos deadline = lane_.now() + exit_wait;
@@ -223,7 +226,8 @@ void ServiceProcess::stop() {
     }
   }
   offload([&] {
-    std::error_code ignored;  // either may be gone already
+    std::error_code ignored;  // each may be gone already
+    std::filesystem::remove(exit_cause::file_of(service_.pid_file), ignored);
     std::filesystem::remove(service_.pid_file, ignored);
     std::filesystem::remove(service_.socket, ignored);
   });
@@ -234,6 +238,16 @@ void ServiceProcess::disconnect() {
   const std::unique_ptr<RpcClient> client = std::move(client_);
   is_announced_ = false;  // the process keeps running, so there is no event
   client->stop();
+}
+
+std::optional<std::string> ServiceProcess::take_exit_cause() {
+  return offload([file = exit_cause::file_of(service_.pid_file)]() -> std::optional<std::string> {
+    const Result<std::string> cause = read_file(file);
+    if (!cause) return std::nullopt;
+    std::error_code ignored;  // the next process removes it too
+    std::filesystem::remove(file, ignored);
+    return *cause;
+  });
 }
 
 Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,

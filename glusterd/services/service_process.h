@@ -1,10 +1,11 @@
-// ServiceProcess: a brick, self-heal or rebalance process that glusterd manages. It starts the
-// process, adopts it after a restart of glusterd, sends it requests and stops it.
+// ServiceProcess: a brick or a daemon that glusterd manages. It starts the process, adopts it after
+// a restart of glusterd, sends it requests and stops it. ProcessSupervisor decides when.
 #pragma once
 
 #include <sys/types.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -31,6 +32,8 @@ struct ServiceNames {
   Nanos stop_wait = std::chrono::seconds(5);
   /// The volume of a daemon that has the events SVC_*. Empty for any other process.
   std::string daemon_of = {};
+  /// The fields of a brick's events. Empty for any other process.
+  std::map<std::string, std::string> brick_fields = {};
 };
 
 /// The path of the control socket of the process with that pid file.
@@ -39,10 +42,10 @@ std::string service_socket(const std::string& run_directory, std::string_view pi
 class ServiceProcess {
  public:
   ServiceProcess(Lane& lane, ServiceNames names);
-  ~ServiceProcess();
+  virtual ~ServiceProcess();
 
   /// Whether glusterd is connected to the control socket.
-  bool is_online() const { return client_ != nullptr && client_->connection(); }
+  virtual bool is_online() const { return client_ != nullptr && client_->connection(); }
   /// Returns the pid if the pid file names a live process with the expected arguments. Blocks
   /// briefly.
   std::optional<pid_t> find_pid() const;
@@ -52,15 +55,17 @@ class ServiceProcess {
 
   /// Connects to an already running process. Returns false if there is none; one that does not
   /// respond is stopped first. Suspends.
-  bool adopt();
+  virtual bool adopt();
   /// Starts the process and waits until it responds. Suspends.
   /// errors  the program cannot be run · it failed during startup; its log has the reason
   Result<Void> run(const std::vector<std::string>& command);
   /// Stops the process with a terminate request, then SIGTERM, then SIGKILL after `stop_wait`.
   /// Suspends.
-  void stop();
+  virtual void stop();
   /// Closes the connection and leaves the process running. Suspends.
   void disconnect();
+  /// Reads and removes what the process recorded when it ended; see core/exit_cause.h. Suspends.
+  std::optional<std::string> take_exit_cause();
 
   /// Sends a request as described in glusterfsd/admin/brick_ops.h. Suspends.
   /// errors  notconn: the process is offline · opnotsupp: its release lacks the action · the error

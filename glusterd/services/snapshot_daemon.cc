@@ -26,7 +26,8 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
             .identity = {{"--volfile-id", "snapd/" + volume}, {"--brick-name", name}},
             .daemon_of = volume};
   };
-  const auto arguments = [&settings, &portmap](const Volume& volume) {
+  const auto command_line = [&settings, &portmap](const Volume& volume,
+                                                  const ServiceNames& service) {
     const std::uint64_t start = Lane::current().random();
     const std::vector<std::uint16_t> taken = portmap.ports();
     // Without a free port the daemon fails, and its log names the port.
@@ -37,16 +38,16 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
     const auto option = [&](std::string_view xlator, std::string_view key, const auto& value) {
       return fmt::format("--xlator-option={}-{}.{}={}", volume.name, xlator, key, value);
     };
-    return std::vector<std::string>{
-        "--process-name=snapd",
-        fmt::format("--brick-port={}", port),
-        option("server", "listen-port", port),
-        option("server", "transport-type", "tcp"),
-        option("snapview-server", "volfile-server",
-               settings.bind_address.empty() ? "localhost" : settings.bind_address),
-        option("snapview-server", "volfile-server-port", settings.listen_port)};
+    std::vector<std::string> words = daemon_command_line(settings, service);
+    words.insert(words.end(),
+                 {"--process-name=snapd", fmt::format("--brick-port={}", port),
+                  option("server", "listen-port", port), option("server", "transport-type", "tcp"),
+                  option("snapview-server", "volfile-server",
+                         settings.bind_address.empty() ? "localhost" : settings.bind_address),
+                  option("snapview-server", "volfile-server-port", settings.listen_port)});
+    return words;
   };
-  return {.names = names, .arguments = arguments, .is_wanted = [](const Volume& volume) {
+  return {.names = names, .command_line = command_line, .is_wanted = [](const Volume& volume) {
             return is_enabled(volume, "features.uss");
           }};
 }

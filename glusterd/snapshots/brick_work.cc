@@ -113,7 +113,7 @@ bool SnapshotBrickWork::is_in_volume(const Snapshot& snapshot, const Brick& bric
 Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& brick) {
   TRY(const VolumeRecord* record, cluster_.state().get(snapshot.origin.name));
   const Volume volume = record->volume;
-  processes_.stop(snapshot);
+  processes_.reconcile();  // stops the snapshot's processes
   // A node that missed `volume stop` still runs the brick and the self-heal daemon.
   bricks_.interrupt(volume, brick);
   if (std::exchange(workers_[brick_name(brick)].begun, snapshot.id) != snapshot.id)
@@ -178,14 +178,14 @@ Outcome<std::vector<Brick>> SnapshotBrickWork::await_restored_peers(const Volume
 }
 
 Outcome<Void> SnapshotBrickWork::remove(const Snapshot& snapshot, const Brick& brick) {
-  processes_.stop(snapshot);
+  processes_.reconcile();  // stops the snapshot's processes
   // A brick that is not running does not capture.
   const Result<nlohmann::json> aborted =
       nodes_.send_local(snapshot, brick, capture::requests::abort);
   if (!aborted && aborted.error() != Errno::notconn) return refuse(aborted.error());
   Brick copy = brick;
   copy.path = snapshot_directory(snapshot, brick);
-  const BrickNames names(settings_, snapshot.origin, copy);
+  const ServiceNames names = names_of_brick(settings_, snapshot.origin, copy);
   const std::filesystem::path healer =
       names_of_healer(settings_, snapshot_volume_name(snapshot)).pid_file;
   const bool must_exist = is_in_volume(snapshot, brick);

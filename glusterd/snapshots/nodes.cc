@@ -296,7 +296,7 @@ Json SnapshotNodes::serve_status(const Gfid& id) {
   const Snapshot snapshot = *found;
   for (const Brick& brick : bricks_.local_bricks(snapshot.origin)) {
     const SnapshotProcesses::Status status = processes_.status(snapshot, brick);
-    Json one = {{"is_healing", status.is_healing}, {"failure", status.failure}};
+    Json one = {{"is_healing", status.is_healing}, {"failure", status.restarts.failure}};
     if (!has_captured(snapshot, brick)) one["failure"] = "it was down when the snapshot was taken";
     offload([&] {
       one["exists"] = is_directory(snapshot_directory(snapshot, brick));

@@ -1,11 +1,9 @@
-// Starts and stops the brick processes and self-heal daemons of snapshots.
+// Decides which brick processes and self-heal daemons of snapshots run on this node.
 #include "glusterd/snapshots/processes.h"
 
 #include <algorithm>
-#include <mutex>
 #include <vector>
 
-#include "glusterd/services/brick_directory.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
@@ -15,8 +13,6 @@
 
 namespace ashlar::glusterd {
 namespace {
-
-constexpr Nanos snapshot_restart_interval = std::chrono::seconds(10);
 
 /// Whether the brick's heal index has an entry, or the brick is unverified. Blocks.
 bool has_heal_work(const std::string& brick) {
@@ -46,134 +42,102 @@ bool has_swept_in_vain(ServiceProcess& healer, std::size_t set, std::size_t memb
 
 }  // namespace
 
-SnapshotProcesses::Served& SnapshotProcesses::served_of(const Snapshot& snapshot) {
-  Served& served = served_[snapshot.id];
-  if (served.healer != nullptr) return served;
-  served.volume = snapshot_volume(cluster_.state(), snapshot);
-  served.healer_name = snapshot_volume_name(snapshot);
-  served.healer =
-      std::make_unique<ServiceProcess>(lane_, names_of_healer(settings_, served.healer_name));
-  const auto has_copy = [&](const Brick& brick) { return has_captured(snapshot, brick); };
-  for (std::size_t i = 0; i < served.volume.bricks.size(); ++i) {
-    const Brick &own = snapshot.origin.bricks[i], &brick = served.volume.bricks[i];
-    if (!bricks_.is_local(own) || !has_copy(own)) continue;
-    served.bricks[brick.path] = {
-        .brick = brick,
-        .process = std::make_shared<BrickProcess>(lane_, settings_, served.volume, brick),
-        .place = i,
-        .copies = static_cast<std::size_t>(
-            std::ranges::count_if(set_containing(snapshot.origin, own), has_copy))};
-  }
-  return served;
+std::vector<std::size_t> SnapshotProcesses::local_copies(const Snapshot& snapshot) const {
+  std::vector<std::size_t> indices;
+  const std::vector<Brick>& bricks = snapshot.origin.bricks;
+  for (std::size_t i = 0; i < bricks.size(); ++i)
+    if (bricks_.is_local(bricks[i]) && has_captured(snapshot, bricks[i])) indices.push_back(i);
+  return indices;
 }
 
-void SnapshotProcesses::reconcile() {
-  const std::lock_guard lock(changing_);
-  for (const Snapshot* snapshot : cluster_.state().snapshot_catalog.of("")) served_of(*snapshot);
-  for (auto one = served_.begin(); one != served_.end() && !is_closing_;) {
-    const Snapshot* snapshot = cluster_.state().snapshot_catalog.find(one->first);
-    const bool is_gone = snapshot == nullptr;
-    Served& served = one->second;
-    if (is_gone || !is_active(cluster_.state(), *snapshot)) {
-      stop_all(served);
-    } else if (!served.bricks.empty()) {
-      served.is_stopped = false;
-      parallel(served.bricks, [&](auto& brick) {
-        start_brick(served, brick.second);
-        return Void{};
-      });
-      tend_healer(served);
-    }
-    one = is_gone ? served_.erase(one) : std::next(one);
+ProcessSpecs SnapshotProcesses::brick_specs(const Snapshot& snapshot) {
+  const Volume volume = snapshot_volume(cluster_.state(), snapshot);
+  ProcessSpecs specs;
+  for (const std::size_t index : local_copies(snapshot)) {
+    const Brick& brick = volume.bricks[index];
+    const auto launch = [this, volume, brick,
+                         id = snapshot.id](ServiceProcess& process) -> Outcome<Void> {
+      TRY_VOID(bricks_.launch(process, volume, brick, false));
+      healed_.erase(id);  // a brick that starts may find that it is unverified
+      wake();
+      return Void{};
+    };
+    specs[brick.path] = {.names = names_of_brick(settings_, volume, brick), .launch = launch};
   }
+  return specs;
 }
 
-void SnapshotProcesses::start_brick(Served& served, ServedBrick& brick) {
-  if (brick.process->is_online() || lane_.now() < brick.next_start) return;
-  const auto start = [&]() -> Outcome<Void> {
-    if (brick.process->adopt()) return Void{};
-    TRY_VOID(offload([&] { return check_brick_start(served.volume, brick.brick, false); }));
-    return bricks_.launch(*brick.process, served.volume.transport);
-  };
-  const Outcome<Void> started = start();
-  if (started) served.is_healed = false;
-  const std::string failure = started ? "" : started.error().text;
-  if (!started && failure != brick.failure)
-    log_.error("snapshot {}: {}", served.volume.snapshot, failure);
-  brick.failure = failure;
-  brick.next_start = lane_.now() + snapshot_restart_interval;
+ProcessSpec SnapshotProcesses::healer_spec(const Snapshot& snapshot) const {
+  const std::string name = snapshot_volume_name(snapshot);
+  return {.names = names_of_healer(settings_, name),
+          .launch = [this, name](ServiceProcess& healer) {
+            return or_refuse(healer.run(
+                self_heal_command_line(settings_, healer.service(), name, cluster_.state().node)));
+          }};
 }
 
 // A snapshot contains operations that had reached only some bricks. Nothing else changes it, so
 // the daemon is not needed once those are healed.
-void SnapshotProcesses::tend_healer(Served& served) {
-  if (served.is_healed) return;
-  const bool has_work = is_self_heal_compatible(served.volume) &&
-                        std::ranges::any_of(served.bricks, [&](const auto& brick) {
-                          return needs_healer(served, brick.second);
-                        });
-  if (!has_work) {
-    served.healer->stop();
-    served.is_healed = true;
-    return;
+ProcessSpecs SnapshotProcesses::wanted() {
+  std::vector<Snapshot> active;  // a copy, because needs_healer() suspends
+  for (const Snapshot* snapshot : active_snapshots(cluster_.state(), ""))
+    active.push_back(*snapshot);
+  std::erase_if(healed_,
+                [&](const Gfid& id) { return std::ranges::count(active, id, &Snapshot::id) == 0; });
+  ProcessSpecs specs;
+  next_check_ = never;
+  for (const Snapshot& snapshot : active) {
+    ProcessSpecs bricks = brick_specs(snapshot);
+    // The daemon starts in a later pass than the bricks, so that its first sweep reaches them.
+    const bool is_new = !bricks.empty() && !entries_.contains(bricks.begin()->first);
+    specs.merge(bricks);
+    if (healed_.contains(snapshot.id)) continue;
+    next_check_ = lane_.now() + std::chrono::milliseconds(500);
+    if (is_new) continue;
+    const auto has_work = [&](std::size_t index) { return needs_healer(snapshot, index); };
+    if (std::ranges::any_of(local_copies(snapshot), has_work))
+      specs[snapshot_volume_name(snapshot)] = healer_spec(snapshot);
+    else
+      healed_.insert(snapshot.id);
   }
-  if (served.healer->is_online() || lane_.now() < served.next_healer_start) return;
-  served.next_healer_start = lane_.now() + snapshot_restart_interval;
-  if (served.healer->adopt()) return;
-  const Result<Void> started = served.healer->run(self_heal_command_line(
-      settings_, served.healer->service(), served.healer_name, cluster_.state().node));
-  if (!started) log_.error("snapshot {}: {}", served.volume.snapshot, started.error().detail);
+  return specs;
+}
+
+ProcessSpecs SnapshotProcesses::leftovers() {
+  ProcessSpecs specs;
+  for (const Snapshot& snapshot : cluster_.state().snapshot_catalog.list) {
+    specs.merge(brick_specs(snapshot));
+    specs[snapshot_volume_name(snapshot)] = healer_spec(snapshot);
+  }
+  return specs;
 }
 
 // In a set that lacks a copy, the index lists for ever what that brick has missed.
-bool SnapshotProcesses::needs_healer(const Served& served, const ServedBrick& brick) {
-  if (!offload([&] { return has_heal_work(brick.brick.path); })) return false;
-  const std::size_t size = set_size(served.volume);
-  if (brick.copies == size) return true;
-  const std::size_t sources =
-      served.volume.type == VolumeType::disperse ? size - served.volume.redundancy : 1;
-  return brick.copies > sources &&
-         !has_swept_in_vain(*served.healer, brick.place / size, brick.place % size);
-}
-
-void SnapshotProcesses::stop_all(Served& served) {
-  if (served.is_stopped) return;
-  served.healer->stop();
-  parallel(served.bricks, [](auto& brick) {
-    brick.second.process->stop();
-    brick.second.failure.clear();
-    brick.second.next_start = {};
-    return Void{};
-  });
-  served.next_healer_start = {};
-  served.is_healed = false;
-  served.is_stopped = true;
-}
-
-void SnapshotProcesses::stop(const Snapshot& snapshot) {
-  const std::lock_guard lock(changing_);
-  stop_all(served_of(snapshot));
-}
-
-void SnapshotProcesses::close() {
-  is_closing_ = true;
-  const std::lock_guard lock(changing_);
-  for (auto& [id, served] : served_) {
-    served.healer->disconnect();
-    for (auto& [path, brick] : served.bricks) brick.process->disconnect();
-  }
+bool SnapshotProcesses::needs_healer(const Snapshot& snapshot, std::size_t index) {
+  const Volume& origin = snapshot.origin;
+  const std::string directory = snapshot_directory(snapshot, origin.bricks[index]);
+  if (!is_self_heal_compatible(origin) || !offload([&] { return has_heal_work(directory); }))
+    return false;
+  const std::size_t size = set_size(origin);
+  const auto copies = static_cast<std::size_t>(
+      std::ranges::count_if(set_containing(origin, origin.bricks[index]),
+                            [&](const Brick& brick) { return has_captured(snapshot, brick); }));
+  if (copies == size) return true;
+  const std::size_t sources = origin.type == VolumeType::disperse ? size - origin.redundancy : 1;
+  const std::shared_ptr<ServiceProcess> healer = find(snapshot_volume_name(snapshot));
+  return copies > sources && !(healer && has_swept_in_vain(*healer, index / size, index % size));
 }
 
 SnapshotProcesses::Status SnapshotProcesses::status(const Snapshot& snapshot,
                                                     const Brick& brick) const {
-  const auto served = served_.find(snapshot.id);
-  if (served == served_.end()) return {};
-  const auto found = served->second.bricks.find(snapshot_directory(snapshot, brick));
-  if (found == served->second.bricks.end()) return {};
-  const bool is_online = found->second.process->is_online();
-  return {.process = is_online ? found->second.process : nullptr,
-          .failure = found->second.failure,
-          .is_healing = is_online && !served->second.is_healed};
+  const std::string key = snapshot_directory(snapshot, brick);
+  const std::shared_ptr<ServiceProcess> process = find(key);
+  const bool is_online = process != nullptr && process->is_online();
+  const bool is_healing =
+      !healed_.contains(snapshot.id) || entries_.contains(snapshot_volume_name(snapshot));
+  return {.process = is_online ? process : nullptr,
+          .restarts = restart_facts(key),
+          .is_healing = is_online && is_healing};
 }
 
 }  // namespace ashlar::glusterd

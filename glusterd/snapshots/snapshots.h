@@ -7,7 +7,7 @@
 
 namespace ashlar::glusterd {
 
-class Snapshots {
+class Snapshots : public Component {
  public:
   /// The arguments must outlive this object.
   Snapshots(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
@@ -19,12 +19,10 @@ class Snapshots {
         lane_(lane),
         cluster_(cluster) {}
 
-  /// Keeps all parts in line with the configuration, until close(). Suspends.
-  void supervise();
-  /// Call this after a change of the configuration.
-  void wake();
-  /// Suspends.
-  void close();
+  /// Keeps the captures and the bricks' copies in line with the configuration. `processes` is a
+  /// component of its own.
+  void supervise() override;
+  void close() override;
 
   SnapshotProcesses processes;
   SnapshotNodes nodes;
@@ -34,9 +32,6 @@ class Snapshots {
  private:
   Lane& lane_;
   Cluster& cluster_;
-  bool is_woken_ = false;
-  bool is_closing_ = false;
-  Condition woken_;
 };
 
 }  // namespace ashlar::glusterd

@@ -48,6 +48,8 @@ constexpr std::string_view keys_of_version_2[] = {"network.checksums",
 constexpr std::string_view features_of_version_2[] = {
     "cluster.enable-shared-storage", "cluster.nufa",        "features.uss",
     "features.worm-file-level",      "changelog.changelog", "geo-replication.indexing"};
+/// Version 2 does not know these keys.
+constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
   return is_key_in(keys_of_version_2, setting.first) ||
@@ -61,10 +63,15 @@ bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting)
 std::uint32_t required_pool_version(const Command& command) {
   // Earlier versions would store another name in place of one that is not UTF-8.
   if (json_bytes::has_escaped_bytes(encode(command))) return 3;
-  if (const auto* set = std::get_if<SetOptions>(&command))
+  if (const auto* set = std::get_if<SetOptions>(&command)) {
+    for (const auto& [key, value] : set->options)
+      if (is_key_in(keys_of_version_3, key)) return 3;
     return std::ranges::any_of(set->options, is_setting_of_version_2) ? 2 : 1;
-  if (const auto* reset = std::get_if<ResetOptions>(&command))
+  }
+  if (const auto* reset = std::get_if<ResetOptions>(&command)) {
+    if (is_key_in(keys_of_version_3, reset->key)) return 3;
     return is_key_in(keys_of_version_2, reset->key) ? 2 : 1;
+  }
   if (is_one_of<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                 Decommission, ReplaceBrick, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                 ResetUuid>(command))

@@ -51,9 +51,11 @@ Json local_brick_states(Services& services, const Volume& volume) {
   Json states = Json::object();
   for (const Brick& brick : services.bricks.local_bricks(volume)) {
     const BrickProcess* process = services.bricks.find(volume.name, brick);
-    states[brick_name(brick)] = process == nullptr     ? "stopped"
-                                : process->is_online() ? "online"
-                                                       : "offline";
+    const RestartFacts restarts = services.bricks.restart_facts(volume, brick);
+    states[brick_name(brick)] = process == nullptr                                   ? "stopped"
+                                : process->is_online()                               ? "online"
+                                : restarts.is_restarting && restarts.failure.empty() ? "restarting"
+                                                                                     : "offline";
   }
   return states;
 }

@@ -15,7 +15,7 @@ enum class BrickState : std::uint8_t {
   online,
   offline,  ///< Its process has ended, or its node is not connected.
   stopped,  ///< glusterd has stopped it.
-  unknown,  ///< Its node is connected, but gave no answer.
+  unknown,  ///< Its node is connected, but gave no answer or is about to restart the brick.
 };
 
 /// Returns the state of each of `bricks` by its name.

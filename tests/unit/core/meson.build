@@ -2,3 +2,5 @@ core_test = executable('core_test', 'fiber_test.cc', 'dict_test.cc', 'io_slabs_t
   'log_test.cc', 'private_file_test.cc', 'units_test.cc', 'files_test.cc',
   override_options: jumbo, dependencies: [core_dep, gtest_main_dep])
 test('core', core_test)
+# A program of its own, because it forks.
+test('exit cause', executable('exit_cause_test', 'exit_cause_test.cc', dependencies: [core_dep, gtest_main_dep]))

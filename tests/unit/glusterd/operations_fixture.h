@@ -84,13 +84,14 @@ struct Parts {
     pool.close();
     orphan_rollback.close();
     snapshots.close();
+    snapshots.processes.close();
     hooks.stop();
     self_heal.close();
     rebalances.close();
     georep.close();
     quotas.close();
     spares.close();
-    bricks.disconnect();
+    bricks.close();
   }
 
   DiskOps disk;

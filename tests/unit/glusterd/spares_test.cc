@@ -94,6 +94,11 @@ TEST_F(SpareState, OlderNodesGetNoneOfTheseCommands) {
   EXPECT_EQ(required_pool_version(SetOptions{"v", {{"cluster.spare-after", "60"}}}), 2u);
 }
 
+TEST(PoolVersion, OlderNodesDoNotGetTheOptionForRestarts) {
+  EXPECT_EQ(required_pool_version(SetOptions{"v", {{"cluster.brick-restart", "always"}}}), 3u);
+  EXPECT_EQ(required_pool_version(ResetOptions{"v", "cluster.brick-restart"}), 3u);
+}
+
 using RemoteClaim = Operations;
 
 // Two nodes add the same directory at once. One commits, and the other then rolls back.

@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "core/exit_cause.h"
 #include "core/report.h"
 #include "xlators/storage/posix/posix.h"
 
@@ -112,6 +113,7 @@ void Posix::health_loop() {
 /// The disk is broken: clients must go to other replicas, so the brick goes down.
 void Posix::fail_brick(const Error& error) {
   is_failed_ = true;
+  exit_cause::record(exit_cause::disk_failure);
   log_.error("{}; the brick goes down", describe(error));
   post_event(lane(), "POSIX_HEALTH_CHECK_FAILED",
              {{"brick", brick_->path()}, {"error", describe(error)}});

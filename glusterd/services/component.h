@@ -1,0 +1,40 @@
+// Component: a part of glusterd that works in the background, on a fiber of its own. glusterd.cc
+// has the list of them.
+#pragma once
+
+#include "core/sync.h"
+
+namespace ashlar::glusterd {
+
+class Component {
+ public:
+  virtual ~Component() = default;
+
+  /// Does the component's work until close(). Suspends.
+  virtual void supervise() = 0;
+  /// The configuration or the connections to peers may have changed. Does not suspend.
+  void wake() {
+    is_woken_ = true;
+    woken_.notify_all();
+  }
+  /// Ends supervise(). May suspend.
+  virtual void close() {
+    is_closing_ = true;
+    wake();
+  }
+
+ protected:
+  /// Waits until `deadline`, or until wake() has been called since the last wait. Suspends.
+  void await_wake(Nanos deadline) {
+    woken_.wait_until([this] { return is_woken_ || is_closing_; }, deadline);
+    is_woken_ = false;
+  }
+
+  bool is_closing_ = false;
+  Condition woken_;
+
+ private:
+  bool is_woken_ = false;
+};
+
+}  // namespace ashlar::glusterd
