@@ -4,8 +4,12 @@ import network_rows
 import programs
 import recovery
 import rows
+from costs import checksums, data_recovery, redundancy, response_times, sharing
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), rows.Memory()]
 GROUPS = [TREE, network_rows.Streams(), rows.SmallFiles(1), rows.SmallFiles(8), rows.LargeFile(), programs.SourceTree(),
           *recovery.GROUPS, *ONCE]
+# The groups of `tools/bench --costs`.
+COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times)
+         for experiment in topic.EXPERIMENTS]

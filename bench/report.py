@@ -8,7 +8,7 @@ import statistics
 import time
 from pathlib import Path
 
-from groups import GROUPS, TREE
+from groups import COSTS, GROUPS, TREE
 
 
 class Results:
@@ -21,7 +21,7 @@ class Results:
         self.samples.setdefault((row, contender), []).append(sample)
 
     def rows(self):
-        return [row for group in GROUPS for row in group.rows if any(key[0] == row for key in self.samples)]
+        return [row for group in GROUPS + COSTS for row in group.rows if any(key[0] == row for key in self.samples)]
 
     def further_contenders(self):
         """Those that have no fixed column in the table."""
@@ -90,11 +90,30 @@ def table(results):
             _times(ratio) + (" <" if ratio and ratio < 1 else ""),
             _times(results.ratio(row, "ashlar", "fuse")), f"{100 * spread:.0f}", *cpu,
         ])  # fmt: skip
-    widths = [max(len(line[column]) for line in lines) for column in range(len(head))]
-    text = ["  ".join(cell.ljust(width) if not i else cell.rjust(width)
+    return "\n".join(_aligned(lines) + [_summary(results), *_tree_summaries(results, names)])
+
+
+def _aligned(lines):
+    widths = [max(len(line[column]) for line in lines) for column in range(len(lines[0]))]
+    return ["  ".join(cell.ljust(width) if not i else cell.rjust(width)
                       for i, (cell, width) in enumerate(zip(line, widths))).rstrip()
             for line in lines]  # fmt: skip
-    return "\n".join(text + [_summary(results), *_tree_summaries(results, names)])
+
+
+def beyond_limits(results):
+    """The rows whose median is outside their limits."""
+    return [row for row in results.rows() if not row.permits(results.median(row, "ashlar"))]
+
+
+def cost_table(results):
+    """The table of `tools/bench --costs` as text. "!" marks a median outside the limits."""
+    lines = [["row", "unit", "median", "lowest", "highest", "at least", "at most", ""]]
+    for row in results.rows():
+        values = [sample.value for sample in results.samples[row, "ashlar"]]
+        numbers = (results.median(row, "ashlar"), min(values), max(values), row.at_least, row.at_most)
+        cells = [f"{number:.3f}" if number is not None and row.unit == "x" else _number(number) for number in numbers]
+        lines.append([row.name, row.unit, *cells, "!" if row in beyond_limits(results) else ""])
+    return "\n".join(_aligned(lines)) + _doubt()
 
 
 def _summary(results):

@@ -49,10 +49,18 @@ FILE_BYTES = 4096
 
 @dataclass(frozen=True)
 class Row:
-    """One line of the table. `unit` ends in /s or /RT where more is better; for others less is better."""
+    """One line of the table. `unit` ends in /s or /RT where more is better; for others less is better.
+
+    at_least, at_most  the limits that `tools/bench --costs` checks
+    """
 
     name: str
     unit: str
+    at_least: float | None = None
+    at_most: float | None = None
+
+    def permits(self, value):
+        return (self.at_least is None or value >= self.at_least) and (self.at_most is None or value <= self.at_most)
 
     @property
     def more_is_better(self):

@@ -3,8 +3,8 @@
 
     tests/unit.py BUILD-DIRECTORY --summary FILE [--quick] [NAME...]
 
---quick leaves out the suite "long" and the cases in SLOW_CASES. A failed test is never run again. A skip counts as a
-failure unless lib/skips.py lists it.
+--quick leaves out the suite "long", the cases in SLOW_CASES, and the suite "lint", which tools/lint runs. A failed test
+is never run again. A skip counts as a failure unless lib/skips.py lists it.
 """
 
 import argparse
@@ -18,21 +18,43 @@ from typing import NamedTuple
 
 from lib import skips
 
+
+def later_seeds(*suites, first):
+    """GoogleTest patterns of the cases whose names end in a number from `first` on. `first` has one digit."""
+    numbers = ("??*", *map(str, range(first, 10)))
+    return [f"Seeds/{suite}{number}" for suite in suites for number in numbers]
+
+
 # GoogleTest patterns of the cases that only the deep suite runs.
 SLOW_CASES = [
-    # Each of these repeats a scenario with a fault or a race at every step.
+    # Each of these repeats a scenario with a fault or a race at every step, and takes a second or more.
     "DistributeFailure.ANameThatIsRemovedAfterHalfARenameStaysSo",
+    "DurabilityTest.OneBrickLosesPowerAndNoWriteIsLost",
+    "DurabilityTest.SyncedDataIsReadAlthoughABrickDoesNotReturn",
     "FaultTest.AChangeThatWasCutShortIsThereOrNot",
+    "FaultTest.HealThatLosesABrickKeepsARenamedFile",
     "FaultTest.NoAnsweredChangeIsLostWithABrick",
+    "FaultTest.WhatHalfOfTheBricksHaveMadeIsThereOrNot",
+    "HealRenameTest.TwoBricksSettleARenameWithoutTheThird",
+    "HealTest.AFileThatIsWrittenWithoutAPauseNeedsHealOnlyWhereABrickIsBehind",
+    "HealTest.ASmallFileIsHealedAlthoughABrickIsLostMeanwhile",
+    "HealTest.KnowsTheNamesThatChangedWhenABrickWasLost",
+    "ShardTest.AFileThatOneClientMakesLongerWhileAnotherRemovesItLeavesNothing",
+    "UnlinkedTest.AFileThatGetsANameAsItsLastOneGoesLeavesNothing",
     *(f"MoveRace.{case}" for case in (
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
-        "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce")),
+        "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce", "ConnectionsThatBreakLoseNothing",
+        "Locks", "Link", "AnotherMover", "Xattrs", "Read", "Rename", "ModeOwnerAndTimes",
+        "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt")),
+    # These wait for seconds of real time, or create many files.
+    "PosixCrashTest.AKilledBrickIsServedAgain",
+    "IndexTest.StoreSaysThatABaseFileIsFull",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",
-    # The quick suite keeps the seeds whose number has one digit.
-    "Seeds/AccountingTest.*/??*",
-    *(f"Seeds/{suite}.*/??*" for suite in ("DistributeFailure", "DistributeRace", "SharedFolder", "WholeTask")),
-    *(f"Seeds/{suite}.*seed_??*" for suite in ("ChaosTest", "ReconnectTest", "ReuseTest")),
+    *later_seeds("AccountingTest.*/", first=5),
+    *later_seeds("DistributeFailure.*/", "DistributeRace.*/", "RebalanceRace.*/", "SharedFolder.*/", "WholeTask.*/",
+                 first=2),
+    *later_seeds("ChaosTest.*seed_", "ReconnectTest.*seed_", "ReuseTest.*seed_", first=3),
 ]
 
 
@@ -80,6 +102,7 @@ def run(build, words):
     log = build / "meson-logs" / "testlog.json"
     log.unlink(missing_ok=True)
     command = ["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "3"]
+    command += ["--num-processes", str(len(os.sched_getaffinity(0)) + 1)]  # some programs mostly wait
     status = subprocess.run([*command, *words], stdin=subprocess.DEVNULL).returncode
     records = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
     if not records or status != 0 and not any(count(record).failed for record in records):
@@ -97,7 +120,8 @@ def main():
 
     if options.quick:
         os.environ["GTEST_FILTER"] = "-" + ":".join(SLOW_CASES)
-    records = run(options.build, [*(["--no-suite", "long"] if options.quick else []), *options.names])
+    left_out = ["--no-suite", "long", "--no-suite", "lint"] if options.quick else []
+    records = run(options.build, [*left_out, *options.names])
     counts = [count(record) for record in records]
     for record, one in zip(records, counts):
         if unexpected := one.unexpected_skips:

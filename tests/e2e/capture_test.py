@@ -1,25 +1,23 @@
 """How bricks copy themselves for a snapshot, on real file systems (docs/internals/snapshots.md).
 
-ASHLAR_CAPTURE_FILES and ASHLAR_CAPTURE_MIB set the sizes. The latency is checked against
-ASHLAR_CAPTURE_LATENCY_MS if that is set, which needs an idle machine.
+ASHLAR_CAPTURE_FILES and ASHLAR_CAPTURE_MIB set the sizes. `tools/bench --costs --rows snapshot` measures how long
+writers wait.
 """
 
 import concurrent.futures
 import hashlib
 import os
-import random
 import stat
 import struct
-import time
 
 from lib.case import only_ashlar, timeout
 from lib.disks import DiskVolume
 from lib.shell import wait_for
+from lib.snapshots import changes_during_a_snapshot, write_random
 
 MIB = 1 << 20
 FILES = int(os.environ.get("ASHLAR_CAPTURE_FILES", "1000"))
 IMAGE_MIB = int(os.environ.get("ASHLAR_CAPTURE_MIB", "64"))
-LATENCY_MS = float(os.environ.get("ASHLAR_CAPTURE_LATENCY_MS", "inf"))
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 6, -1, 2, 4, 1000, 4, 4, -1, 16, 4, -1, 32, 0, -1)
 
 
@@ -36,14 +34,6 @@ def create(volume, name="snap", check=True):
 
 def copies(volume):
     return list(volume.bricks[0].glob(".glusterfs/snaps/*"))
-
-
-def write(path, mib):
-    with open(path, "wb") as file:
-        for _ in range(mib):
-            file.write(random.randbytes(MIB))
-        file.flush()
-        os.fsync(file.fileno())
 
 
 def free_mib(volume):
@@ -72,7 +62,7 @@ def describe(brick):
 def attributes_and_holes_survive(box, file_system):
     """Returns the MiB that the snapshot takes."""
     volume, mount = make(box, file_system, 320 + 2 * IMAGE_MIB)
-    write(mount / "image", IMAGE_MIB)
+    write_random(mount / "image", IMAGE_MIB)
     (mount / "dir").mkdir()
     with open(mount / "dir/sparse", "wb") as file:
         file.seek(50 * MIB + 17)
@@ -116,31 +106,8 @@ def test_a_snapshot_on_ext4_keeps_holes(box):
 
 def writers_go_on(box, file_system):
     volume, mount = make(box, file_system, 400 + 3 * IMAGE_MIB + FILES // 16)
-    (mount / "many").mkdir()
-    for number in range(FILES):
-        (mount / f"many/{number}").write_bytes(b"x" * 1000)
-    write(mount / "image", IMAGE_MIB)
-    image, longest = os.open(mount / "image", os.O_WRONLY), 0
-
-    def overwrite():
-        os.pwrite(image, b"y" * 4096, random.randrange(IMAGE_MIB * MIB))
-        os.close(os.dup(image))  # waits for write-behind
-
-    def rename():
-        name = mount / f"many/{random.randrange(FILES)}"
-        name.rename(mount / "aside")
-        (mount / "aside").rename(name)
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        created = pool.submit(create, volume)
-        while not created.done():
-            began = time.monotonic()
-            random.choice([overwrite, rename])()
-            longest = max(longest, time.monotonic() - began)
-        created.result()
-    os.close(image)
-    print(f"{file_system}, {FILES} files: the longest operation took {longest * 1000:.0f} ms")
-    assert longest * 1000 < LATENCY_MS
+    for change in changes_during_a_snapshot(volume, mount, FILES, IMAGE_MIB):
+        change()
     (copy,) = copies(volume)
     assert len(os.listdir(copy / "many")) + (copy / "aside").exists() == FILES
 
@@ -163,12 +130,12 @@ def test_writers_go_on_during_a_snapshot_on_ext4(box):
 @timeout(300)
 def test_a_full_disk_fails_the_snapshot_and_no_write(box):
     volume, mount = make(box, "ext4", 160)
-    write(mount / "image", int(free_mib(volume) * 0.55))
+    write_random(mount / "image", int(free_mib(volume) * 0.55))
     before = free_mib(volume)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         created = pool.submit(create, volume, check=False)
         while not created.done():
-            write(mount / "busy", int(before * 0.6))
+            write_random(mount / "busy", int(before * 0.6))
     result = created.result()
     assert result.returncode != 0 and "space" in result.stdout + result.stderr, result
     wait_for("the removal of the copy", lambda: not copies(volume))

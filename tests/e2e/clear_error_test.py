@@ -93,19 +93,15 @@ class Client:
         self.point = box.new_mount_point()
         self.log = box.scratch / "client.log"
 
-    def refuses(self, what, argv, needles, within_s=20):
+    def refuses(self, what, argv, needles):
         """A description of what is wrong with the answer, or nothing."""
-        start = time.monotonic()
-        result = self.node.run(argv, check=False, timeout_s=60)
-        took_s = time.monotonic() - start
+        result = self.node.run(argv, check=False, timeout_s=20)
         said = result.stdout + result.stderr
         if os.path.ismount(self.point):
             self.node.run(["umount", "-l", self.point])
             return f"{what}: it is mounted"
         if result.returncode in (0, *range(126, 255)):
             return f"{what}: exit {result.returncode}: {said}"
-        if took_s > within_s:
-            return f"{what}: took {took_s:.0f} s"
         silent = [needle for needle in needles if needle not in said]
         return f"{what}: does not say {silent}: {said}" if silent else ""
 
@@ -208,13 +204,11 @@ def test_a_mount_outlives_its_brick(box):
     (mount / "before").write_text("kept")
     volume.kill_brick()
     start = time.monotonic()
-    result = mount.node.run(["ls", mount.path], check=False, timeout_s=100)
-    took_s = time.monotonic() - start
+    result = mount.node.run(["ls", mount.path], check=False, timeout_s=60)
+    assert time.monotonic() - start > 30, "the call did not wait for the brick"
     assert result.returncode != 0 and "Transport endpoint is not connected" in result.stderr, result
-    assert 30 < took_s < 60, took_s
-    start = time.monotonic()
-    assert mount.node.run(["ls", mount.path], check=False).returncode != 0
-    assert time.monotonic() - start < 10, "the second call waited again"
+    # The second call does not wait again.
+    assert mount.node.run(["ls", mount.path], check=False, timeout_s=10).returncode != 0
     volume.start("force")
     wait_for("the mount's recovery", lambda: (mount / "before").read_text() == "kept")
     (mount / "after").write_text("new")

@@ -78,7 +78,6 @@ def test_git_survives_a_killed_brick(box):
     crash(box, workloads.GitClone, threshold=100)
 
 
-@quick
 @timeout(300)
 def test_tar_survives_a_killed_brick(box):
     crash(box, workloads.Untar, threshold=100)

@@ -1,16 +1,14 @@
 """The dashboard in Chromium: faults, live charts, odd names and a large pool."""
 
 import os
-import time
 
 from lib.browser import Browser
-from lib.case import alone, timeout
+from lib.case import timeout
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import SHOW_WITHIN_S, FaultyPool, health, open_monitoring_port
 from lib.shell import wait_for
 
 VOLUMES = int(os.environ.get("ASHLAR_DASHBOARD_VOLUMES", "20"))
-LOAD_WITHIN_S = float(os.environ.get("ASHLAR_LOAD_WITHIN_S", "2"))
 _STATUS = "import http.client as h, sys; c = h.HTTPConnection(sys.argv[1], 9713); c.request('GET', sys.argv[2]); " \
     "print(c.getresponse().status)"
 
@@ -45,9 +43,8 @@ def test_each_fault_shows_on_the_page_and_clears(box):
         wait_for("the notice", lambda: page.count("#failure:not([hidden])") == 1)
 
 
-@alone
 @timeout(600)
-def test_a_large_pool_loads_quickly_and_names_stay_text(box):
+def test_a_large_pool_loads_and_names_stay_text(box):
     nodes = make_pool(box, 3)
     node = nodes[0]
     open_monitoring_port(node, "127.0.0.1")
@@ -58,10 +55,8 @@ def test_a_large_pool_loads_quickly_and_names_stay_text(box):
     mount = client.mount(node, volumes[0].name)
     wait_for("a sound pool", lambda: health(node)[0] == 0, timeout_s=60, poll_s=1)
     with Browser(node) as page:
-        began = time.monotonic()
         page.open("http://localhost:9713/")
         wait_for("all bricks", lambda: page.count(".brick.online") == 3 * VOLUMES)
-        assert time.monotonic() - began < LOAD_WITHIN_S
 
         def shows_client():
             (mount / "file").write_bytes(bytes(1 << 20))

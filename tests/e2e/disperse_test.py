@@ -7,7 +7,7 @@ import threading
 import time
 
 from lib import fragments, random_ops, trees, workloads
-from lib.case import quick, timeout
+from lib.case import timeout
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
@@ -82,7 +82,6 @@ class Worker(threading.Thread):
         return self.errors
 
 
-@quick
 @timeout(300)
 def test_two_of_six_bricks_die_while_programs_work(box):
     volume, mount = box.mounted_volume(FRESH, **SIX)
@@ -181,7 +180,6 @@ def test_programs_work_on_distributed_groups(box):
         workload.verify(folder)
 
 
-@quick
 @timeout(600)
 def test_two_clients_see_one_file_system(box):
     os.umask(0)

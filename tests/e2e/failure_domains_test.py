@@ -2,6 +2,7 @@
 
 import json
 
+from lib.case import quick
 from lib.pool import make_pool
 from lib.shell import wait_for
 
@@ -11,6 +12,7 @@ def labels(node):
     return sorted(peer["rack"] for peer in peers)
 
 
+@quick
 def test_two_replicas_in_a_rack_are_refused_and_the_proposed_order_is_accepted(box):
     nodes = make_pool(box, 4)
     first = nodes[0]

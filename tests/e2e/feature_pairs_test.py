@@ -18,7 +18,8 @@ from lib.pairs.readers import READERS
 from lib.pairs.site import TREE, TYPES, Site, is_redundant
 
 DIMENSIONS = (TYPES, ("unsharded", "sharded"), FEATURES, EVENTS, READERS)
-QUICK_ROWS = (
+# Rows in which all features are on. The first one is in the quick suite.
+GIVEN_ROWS = (
     ("disperse", "sharded", "all", "brick-down", "snaps"),
     ("replica3", "unsharded", "all", "corrupt-replica", "restored-snapshot"),
     ("arbiter", "sharded", "all", "rebalance", "bin"),
@@ -74,9 +75,9 @@ def _add_test(row):
         run_row(box, *row)
 
     test.__name__ = "test_" + "_".join(row)
-    globals()[test.__name__] = quick(test) if row in QUICK_ROWS else test
+    globals()[test.__name__] = quick(test) if row == GIVEN_ROWS[0] else test
 
 
 _chosen = [tuple(os.environ["ASHLAR_ROW"].split(","))] if "ASHLAR_ROW" in os.environ else []
-for _row in (*QUICK_ROWS, *covering_rows(DIMENSIONS, is_permitted, QUICK_ROWS), *_chosen):
+for _row in (*GIVEN_ROWS, *covering_rows(DIMENSIONS, is_permitted, GIVEN_ROWS), *_chosen):
     _add_test(_row)

@@ -17,7 +17,7 @@ from e2e.monitoring_test import metrics
 from lib import network, rebalance, trees
 from lib.case import expect_errno, timeout
 from lib.certificates import Authority
-from lib.georep import Session, change_randomly, gluster, manifest
+from lib.georep import Session, change_randomly, distant_backlog, gluster, manifest
 from lib.pool import PoolVolume, kill_host, make_pool
 from lib.recycle import ON, recycle
 from lib.shell import wait_for
@@ -340,24 +340,11 @@ def test_a_lost_journal_is_made_up_for_with_quota_checksums_and_delegations(box)
 
 
 @timeout(300)
-def test_a_distant_secondary_keeps_up(box):
-    """It prints the figures. ASHLAR_GEOREP_TIMING=1 makes it check them, which needs an idle machine."""
-    session = Session.between_new_sites(box)
-    network._slow_down(session.secondary.node, "delay", 50_000)
-    session.wait_until_synced()
-    session.command("pause")
-    count = 3000
-    trees.make_tree(session.source.path, count, bytes_max=4096)
+def test_a_distant_secondary_catches_up(box):
+    session = distant_backlog(box, 3000)
     session.command("resume")
-    began = time.monotonic()
     wait_for("the first connection", lambda: session.status()["status"] != "Initializing...")
     assert session.status()["status"] == "Active"
-    session.wait_until_synced()
-    rate = count / (time.monotonic() - began)
-    time.sleep(3)
-    lag = session.status()["lag_seconds"]
-    print(f"{rate:.0f} files a second; idle lag {lag} s")
-    assert not os.environ.get("ASHLAR_GEOREP_TIMING") or (rate >= 100 and lag < 5)
     session.assert_equal()
 
 

@@ -3,7 +3,7 @@ and others are served meanwhile."""
 
 import json
 import subprocess
-import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from xml.etree import ElementTree
 
@@ -28,12 +28,12 @@ print(len(held), flush=True)
 sys.stdin.read()
 """
 
-# Sends the first bytes, then one a second; says after how many seconds the other side has ended the connection.
+# Sends the first bytes, then one a second, and waits for the other side to end the connection. SIGALRM ends the wait.
 DRIP = """
-import select, socket, sys, time
+import select, signal, socket, sys
 host, port, first, drop = sys.argv[1], int(sys.argv[2]), bytes.fromhex(sys.argv[3]), bytes.fromhex(sys.argv[4])
-first += drop * int(sys.argv[5])
-begin = time.monotonic()
+first += drop * int(sys.argv[6])
+signal.setitimer(signal.ITIMER_REAL, int(sys.argv[5]) + 0.5)
 connection = socket.create_connection((host, port), 20)
 try:
     connection.sendall(first)
@@ -41,7 +41,6 @@ try:
         connection.sendall(drop)
 except OSError:
     pass
-print(round(time.monotonic() - begin), flush=True)
 """
 
 
@@ -81,20 +80,23 @@ def test_ten_thousand_idle_connections_keep_nobody_out(box):
     volume = Volume.create(node)
     crowd, client = box.node(glusterd=False), box.node(glusterd=False)
     ports = {MANAGEMENT: node.glusterd_pid(), MONITORING: node.glusterd_pid(), brick_port(volume): volume.brick_pid()}
+
+    def use_every_port(crowded):
+        mount = client.mount(node, volume.name)
+        (mount / f"file{crowded}").write_text("written beside the crowd")
+        node.gluster("volume", "set", volume.name, "user.port", str(crowded))
+        fetch = f"import urllib.request as u; print(u.urlopen('http://{node.address}:{MONITORING}/healthz').read())"
+        assert "ok" in client.run(["python3", "-c", fetch]).stdout
+        return mount
+
     for port, pid in ports.items():
         before = resident_mib(pid)
         with holding(crowd, node.address, port, 10_000) as count:
             grown = resident_mib(pid) - before
-            begin = time.monotonic()
-            mount = client.mount(node, volume.name)
-            (mount / f"file{port}").write_text("written beside the crowd")
-            node.gluster("volume", "set", volume.name, "user.port", str(port))
-            fetch = f"import urllib.request as u; print(u.urlopen('http://{node.address}:{MONITORING}/healthz').read())"
-            assert "ok" in client.run(["python3", "-c", fetch]).stdout
-            spent = time.monotonic() - begin
-            mount.unmount()
-        print(f"port {port}: {count} connections, {grown:.0f} MiB more, others served in {spent:.1f} s")
-        assert count > 900 and grown < 250 and spent < 30
+            with ThreadPoolExecutor(1) as thread:
+                thread.submit(use_every_port, port).result(timeout=30).unmount()
+        print(f"port {port}: {count} connections, {grown:.0f} MiB more")
+        assert count > 900 and grown < 250
 
 
 @timeout(300)
@@ -131,14 +133,11 @@ def test_senders_without_end_are_cut_off(box):
         "a slow record for a brick": (brick, "80000100", "00", 90),
     }
     drips = {
-        what: other.start(
-            ["python3", "-c", DRIP, node.address, port, first, drop, *(more or [0])], stdout=subprocess.PIPE, text=True
-        )
-        for what, (port, first, drop, _, *more) in rows.items()
+        what: other.start(["python3", "-c", DRIP, node.address, port, first, drop, timeout_s, *(more or [0])])
+        for what, (port, first, drop, timeout_s, *more) in rows.items()
     }
     for what, drip in drips.items():
-        lasted = int(drip.communicate(timeout=120)[0])
-        assert lasted <= rows[what][3], f"{what}: {lasted} s"
+        assert drip.wait(timeout=120) == 0, f"{what}: the connection is still open"
     assert pids == (node.glusterd_pid(), volume.brick_pid())
     assert volume.is_brick_up()
 

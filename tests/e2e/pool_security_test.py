@@ -4,11 +4,12 @@ import json
 import socket
 import ssl
 import threading
-import time
+from pathlib import Path
 
 from lib.case import only_ashlar, timeout
 from lib.certificates import Authority
 from lib.pool import PoolVolume, connected, make_pool
+from lib.pool_faults import MALFORMED_REQUESTS
 from lib.shell import run, wait_for
 
 PORT = 24007
@@ -175,9 +176,10 @@ def test_what_shows_a_token_is_good_for_one_connection(box):
     assert used.returncode != 0 and "has not agreed" in used.stderr, used
 
 
-def cpu_ticks(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as stat:
-        return sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13]))
+def is_asleep(pid):
+    """True if no thread of the process is running or waits for a processor."""
+    states = [stat.read_text().rpartition(")")[2].split()[0] for stat in Path(f"/proc/{pid}/task").glob("*/stat")]
+    return set(states) == {"S"}
 
 
 @timeout(120)
@@ -185,14 +187,11 @@ def test_nonsense_does_not_keep_glusterd_busy(box):
     node = box.node()
     only_ashlar(node, "once looped for ever over an empty fragment (CVE-2014-3619)")
     open_ones = []
-    for nonsense in (b"\0\0\0\0", b"\x80\0\0\0", b"\x16\x03\x01\0\0", b"\x16" * 500, b"\x01\xff\xff\xff", b"\xff" * 64):
+    for nonsense in MALFORMED_REQUESTS:
         open_ones.append(dial(node))
         open_ones[-1].sendall(nonsense)
     for args in ({"volname": 7}, {"volname": None}, {"hostname": []}):
         for op in ("volume-info", "volume-status", "peer-status"):
             assert ask(dial(node), op, args) is not None
-    time.sleep(0.5)
-    before = cpu_ticks(node.glusterd_pid())
-    time.sleep(2)
-    assert cpu_ticks(node.glusterd_pid()) - before < 50, "glusterd spins"
+    wait_for("glusterd to become idle", lambda: is_asleep(node.glusterd_pid()))
     wait_for("answers", lambda: node.gluster("volume", "list", check=False).returncode == 0)

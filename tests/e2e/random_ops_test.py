@@ -42,7 +42,6 @@ def test_one_brick_answers_as_a_local_file_system(box):
     compare(box, [mount])
 
 
-@quick
 @timeout(3600)
 def test_two_clients_of_a_replicated_volume_see_one_file_system(box):
     volume, first = box.mounted_volume(
@@ -146,7 +145,6 @@ def compare_decisions_of_bricks(box, volume_options=(), **form):
         comparison.run(UsersDraw(seed, local, capabilities=False), STEPS_OF_USERS)
 
 
-@quick
 @timeout(3600)
 def test_bricks_alone_decide_on_a_distributed_volume(box):
     compare_decisions_of_bricks(box, bricks=3)

@@ -4,7 +4,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import tree_workloads as steps
-from lib.case import only_ashlar, quick
+from lib.case import only_ashlar
 from lib.network import CountingClient
 from lib.shell import run
 from lib.volume import Volume
@@ -21,7 +21,6 @@ def test_the_link_counts_sequential_requests_and_not_parallel_ones(box):
     assert 20 <= sequential <= 22 and 1 <= parallel <= 3, (sequential, parallel)
 
 
-@quick
 def test_everyday_work_stays_within_its_round_trips(box):
     volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
     only_ashlar(volume, "needs many more round trips")

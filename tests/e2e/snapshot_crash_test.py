@@ -8,7 +8,7 @@ import time
 
 from lib.case import timeout
 from lib.pool import PoolVolume, connected, kill_host, make_pool
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 from lib.snapshots import mount_snapshot, names, snapshot, take, wait_for_copies
 from lib.trees import assert_same, make_tree, manifest
 from lib.volume import Volume
@@ -147,9 +147,7 @@ def test_commands_are_all_or_nothing_when_a_process_is_killed(box):
         part = (moment + 0.5) / MOMENTS
         kill = restart_brick if moment % 2 else restart_glusterd
         has_succeeded = interrupted(node, create, part * create_s, kill)
-        start = time.monotonic()
-        (mount / "probe").mkdir()
-        assert time.monotonic() - start < 8, "a brick stayed paused"
+        run(["mkdir", mount / "probe"], timeout_s=8)  # it hangs if a brick has stayed paused
         (mount / "probe").rmdir()
         assert names(node) == ["s"] or (not has_succeeded and names(node) == [])
         wait_for_copies(volume, len(names(node)))

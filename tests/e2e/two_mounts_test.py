@@ -207,7 +207,6 @@ def _share_a_folder(box, form, bricks, seconds=4, dies=None):
         assert all((mount / "out" / name).read_text() == name for name in sorted(names)[:50])
 
 
-@quick
 def test_a_folder_that_several_make_and_remove(box):
     _share_a_folder(box, ("replica", "3"), 3)
 

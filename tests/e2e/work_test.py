@@ -27,7 +27,6 @@ def work(box, kind, mounts=1):
     workload.verify(workload.mounts[0] / "work")
 
 
-@quick
 @timeout(300)
 def test_git_clone_and_fsck(box):
     work(box, workloads.GitClone)
@@ -43,7 +42,6 @@ def test_rsync_both_ways(box):
     work(box, workloads.Rsync)
 
 
-@quick
 @timeout(300)
 def test_sqlite_stress(box):
     work(box, workloads.Sqlite)

@@ -10,7 +10,7 @@ import os
 import signal
 import time
 
-from lib import random_ops, trees
+from lib import network, random_ops, trees
 from lib.certificates import Authority
 from lib.shell import is_alive, wait_for
 from lib.volume import Volume
@@ -101,7 +101,7 @@ class Session:
 
     def wait_for(self, what, condition, timeout_s=90):
         try:
-            wait_for(what, lambda: condition(self.status()), timeout_s=timeout_s, poll_s=0.5)
+            wait_for(what, lambda: condition(self.status()), timeout_s=timeout_s, poll_s=0.2)
         except AssertionError as error:
             raise AssertionError(f"{error}; the status is {self.status()}") from None
 
@@ -134,3 +134,13 @@ class Session:
     def set_link(self, state):
         """`state` is "up" or "down"."""
         self.secondary.node.run(["ip", "link", "set", "eth0", state])
+
+
+def distant_backlog(box, files):
+    """Returns a paused session over a link of 50 ms, whose secondary lacks that many small files."""
+    session = Session.between_new_sites(box)
+    network._slow_down(session.secondary.node, "delay", 50_000)
+    session.wait_until_synced()
+    session.command("pause")
+    trees.make_tree(session.source.path, files, bytes_max=4096)
+    return session

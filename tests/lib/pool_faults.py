@@ -11,6 +11,8 @@ from lib.shell import run, wait_for
 from lib.volume import Volume
 
 SHOW_WITHIN_S = int(os.environ.get("ASHLAR_SHOW_WITHIN_S", "10"))
+# Empty and oversized RPC fragments, and truncated TLS records.
+MALFORMED_REQUESTS = (b"\0\0\0\0", b"\x80\0\0\0", b"\x16\x03\x01\0\0", b"\x16" * 500, b"\x01\xff\xff\xff", b"\xff" * 64)
 
 
 @dataclass

@@ -1,8 +1,11 @@
 """Quota commands, and the usage that a walk of a mount finds."""
 
 import errno
+import json
 import os
 import stat
+import uuid
+from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
 from lib.shell import wait_for
@@ -69,3 +72,24 @@ def fill(path, bytes_max, block=b"x" * (256 << 10)):
         assert error.errno == errno.EDQUOT, error
         return written
     raise AssertionError(f"{path} took {written} bytes without EDQUOT")
+
+
+def fill_in_parallel(volume, mount, bytes_max):
+    """Eight writers on two mounts fill the directory q. Returns the acknowledged bytes of each file."""
+    mounts = (mount, volume.node.mount(volume.node, volume.name))
+    with ThreadPoolExecutor(8) as threads:
+        return list(threads.map(lambda number: fill(mounts[number % 2] / f"q/{number}", bytes_max), range(8)))
+
+
+def enable_with_many_limits(volume, paths):
+    """Gives each directory a limit of 1 TiB. It writes the configuration, which is faster than a command for each."""
+    quota(volume, "enable")
+    volume.node.kill_glusterd()
+    file = volume.node.state / "vols" / volume.name / "quota.json"
+    stored = json.loads(file.read_text())
+    stored["fields"]["limits"] = [
+        {"account": str(uuid.UUID(bytes=os.getxattr(volume.brick / path, "trusted.gfid"))), "hard": 1 << 40}
+        for path in paths]
+    file.write_text(json.dumps(stored))
+    volume.node.start_glusterd()
+    quota(volume, "recount")

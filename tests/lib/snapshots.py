@@ -1,6 +1,9 @@
 """Snapshots, made and mounted through the product's own command line."""
 
 import json
+import os
+import random
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.shell import wait_for
 
@@ -40,3 +43,36 @@ def wait_for_copies(volume, count, timeout_s=40):
         return len(found) == count and not any("." in name for name in found)
 
     wait_for(f"{count} snapshots on each brick", lambda: all(map(is_clean, volume.bricks)), timeout_s=timeout_s)
+
+
+def write_random(path, mib):
+    with open(path, "wb") as file:
+        for _ in range(mib):
+            file.write(random.randbytes(1 << 20))
+        file.flush()
+        os.fsync(file.fileno())
+
+
+def changes_during_a_snapshot(volume, mount, files, image_mib):
+    """Fills the volume and takes a snapshot. Until that is complete, it yields functions that each make one change."""
+    (mount / "many").mkdir()
+    for number in range(files):
+        (mount / f"many/{number}").write_bytes(b"x" * 1000)
+    write_random(mount / "image", image_mib)
+    image = os.open(mount / "image", os.O_WRONLY)
+
+    def overwrite():
+        os.pwrite(image, b"y" * 4096, random.randrange(image_mib << 20))
+        os.close(os.dup(image))  # waits for write-behind
+
+    def rename():
+        name = mount / f"many/{random.randrange(files)}"
+        name.rename(mount / "aside")
+        (mount / "aside").rename(name)
+
+    with ThreadPoolExecutor(1) as thread:
+        created = thread.submit(snapshot, volume.node, "create", "snap", volume.name, "no-timestamp", timeout_s=900)
+        while not created.done():
+            yield random.choice([overwrite, rename])
+        created.result()
+    os.close(image)

@@ -13,8 +13,8 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
   last = is_sanitized ? 10 : seeds
-  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-12'], timeout: 300)
-  test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '13-@0@'.format(last + 12)],
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
+  test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '4-@0@'.format(last + 12)],
     suite: 'long', timeout: 900)
 endforeach
 # Kinds of volumes whose histories are long.
@@ -23,13 +23,16 @@ foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 're
     'rebalance-disperse': 60, 'shard-disperse': 100, 'rebalance-stripe': 100, 'rebalance-shard2x3': 40,
     'rebalance-user': 100, 'rebalance2x3-user': 40, 'rebalance-stripe-user': 60}
   last = is_sanitized ? 6 : seeds
-  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
-  test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '4-@0@'.format(last + 3)],
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
+  test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '2-@0@'.format(last + 3)],
     suite: 'long', timeout: 1800)
 endforeach
-test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-2'], timeout: 300)
+test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-1'], timeout: 300)
 test('cluster-sim-long-delegations', cluster_sim,
-  args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '3-4' : '3-42'], suite: 'long', timeout: 1800)
+  args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '2-4' : '2-42'], suite: 'long', timeout: 1800)
+foreach volume : ['2x3-links-quota', 'distribute-journal', 'bin-replica3']
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-2'], timeout: 300)
+endforeach
 test('cluster-sim-long-quota', cluster_sim, args: ['--volume', '*-quota', '--seeds', is_sanitized ? '1-2' : '1-100'],
   suite: 'long', timeout: 1800)
 test('cluster-sim-long-journal', cluster_sim, args: ['--volume', '*-journal*', '--seeds', is_sanitized ? '1-2' : '1-30'],
@@ -40,12 +43,12 @@ test('cluster-sim-long-recycle', cluster_sim, args: ['--volume', 'bin-*', '--see
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',
     'replica3+durability', 'disperse3+durability', 'rebalance+durability', 'shard+durability', 'rebalance-stripe+durability',
     'rebalance+sync-points']
-  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-3'], timeout: 300)
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
 endforeach
-test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--seeds', is_sanitized ? '4-4' : '4-23'],
+test('cluster-sim-long-disk-faults', cluster_sim, args: ['--volume', '*+*', '--seeds', is_sanitized ? '2-4' : '2-23'],
   suite: 'long', timeout: 1800)
-test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300,
-  priority: 1)  # the longest test of the quick suite starts first
+test('cluster-sim-kept', cluster_sim, args: ['--kept', files('kept_seeds')], timeout: 300)
+test('cluster-sim-long-early-seeds', cluster_sim, args: ['--kept', files('early_seeds')], suite: 'long', timeout: 900)
 subdir('pool')
 subdir('capture')
 subdir('georep')

@@ -7,8 +7,8 @@ at a time (tests/sim/mutants/*.patch), and demands that the simulator finds out.
 A patch changes one source file, or several that are compiled as one unit. Only that is compiled,
 with the command that the build directory uses for it, and linked with the module's other objects
 into a module of its own, which the simulator loads in place of the sound one; for core, into a
-library that is preloaded; for glusterd, into a simulator of its own. Sources and build directory
-stay as they are.
+library that is preloaded; for glusterd and for checksums, into a test program of its own. Sources
+and build directory stay as they are.
 """
 
 import json
@@ -28,8 +28,10 @@ ROOT = HERE.parent.parent
 VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
            "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
            "delegations": ("replica3-read", 60), "core": ("distribute+durability", 60),
-           "posix": ("capture", 60)}
+           "posix": ("capture", 60), "accounting": ("2x3-links-quota", 60), "changelog": ("distribute-journal", 60),
+           "recycle": ("bin-replica3", 60), "georep": ("georep", 30)}
 CLUSTER_SIM, POOL_SIM = "tests/sim/cluster_sim", "tests/sim/pool/pool_sim"
+POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
 CORE = "core/libashlar-core.so"
 
 
@@ -64,12 +66,12 @@ def included_by(file):
     return [os.path.normpath(name) for name in re.findall(r"#include\s*<(.+)>", file.read_text())]
 
 
-def link_command(build, module):
-    """With the objects of the module's own library in place of the library."""
+def link_command(build, module, own=None):
+    """With the objects of the libraries in the folder `own` in place of those libraries. The default is the module's."""
     listed = subprocess.run(["ninja", "-C", build, "-t", "commands", module],
                             check=True, capture_output=True, text=True)
     words = shlex.split(listed.stdout.strip().splitlines()[-1])
-    own = str(Path(module).parent)
+    own = own or str(Path(module).parent)
     return [part for word in words
             for part in (objects_of(build, word) if word.startswith(own) and word.endswith(".a") else [word])]
 
@@ -80,7 +82,7 @@ def objects_of(build, library):
 
 
 def build_mutant(build, patch, scratch):
-    """Returns the directory to load modules from, a core library, or a simulator."""
+    """Returns the directory to load modules from, a core library, or a test program."""
     names = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
     for name in names:
         (scratch / name).parent.mkdir(parents=True, exist_ok=True)
@@ -113,42 +115,51 @@ def build_mutant(build, patch, scratch):
         subprocess.run(link, cwd=build, check=True)
         return scratch / "pool_sim"
 
-    def link_copy(library, copy):
+    def link_copy(library, copy, own=None):
         copy.parent.mkdir(parents=True, exist_ok=True)
-        link = [str(built) if word == output else word for word in link_command(build, library)]
+        link = [str(built) if word == output else word for word in link_command(build, library, own)]
         link[link.index("-o") + 1] = str(copy)
         subprocess.run(link, cwd=build, check=True)
 
     if folder_of(patch) == "core":
         link_copy(CORE, scratch / CORE)
         return scratch / CORE
+    if hunt_of(patch)[0] == "checksum-tests":
+        link_copy(POSIX_TEST, scratch / "posix_test", own="xlators/storage/posix")
+        return scratch / "posix_test"
     category, folder = Path(name).parts[1:3]  # xlators/CATEGORY/FOLDER/..., at any depth
     link_copy(f"xlators/{category}/{folder}/{folder}.so", scratch / f"modules/{category}/{folder}.so")
     return scratch / "modules"
 
 
-def simulation(build, mutant, volume):
-    """The command that runs seeds of it, without the seeds."""
+def simulation(build, mutant, volume, first, last):
+    """The command that runs these seeds."""
+    seeds = ["--seeds", f"{first}-{last}"]
     if volume == "pool":
-        return [mutant or build / POOL_SIM, "--commands", "300"]
+        return [mutant or build / POOL_SIM, "--commands", "300", *seeds]
     if volume == "capture":
-        return [build / "tests/sim/capture/capture_sim", "--gtest_fail_fast"]
+        return [build / "tests/sim/capture/capture_sim", "--gtest_fail_fast", *seeds]
+    if volume == "georep":
+        return [build / "tests/sim/georep/georep_sim", str(first), str(last)]
     if volume == "write-delegation-tests":  # for a fault that random histories do not show
         return [build / "tests/unit/xlators/performance/delegations/delegations_test",
                 "--gtest_filter=WriteDelegationTest.*"]
-    return [build / CLUSTER_SIM, "--volume", volume, "--until-failure"]
+    if volume == "checksum-tests":  # the simulators do not corrupt data silently
+        return [mutant or build / POSIX_TEST, "--gtest_filter=ChecksumsTest.*"]
+    return [build / CLUSTER_SIM, "--volume", volume, "--until-failure", *seeds]
 
 
 def first_failure(build, mutant, volume, seeds):
     """The seed that catches it, or None."""
-    environment = dict(os.environ, ASHLAR_XLATOR_PATH="" if volume == "pool" else str(mutant))
+    is_program = volume in ("pool", "checksum-tests")
+    environment = dict(os.environ, ASHLAR_XLATOR_PATH="" if is_program else str(mutant))
     if str(mutant).endswith(CORE):
         environment.update(ASHLAR_XLATOR_PATH="", LD_PRELOAD=str(mutant))
-    if volume == "pool":  # a mutant lies elsewhere than the libraries that it was linked with
+    if is_program:  # a mutant lies elsewhere than the libraries that it was linked with
         environment["LD_LIBRARY_PATH"] = ":".join(str(build / part) for part in ("core", "rpc", "volfiles"))
     step = 10
     for first in range(1, seeds + 1, step):
-        command = [*simulation(build, mutant, volume), "--seeds", f"{first}-{first + step - 1}"]
+        command = simulation(build, mutant, volume, first, first + step - 1)
         try:
             run = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=600)
         except subprocess.TimeoutExpired:
@@ -159,7 +170,7 @@ def first_failure(build, mutant, volume, seeds):
         if run.returncode not in (0, 1) and run.returncode >= 0:
             sys.exit(f"the simulator cannot run: {run.stderr.strip()}")
         if run.returncode != 0:
-            found = re.search(r"seed (\d+) failed", run.stdout)
+            found = re.search(r"seed (\d+)(?: failed|: )", run.stdout)
             return found.group(1) if found else f"{first} or later: it ended with {run.returncode}"
     return None
 

@@ -38,6 +38,7 @@ class FakeGlusterd {
   std::string volfile = "volume v\n  type test/x\nend-volume\n";
   Gfid volume_id = Gfid::reserved(7);
   int ids_told = 0;
+  int volfile_requests = 0;
   int refuses_with = 0;  ///< An errno.
   msg::GetspecRequest asked;
   std::vector<msg::SignInRequest> signed_in;
@@ -56,6 +57,7 @@ class FakeGlusterd {
       }
       XdrReader in(call.arguments());
       all_.asked = *xdr::read<msg::GetspecRequest>(in);
+      ++all_.volfile_requests;
       const bool refuses = all_.refuses_with != 0;
       call.reply_message(msg::GetspecReply{.op_ret = refuses ? -1 : 0,
                                            .op_errno = all_.refuses_with,

@@ -135,12 +135,11 @@ TEST_F(VolfileSourceTest, GivesUpAtOnceWhenGlusterdRefuses) {
     glusterd.refuses_with = ENOENT;
     const Arguments arguments = asking(glusterd.listen());
     VolfileSource source(lane, arguments);
-    const Nanos begin = lane.now();
     const auto text = source.first();
     ASSERT_FALSE(text);
     EXPECT_EQ(text.error(), Errno::noent);
     EXPECT_NE(text.error().detail.find("\"v\""), std::string::npos) << text.error().detail;
-    EXPECT_LT(lane.now() - begin, 5s);
+    EXPECT_EQ(glusterd.volfile_requests, 1);
     source.stop();
     glusterd.stop();
   });

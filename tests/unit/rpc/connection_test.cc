@@ -314,11 +314,19 @@ TEST(TcpConnection, GivesUpAHostThatDoesNotAnswerInTime) {
   RealLane lane;
   lane.spawn([&] {
     const Endpoint endpoint = Endpoint::tcp("127.0.0.1", ntohs(address.sin_port));
-    const Nanos began = lane.now();
-    const auto connected =
-        connect_transport(lane, endpoint, {.connect_timeout = std::chrono::milliseconds(200)});
-    EXPECT_EQ(connected ? Errno::ok : connected.error().code, Errno::timedout);
-    EXPECT_LT(lane.now() - began, std::chrono::seconds(10));
+    std::optional<Errno> outcome;
+    Condition ended;
+    Nursery nursery;
+    nursery.spawn([&] {
+      const auto connected =
+          connect_transport(lane, endpoint, {.connect_timeout = std::chrono::milliseconds(200)});
+      outcome = connected ? Errno::ok : connected.error().code;
+      ended.notify_all();
+    });
+    // This wait is shorter than the default timeout.
+    ended.wait_until([&] { return outcome.has_value(); }, lane.now() + 10s);
+    EXPECT_EQ(outcome, Errno::timedout);
+    nursery.close();
     lane.stop();
   });
   lane.run();
