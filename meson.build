@@ -82,9 +82,10 @@ if get_option('tests')
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.
   test_args = pic_args + ['-Wno-shadow', '-fmacro-prefix-map=' + meson.project_source_root() + '/=']
   test_args += is_optimized ? ['-Og', '-Wno-frame-larger-than'] : []
-  gtest_dep = declare_dependency(dependencies: dependency('gtest'), compile_args: test_args)
+  subdir('tests/pch')
+  gtest_dep = declare_dependency(dependencies: [dependency('gtest'), test_pch_dep], compile_args: test_args)
   gmock_dep = dependency('gmock')
-  gtest_main_dep = declare_dependency(dependencies: dependency('gtest_main'), compile_args: test_args)
+  gtest_main_dep = declare_dependency(dependencies: [dependency('gtest_main'), test_pch_dep], compile_args: test_args)
   subdir('tests')
 endif
 if get_option('bench')

@@ -3,17 +3,19 @@
 pch_args = []
 pch_files = []
 if cpp.get_id() == 'gcc'
+  precompile = find_program('compile.py')
   # Ninja rebuilds this library whenever the flags change, and the header depends on it.
   pch_probe = static_library('pch-probe', 'probe.cc',
     include_directories: root_inc, dependencies: [threads_dep, fmt_dep], override_options: ['unity=off'])
   pch_files = custom_target('common.h.gch', input: ['probe.cc', 'common.h', pch_probe],
     output: ['common.h.gch', 'common.h.gch.sum'], depfile: 'common.h.gch.d',
-    command: [find_program('compile.py'), '@INPUT0@', '@INPUT1@', '@OUTPUT0@', '@DEPFILE@'])
+    command: [precompile, '@INPUT0@', '@INPUT1@', '@OUTPUT0@', '@DEPFILE@'])
   # GCC's dependency files omit precompiled headers, so Ninja would not rebuild an object after a change to one of them.
   # They do list the empty age.h, which is touched whenever the precompiled header is rebuilt.
   pch_files = [pch_files, custom_target('age.h', input: pch_files, output: 'age.h', command: ['touch', '@OUTPUT@'])]
-  pch_args = ['-fpch-preprocess', '-include', 'core/pch/common.h', '-include', 'core/pch/age.h']
+  # These are found through the include path, so that the tests can put tests/pch ahead of this directory.
+  pch_args = ['-fpch-preprocess', '-include', 'common.h', '-include', 'age.h']
 endif
 # Executables need this flag to use the header, which is compiled for libraries.
 pic_args = ['-fPIC']
-pch_dep = declare_dependency(sources: pch_files, compile_args: pch_args)
+pch_dep = declare_dependency(sources: pch_files, compile_args: pch_args, include_directories: '.')
