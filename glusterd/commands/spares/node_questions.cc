@@ -82,11 +82,29 @@ Outcome<Json> ask_heal_daemon(Services& services, const Volume& volume, const Fi
   return *answer;
 }
 
+/// With `released_from`, it also releases an empty directory that is not a brick of that volume.
+Outcome<Json> examine_directory(Services& services, const Fields& fields,
+                                const Volume* released_from) {
+  TRY(const std::string path, fields.text("path"));
+  TRY(const DirectoryFacts facts, services.spares.examine(path));
+  if (released_from != nullptr && facts.is_empty) {
+    const std::vector<Brick> bricks = services.bricks.local_bricks(*released_from);
+    if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
+      offload([&] { release_brick_directory(path, read_volume_id(path), false); });
+  }
+  return Json{{"is_empty", facts.is_empty},
+              {"is_reserved", facts.is_reserved},
+              {"bytes_free", facts.bytes_free},
+              {"bytes_used", facts.bytes_used}};
+}
+
 }  // namespace
 
 Outcome<Json> answer_spare_question(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const std::string question, fields.text("question"));
+  // A node that has just joined the pool may not know the volume yet.
+  if (question == "directory") return examine_directory(services, fields, nullptr);
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
   const Volume volume = record->volume;
   if (question == "bricks") return local_brick_states(services, volume);
@@ -97,19 +115,8 @@ Outcome<Json> answer_spare_question(Services& services, const Fields& fields) {
     for (const Gfid& uuid : services.pool.reachable()) uuids.push_back(uuid.text());
     return Json{{"reachable", std::move(uuids)}};
   }
-  if (question != "directory" && question != "release")
-    return refuse(fmt::format("{} is not supported yet by this release", question));
-  TRY(const std::string path, fields.text("path"));
-  TRY(const DirectoryFacts facts, services.spares.examine(path));
-  if (question == "release" && facts.is_empty) {
-    const std::vector<Brick> bricks = services.bricks.local_bricks(volume);
-    if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())
-      offload([&] { release_brick_directory(path, read_volume_id(path), false); });
-  }
-  return Json{{"is_empty", facts.is_empty},
-              {"is_reserved", facts.is_reserved},
-              {"bytes_free", facts.bytes_free},
-              {"bytes_used", facts.bytes_used}};
+  if (question == "release") return examine_directory(services, fields, &volume);
+  return refuse(fmt::format("{} is not supported yet by this release", question));
 }
 
 std::map<std::string, BrickState> brick_states(Services& services, const Volume& volume,
