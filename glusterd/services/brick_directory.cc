@@ -20,7 +20,9 @@
 #include <memory>
 
 #include "core/usable_space.h"
+#include "glusterd/services/self_heal.h"
 #include "protocol/heal.h"
+#include "protocol/recovery/record.h"
 #include "rpc/rdma/module.h"
 
 namespace ashlar::glusterd {
@@ -276,6 +278,26 @@ bool has_shards(const std::vector<Brick>& bricks) {
   return false;
 }
 
+namespace {
+
+/// Makes the brick unverified with the checkpoint 0. Clients then read from the other bricks of its
+/// set, and self-heal compares all of their files with it.
+Outcome<Void> mark_unverified(const Brick& brick) {
+  const std::string index = brick.path + "/.glusterfs/indices/";
+  for (const std::string& directory : {brick.path + "/.glusterfs", index})
+    if (::mkdir(directory.c_str(), 0600) != 0 && errno != EEXIST)
+      return refuse(
+          fmt::format("Failed to create directory {}. Reason: {}", directory, reason(errno)));
+  const std::string file = index + RecoveryRecord::file_name;
+  Errno code =
+      overwrite_sector(file, RecoveryRecord{.is_unverified = true}.encode(), SyncPolicy::none);
+  if (code == Errno::ok) code = sync_file_system(index);  // also the new directories
+  if (code == Errno::ok) return Void{};
+  return refuse(fmt::format("Failed to write {}. Reason: {}", file, describe(code)));
+}
+
+}  // namespace
+
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force) {
   if (volume.transport == VolumeTransport::rdma) TRY_VOID(or_refuse(rdma::check_usable()));
   struct stat status{};
@@ -292,6 +314,9 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
       return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
                                 volume_id_xattr, brick.path, reason(code)));
     }
+    // The directory may be on a new disk, and must not count as a complete copy.
+    if (volume.status != VolumeStatus::created && is_self_heal_compatible(volume))
+      TRY_VOID(mark_unverified(brick));
     TRY_VOID(claim_brick_directory(brick, volume.id, true));
     return true;
   }

@@ -91,7 +91,6 @@ def test_starting_an_empty_brick_with_force(box):
     do(site, "server2", "mkdir /srv/disk1/data")  # fails if the command has created it
     restart_bricks(site, "data", 3)
     site.follow(HEAL, "Start a heal")
-    site.follow(DISK, "Starting an empty brick with force")
     wait_for_file(site, "server2", "/srv/disk1/data/hello.txt", "hello\n")
 
 

@@ -1,12 +1,15 @@
 """A brick that was replaced must not serve clients that still have the old volfile. They would blame nobody."""
 
 import os
+import shutil
 import signal
+import stat
 
 from lib.case import timeout
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.rolling import healed
 from lib.shell import wait_for
+from lib.volume import Volume
 
 
 def replace_last_brick(volume, new, **options):
@@ -62,3 +65,42 @@ def test_a_node_that_returns_starts_only_the_bricks_that_it_still_has(box):
     wait_for("the end of glusterd", lambda: not second.pids("glusterd"))
     second.start_glusterd()
     wait_for("the brick of a node that stays alone", lambda: other.online(second) == 1, poll_s=0.5)
+
+
+def check_an_empty_brick_is_healed(box, form, index):
+    volume = Volume.create(box.node(), form=form, bricks=3)
+    mount = volume.node.mount(volume.node, "vol")
+    (mount / "a/b").mkdir(parents=True)
+    (mount / "a/b/file").write_text("contents" * 1000)
+    (mount / "link").symlink_to("a/b/file")
+    os.chmod(mount.path, 0o751)
+    brick = volume.bricks[index]
+    volume.kill_brick(index=index)
+    shutil.rmtree(brick)
+    brick.mkdir()
+
+    volume.start("force")
+    second = volume.node.mount(volume.node, "vol")
+    assert (second / "link").read_text() == "contents" * 1000
+
+    def is_filled():
+        return healed(volume) and (brick / "a/b/file").exists() and (brick / "link").is_symlink()
+    wait_for("the heal of the empty brick", is_filled, timeout_s=60, poll_s=0.5)
+    assert stat.S_IMODE(brick.stat().st_mode) == 0o751
+    volume.kill_brick(index=1)
+    assert (volume.node.mount(volume.node, "vol") / "link").read_text() == "contents" * 1000
+
+
+@timeout(120)
+def test_an_empty_replica_that_is_started_with_force_is_healed(box):
+    check_an_empty_brick_is_healed(box, ("replica", "3"), 0)
+
+
+@timeout(120)
+def test_an_empty_brick_of_an_arbiter_volume_that_is_started_with_force_is_healed(box):
+    check_an_empty_brick_is_healed(box, ("replica", "2", "arbiter", "1"), 0)
+
+
+@timeout(120)
+def test_an_empty_brick_of_a_dispersed_volume_that_is_started_with_force_is_healed(box):
+    check_an_empty_brick_is_healed(box, ("disperse", "3", "redundancy", "1"), 2)
