@@ -24,6 +24,10 @@ if cpp.get_id() == 'gcc'
   project_args += cpp.get_supported_arguments('-munroll-only-small-loops', '-mvzeroupper')
   # The compiler collects its garbage less often. This saves time, and does not change the object files.
   project_args += '--param=ggc-min-heapsize=2097152'
+  if get_option('optimization') == '1'
+    # The quick build omits the passes that take longest on this code, which saves a fifth of the time.
+    project_args += ['-fno-tree-pta', '-fno-tree-dse', '-fno-dse', '-fno-ipa-modref', '-fno-tree-dominator-opts']
+  endif
 endif
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
@@ -43,6 +47,9 @@ if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'cpp')
   add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'cpp')
 endif
+
+minimal = get_option('minimal')
+assert(not (minimal and get_option('tests')), 'The tests need the whole product: set -Dminimal=false or -Dtests=false')
 
 root_inc = include_directories('.')
 xlator_dir = get_option('libdir') / 'ashlar' / 'xlator'
@@ -88,7 +95,7 @@ if get_option('tests')
   gtest_main_dep = declare_dependency(dependencies: [dependency('gtest_main'), test_pch_dep], compile_args: test_args)
   subdir('tests')
 endif
-if get_option('bench')
+if get_option('bench') and not minimal
   subdir('bench')
 endif
 

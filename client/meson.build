@@ -13,9 +13,11 @@ volfile_source_lib = static_library('ashlar-volfile-source', 'delegation_options
   dependencies: [rpc_dep, volfiles_dep])
 volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependencies: [rpc_dep, volfiles_dep])
 
-subdir('journal')
 subdir('mount')
-subdir('recycle')
-subdir('snapview-server')
-subdir('libgfapi')
-subdir('snapshot-diff')
+if not minimal
+  subdir('journal')
+  subdir('recycle')
+  subdir('snapview-server')
+  subdir('libgfapi')
+  subdir('snapshot-diff')
+endif

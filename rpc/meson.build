@@ -12,4 +12,6 @@ rpc_lib = shared_library('ashlar-rpc',
   override_options: jumbo,
   dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)
-subdir('rdma')
+if not minimal
+  subdir('rdma')
+endif
