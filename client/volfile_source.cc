@@ -23,10 +23,6 @@ namespace {
 constexpr std::int64_t op_version_min = 1, op_version_max = 100000;
 constexpr Nanos answer_wait = std::chrono::seconds(30);
 
-Result<std::string> read_file(const std::string& path) {
-  return offload([&] { return read_volfile_text(path); });
-}
-
 std::vector<Endpoint> servers_of(const Arguments& arguments) {
   std::vector<Endpoint> servers;
   servers.reserve(arguments.volfile_servers.size());
@@ -130,7 +126,8 @@ const Endpoint& VolfileSource::next_server() {
 }
 
 Result<std::string> VolfileSource::first() {
-  if (!arguments_.volfile.empty()) return read_file(arguments_.volfile);
+  if (!arguments_.volfile.empty())
+    return offload([&] { return read_volfile_text(arguments_.volfile); });
   RpcClient::Hooks hooks;
   hooks.find = [this]() -> Result<Endpoint> {
     client_->transport_options().tls = management_credentials();

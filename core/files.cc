@@ -46,6 +46,31 @@ Result<std::vector<std::string>> list_directory(const std::string& path, int at)
   return names;
 }
 
+Result<std::string> read_file(const std::string& path, std::size_t bytes_max) {
+  constexpr std::size_t step = 16 << 10;
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  Errno code = file ? Errno::ok : last_errno();
+  for (std::string text; code == Errno::ok;) {
+    const std::size_t filled = text.size();
+    text.resize(filled + step);
+    const ssize_t got = ::read(file.get(), text.data() + filled, step);
+    if (got < 0 && errno != EINTR) code = last_errno();
+    text.resize(filled + static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
+    if (got == 0) return text;
+    if (text.size() > bytes_max) code = Errno::fbig;
+  }
+  return fail(code, {}, "cannot read " + path);
+}
+
+Errno write_all(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(fd, bytes.data(), bytes.size());
+    if (written < 0 && errno != EINTR) return last_errno();
+    bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
+  }
+  return Errno::ok;
+}
+
 Errno sync_directory(const std::string& path, int at) {
   const Descriptor directory(::openat(at, path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   return directory && ::fsync(directory.get()) == 0 ? Errno::ok : last_errno();

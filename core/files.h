@@ -1,5 +1,5 @@
-// Descriptors, directory listings and small state files. Every function blocks, and takes a path
-// that is relative to the open directory `at`, as openat(2) does.
+// Descriptors, directory listings and small state files. Every function blocks. A path is relative
+// to the open directory `at`, as in openat(2).
 #pragma once
 
 #include <dirent.h>
@@ -48,6 +48,12 @@ using OpenDir = std::unique_ptr<DIR, CloseDir>;
 OpenDir open_dir_stream(const char* path, int at = AT_FDCWD, int flags = 0);
 /// Returns the sorted names in a directory, without "." and "..". A missing directory has none.
 Result<std::vector<std::string>> list_directory(const std::string& path, int at = AT_FDCWD);
+
+/// Returns the contents of a file, which may also be a pipe.
+/// errors  fbig: it is longer than `bytes_max` · those of open(2) and read(2)
+Result<std::string> read_file(const std::string& path, std::size_t bytes_max = 64 << 20);
+/// Writes all bytes at the position of the file.
+Errno write_all(int fd, std::string_view bytes);
 
 /// Makes the names in a directory durable.
 Errno sync_directory(const std::string& path, int at = AT_FDCWD);

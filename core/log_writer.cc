@@ -11,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "core/files.h"
+
 namespace ashlar::log_writer {
 namespace {
 
@@ -36,7 +38,7 @@ class Writer {
       const std::string text = std::exchange(pending_, {});
       const int fd = std::exchange(fd_, -1);
       lock.unlock();
-      write_all(fd, text);
+      static_cast<void>(write_all(fd, text));  // there is nowhere to report an error
       ::close(fd);
       lock.lock();
       is_busy_ = fd_ >= 0;
@@ -45,14 +47,6 @@ class Writer {
   }
 
  private:
-  static void write_all(int fd, std::string_view text) {
-    while (!text.empty()) {
-      const ssize_t written = ::write(fd, text.data(), text.size());
-      if (written <= 0) return;  // there is nowhere to report this
-      text.remove_prefix(static_cast<std::size_t>(written));
-    }
-  }
-
   std::mutex mutex_;
   std::condition_variable changed_;
   std::string pending_;

@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/files.h"
+
 namespace ashlar {
 
 Result<Void> write_private_file(const std::string& path, std::string_view text) {
@@ -16,14 +18,7 @@ Result<Void> write_private_file(const std::string& path, std::string_view text) 
   }
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (fd < 0) return failed(last_errno());
-  Errno code = Errno::ok;
-  while (!text.empty() && code == Errno::ok) {
-    const ssize_t written = ::write(fd, text.data(), text.size());
-    if (written >= 0)
-      text.remove_prefix(static_cast<std::size_t>(written));
-    else if (errno != EINTR)
-      code = last_errno();
-  }
+  Errno code = write_all(fd, text);
   if (::close(fd) != 0 && code == Errno::ok) code = last_errno();
   if (code != Errno::ok) return failed(code);
   return Void{};

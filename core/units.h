@@ -41,6 +41,8 @@ Result<std::int64_t> parse_whole_percent(std::string_view text);
 /// Print a value exactly, in the largest unit that divides it: "1536MB", "90m".
 std::string size_text(std::uint64_t bytes);
 std::string duration_text(std::int64_t seconds);
+/// Prints seconds since 1970 in the local time zone, by default as "2026-03-01 10:14:07".
+std::string local_time_text(std::int64_t time_s, const char* format = "%F %T");
 
 /// The period that a point in time names, in seconds since 1970: a day for a date, a minute for a
 /// time without seconds, and otherwise one second. "Since" uses `first_s` and "until" `last_s`.

@@ -1,5 +1,6 @@
-// Parses points in time.
+// Parses and prints points in time.
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <ctime>
 #include <optional>
@@ -157,6 +158,14 @@ Result<Period> parse_time(std::string_view text, std::int64_t now_s) {
   if (text.contains('M') && !rest.contains("mi"))
     period.ambiguity = "M could mean months; write min for minutes, or d for days";
   return period;
+}
+
+std::string local_time_text(std::int64_t time_s, const char* format) {
+  const std::time_t time = time_s;
+  std::tm parts{};
+  if (::localtime_r(&time, &parts) == nullptr) return std::to_string(time_s);
+  std::array<char, 64> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), format, &parts)};
 }
 
 }  // namespace ashlar::units

@@ -144,7 +144,7 @@ std::string printable(std::string_view text) {
 
 void print_text(const AuditReport& report, const Result<Void>& outcome) {
   for (const AuditEvent& event : report.events)
-    fmt::print("{}  {:6}  {}{}  uid {}  pid {}  {}\n", local_time_text(event.time.sec),
+    fmt::print("{}  {:6}  {}{}  uid {}  pid {}  {}\n", units::local_time_text(event.time.sec),
                event.action, printable(shown_path(event.path)),
                event.new_path.empty() ? "" : " -> " + printable(shown_path(event.new_path)),
                event.uid, event.pid, printable(event.host));

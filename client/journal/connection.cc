@@ -1,18 +1,17 @@
 // Starts and stops the graph, and explains the failures of bricks.
 #include "client/journal/connection.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <chrono>
 #include <cstdio>
-#include <ctime>
 #include <optional>
 
 #include "client/places.h"
 #include "client/volfile_follower.h"
 #include "core/real_lane.h"
+#include "core/units.h"
 
 namespace ashlar::journal {
 namespace {
@@ -86,17 +85,11 @@ Result<Void> check_bricks(const Reader& reader, const std::string& volume) {
   return Void{};
 }
 
-std::string local_time_text(std::int64_t time_s) {
-  const auto time = static_cast<std::time_t>(time_s);
-  std::tm parts{};
-  if (::localtime_r(&time, &parts) == nullptr) return std::to_string(time_s);
-  return fmt::format("{:%Y-%m-%d %H:%M:%S}", parts);
-}
-
 std::string gap_text(const Batch::Gap& gap) {
-  const std::string since = gap.since_s > 1 ? "from " + local_time_text(gap.since_s) + ' ' : "";
+  const std::string since =
+      gap.since_s > 1 ? "from " + units::local_time_text(gap.since_s) + ' ' : "";
   return fmt::format("brick {} has no records {}until {}", gap.brick, since,
-                     local_time_text(gap.until_s));
+                     units::local_time_text(gap.until_s));
 }
 
 std::string error_text(const Error& error) {

@@ -24,8 +24,6 @@ void read_all(Reader& reader, const std::function<bool(const Batch&)>& use);
 /// errors  nodata: the journal is off · notconn · those of the bricks
 Result<Void> check_bricks(const Reader& reader, const std::string& volume);
 
-/// "2026-03-01 10:14:07", in the local time zone.
-std::string local_time_text(std::int64_t time_s);
 /// One sentence that names the brick and the period.
 std::string gap_text(const Batch::Gap& gap);
 /// The message for the user. With the code `ok` or `nodata`, that is the detail alone.

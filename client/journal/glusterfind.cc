@@ -25,6 +25,7 @@
 #include "client/journal/session.h"
 #include "client/journal/volume_tree.h"
 #include "client/places.h"
+#include "core/units.h"
 
 namespace ashlar::journal {
 namespace {
@@ -222,7 +223,7 @@ Result<Void> run_list(const FindArguments& arguments) {
       continue;
     const Result<SessionState> state = session.load();
     rows += fmt::format("{:25} {:25} {:25}\n", name, volume,
-                        state ? local_time_text(state->time_s) : "Session Corrupted");
+                        state ? units::local_time_text(state->time_s) : "Session Corrupted");
   }
   if (!rows.empty())
     fmt::print("{:25} {:25} {:25}\n{:-<75}\n{}", "SESSION", "VOLUME", "SESSION TIME", "", rows);

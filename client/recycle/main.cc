@@ -222,12 +222,9 @@ int list(const Request& request, const Place& place, const Contents& contents, c
     for (const auto& [order, row] : rows_of(request, place, contents, run)) {
       if (!std::exchange(has_header, true))
         fmt::print("{:<19} {:>7} {:>8}  PATH\n", "DELETED", "FILES", "SIZE");
-      const auto seconds = static_cast<std::time_t>(row.time_ns / ns_per_second);
-      std::tm local{};
-      std::array<char, 32> time{};
-      std::strftime(time.data(), time.size(), "%F %T", ::localtime_r(&seconds, &local));
-      fmt::print("{} {:>7} {:>8}  {}{}\n", time.data(), row.files, size_text(row.bytes),
-                 printable(place.mount_path + row.top->path), row.top->is_directory() ? "/" : "");
+      fmt::print("{} {:>7} {:>8}  {}{}\n", units::local_time_text(row.time_ns / ns_per_second),
+                 row.files, size_text(row.bytes), printable(place.mount_path + row.top->path),
+                 row.top->is_directory() ? "/" : "");
     }
   }
   return 0;

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <ctime>
 #include <sstream>
 #include <string_view>
 
@@ -55,15 +54,6 @@ Outcome<std::string> checkpoint_value(const std::string& typed, std::int64_t now
 }
 
 }  // namespace
-
-std::string local_time_text(std::int64_t time_s) {
-  const std::time_t time = time_s;
-  std::tm parts{};
-  std::array<char, 32> text{};
-  if (::localtime_r(&time, &parts) != nullptr)
-    std::strftime(text.data(), text.size(), "%F %T", &parts);
-  return text.data();
-}
 
 bool is_ignored_georep_config(const std::string& name) {
   return !name.contains(' ') && ignored_georep_settings.contains(fmt::format(" {} ", name));

@@ -26,9 +26,6 @@ Outcome<std::string> georep_config_value(const std::string& name, std::string ty
 /// Whether the setting concerns only GlusterFS's implementation, such as ssh and rsync.
 bool is_ignored_georep_config(const std::string& name);
 
-/// "2026-03-01 10:15:02" in the local time zone.
-std::string local_time_text(std::int64_t time_s);
-
 /// Whether the text has only letters, digits and `others`, and is not empty. Names with these
 /// characters can become parts of file names and volfiles.
 bool consists_of_word_characters(std::string_view text, std::string_view others);

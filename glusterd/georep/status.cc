@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/units.h"
 #include "glusterd/georep/config.h"
 #include "glusterd/georep/receiver_calls.h"
 #include "glusterd/state/json_text.h"
@@ -65,7 +66,7 @@ Json georep_row(const Volume& volume, const GeorepSession& session,
     row["checkpoint_reached"] = 0;
   for (const std::string key : {"last_synced", "checkpoint", "checkpoint_reached"})
     if (const auto time_s = static_cast<std::int64_t>(number_in(row, key)); time_s != 0)
-      row[key + "_text"] = local_time_text(time_s);
+      row[key + "_text"] = units::local_time_text(time_s);
   if (const auto synced_s = static_cast<std::int64_t>(number_in(row, "last_synced")); synced_s != 0)
     row["lag"] = std::max<std::int64_t>(now_s - synced_s, 0);
   if (text_in(row, "state") == "Active")

@@ -1,10 +1,9 @@
 // Queries brick disks in the background, with at most one request per disk.
 #include "glusterd/monitor/disk_watch.h"
 
-#include <dirent.h>
-
 #include <algorithm>
 
+#include "core/files.h"
 #include "core/gfid.h"
 
 namespace ashlar::glusterd {
@@ -12,7 +11,7 @@ namespace ashlar::glusterd {
 std::uint64_t count_pending_heals(const std::string& brick_path) {
   // The index contains links named by gfid and a base file (docs/internals/on-disk-format.md).
   const std::string index = brick_path + "/.glusterfs/indices/xattrop";
-  const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(index.c_str()), ::closedir);
+  const OpenDir directory = open_dir_stream(index.c_str());
   std::uint64_t count = 0;
   while (directory != nullptr && count < heals_counted_max) {
     const dirent* entry = ::readdir(directory.get());

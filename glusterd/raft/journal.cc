@@ -10,7 +10,7 @@
 namespace ashlar::raft {
 
 Result<PersistentState> Journal::load() {
-  TRY(const std::string text, glusterd::read_file(path_));
+  TRY(const std::string text, read_file(path_));
   std::size_t intact_bytes = 0;
   Result<PersistentState> saved = decode_journal(text, intact_bytes);
   if (!saved) {

@@ -17,6 +17,7 @@
 #include <system_error>
 #include <vector>
 
+#include "core/files.h"
 #include "core/xfs_xattrs.h"
 #include "protocol/snapshot.h"
 
@@ -77,10 +78,7 @@ Result<Void> remove_recursively(const std::string& path) {
 }
 
 Result<Void> sync_file_system(const std::string& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  Result<Void> synced = check_call(fd < 0 ? fd : ::syncfs(fd), "sync", directory);
-  if (fd >= 0) ::close(fd);
-  return synced;
+  return check_call(ashlar::sync_file_system(directory) == Errno::ok ? 0 : -1, "sync", directory);
 }
 
 Result<Void> move_entry(const std::string& from, const std::string& to) {

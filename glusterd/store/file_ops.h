@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/files.h"
 #include "core/result.h"
 
 namespace ashlar::glusterd {
@@ -104,12 +105,6 @@ Result<Void> replace_file(FileOps& ops, const std::string& path, std::string_vie
 
 /// Removes the directory and all below it, which must be plain files and directories.
 Result<Void> remove_tree(FileOps& ops, const std::string& path);
-
-/// errors  errno of open(2) and read(2), with the path · fbig: longer than 64 MiB
-Result<std::string> read_file(const std::string& path);
-
-/// Names in the directory without "." and "..", sorted; a missing directory has none.
-Result<std::vector<std::string>> list_directory(const std::string& path);
 
 bool is_directory(const std::string& path);
 

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "core/files.h"
 #include "core/lane.h"
 #include "core/log_text.h"
 
@@ -22,13 +23,8 @@ std::string on_one_line(std::string text) {
 }
 
 bool append(const std::string& file, std::string_view line) {
-  const int fd = ::open(file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (fd < 0) return false;
-  const bool is_written = ::write(fd, line.data(), line.size()) == std::ssize(line);
-  const int code = errno;
-  ::close(fd);
-  errno = code;
-  return is_written;
+  const Descriptor log(::open(file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+  return log && write_all(log.get(), line) == Errno::ok;
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
 // Exports the working directory for use by GlusterFS's glusterd.
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -67,13 +66,8 @@ std::string without_own_options(std::string text) {
 Result<Void> finish_directory(const std::string& path, const std::string& like) {
   struct stat status{};
   if (::stat(like.c_str(), &status) != 0) return fail_errno("stat", like);
-  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return fail_errno("open", path);
-  Result<Void> done;
-  if (::fchmod(fd, status.st_mode & 0777) != 0) done = fail_errno("fchmod", path);
-  if (done && ::syncfs(fd) != 0) done = fail_errno("syncfs", path);
-  ::close(fd);
-  return done;
+  if (::chmod(path.c_str(), status.st_mode & 0777) != 0) return fail_errno("chmod", path);
+  return DiskOps().sync_all(path);
 }
 
 }  // namespace

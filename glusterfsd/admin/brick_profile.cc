@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/files.h"
 #include "core/io_profile.h"
 #include "glusterfsd/admin/brick_files.h"
 
@@ -97,20 +98,17 @@ Result<Void> move_blocks(const Measure& measure, int fd, bool reads) {
 /// Returns the duration of the writes, or of the reads in a read test.
 Result<Nanos> measure_blocks(const Measure& measure, Lane& lane) {
   return offload([&]() -> Result<Nanos> {
-    const int fd = ::open(measure.directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0)
-      return fail(static_cast<Errno>(errno), "brick",
+    const Descriptor file(::open(measure.directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+    if (!file)
+      return fail(last_errno(), "brick",
                   fmt::format("cannot make a file in {}", measure.directory));
     Nanos start = lane.now();
-    Result<Void> moved = move_blocks(measure, fd, false);
-    if (moved && measure.reads) {
+    TRY_VOID(move_blocks(measure, file.get(), false));
+    if (measure.reads) {
       start = lane.now();
-      moved = move_blocks(measure, fd, true);
+      TRY_VOID(move_blocks(measure, file.get(), true));
     }
-    const Nanos took = lane.now() - start;
-    ::close(fd);
-    if (!moved) return std::unexpected(moved.error());
-    return took;
+    return lane.now() - start;
   });
 }
 

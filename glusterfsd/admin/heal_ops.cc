@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 
-#include <ctime>
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "core/units.h"
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
@@ -54,22 +54,15 @@ Result<Json> launch_heal(Graph& graph, std::string_view what) {
   return outcome;
 }
 
-/// Formats the time as ctime(3) does.
-std::string local_time_text(std::int64_t seconds) {
-  char text[64] = {};
-  const std::time_t time = seconds;
-  std::tm parts{};
-  ::localtime_r(&time, &parts);
-  std::strftime(text, sizeof text, "%a %b %e %H:%M:%S %Y", &parts);
-  return text;
-}
+constexpr const char* ctime_format = "%a %b %e %H:%M:%S %Y";
 
 Result<Json> brick_crawls(Graph& graph, Xlator& group, Xlator& leaf) {
   TRY(const Dict dict, get_xattr(group, graph.inodes().root(), heal_names::crawls));
   Json crawls = Json::array();
   for (const HealCrawl& crawl : decode_crawls(dict.get_text(leaf.name()).value_or("")))
-    crawls.push_back({{"start", local_time_text(crawl.start_s)},
-                      {"end", crawl.is_running ? std::string() : local_time_text(crawl.end_s)},
+    crawls.push_back({{"start", units::local_time_text(crawl.start_s, ctime_format)},
+                      {"end", crawl.is_running ? std::string()
+                                               : units::local_time_text(crawl.end_s, ctime_format)},
                       {"in_progress", crawl.is_running},
                       {"type", crawl.is_full ? "FULL" : "INDEX"},
                       {"healed", crawl.healed},

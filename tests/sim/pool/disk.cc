@@ -25,7 +25,7 @@ void Disk::die() {
 }
 
 void Disk::spoil(const std::string& path, std::size_t certain_bytes) {
-  const Result<std::string> text = glusterd::read_file(path);
+  const Result<std::string> text = read_file(path);
   check(text.has_value(), "a file that was written is there");
   certain_bytes = std::min(certain_bytes, text->size());
   const std::size_t left_bytes = certain_bytes + draw(text->size() - certain_bytes + 1);
@@ -93,7 +93,7 @@ Result<Void> Disk::append_unsynced(const std::string& path, std::string_view byt
 Result<Void> Disk::rename(const std::string& from, const std::string& to) {
   TRY_VOID(step([] {}));
   Renamed renamed{.from = from, .to = to, .replaced = std::nullopt};
-  if (Result<std::string> text = glusterd::read_file(to)) renamed.replaced = *std::move(text);
+  if (Result<std::string> text = read_file(to)) renamed.replaced = *std::move(text);
   TRY_VOID(files_.rename(from, to));
   follow_rename(from, to);
   unsynced_.push_back(std::move(renamed));

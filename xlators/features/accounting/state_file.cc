@@ -7,8 +7,6 @@
 #include <cerrno>
 #include <charconv>
 #include <cstddef>
-#include <fstream>
-#include <sstream>
 #include <string_view>
 #include <vector>
 
@@ -25,12 +23,9 @@ constexpr std::string_view separator = "-\n", exact_word = " exact-2\n",
 }  // namespace
 
 Result<SavedState> StateFile::read() const {
-  const std::ifstream file(path(), std::ios::binary);
-  if (!file) return fail(last_errno(), "quota", "cannot open " + path());
-  std::ostringstream content;
-  content << file.rdbuf();
+  TRY(const std::string content, read_file(path(), SIZE_MAX));
   std::vector<std::string_view> parts;
-  std::string_view rest = content.view();
+  std::string_view rest = content;
   for (std::size_t end = 0; (end = rest.find(separator)) != std::string_view::npos;
        rest.remove_prefix(end + separator.size()))
     parts.push_back(rest.substr(0, end));

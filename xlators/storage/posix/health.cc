@@ -6,6 +6,7 @@
 
 #include "core/exit_cause.h"
 #include "core/report.h"
+#include "core/units.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -16,21 +17,12 @@ using std::chrono::seconds;
 constexpr seconds exit_delay{30};
 constexpr const char* health_file = "health_check";
 
-std::string local_time_text() {
-  const time_t now = ::time(nullptr);
-  tm parts;
-  char text[32];
-  ::localtime_r(&now, &parts);
-  const std::size_t length = ::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts);
-  return std::string(text, length);
-}
-
 /// Writes a time stamp and reads it back. Truncating the file first avoids a bad sector in it.
 Errno write_health_stamp(const Brick& brick) {
   const Descriptor file(::openat(brick.private_dir(), health_file,
                                  O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644));
   if (!file) return last_errno();
-  const std::string stamp = local_time_text();
+  const std::string stamp = units::local_time_text(::time(nullptr));
   const ssize_t put = ::pwrite(file.get(), stamp.data(), stamp.size(), 0);
   if (put < 0) return last_errno();
   if (static_cast<std::size_t>(put) < stamp.size()) return Errno::nospc;

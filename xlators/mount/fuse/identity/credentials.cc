@@ -1,7 +1,6 @@
 // Reads a process's groups, capabilities and user namespace from /proc, and caches them.
 #include "xlators/mount/fuse/identity/credentials.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <grp.h>
 #include <pwd.h>
@@ -12,6 +11,7 @@
 #include <charconv>
 #include <string>
 
+#include "core/files.h"
 #include "core/lane.h"
 
 namespace ashlar::fuse {
@@ -19,19 +19,7 @@ namespace {
 
 /// Returns an empty string when the process has exited.
 std::string read_proc_file(std::int32_t pid, std::string_view name) {
-  const int fd = ::open(fmt::format("/proc/{}/{}", pid, name).c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return {};
-  std::string text(4096, '\0');
-  std::size_t size = 0;
-  for (;;) {
-    if (size == text.size()) text.resize(2 * size);
-    const ssize_t got = ::read(fd, text.data() + size, text.size() - size);
-    if (got <= 0) break;
-    size += static_cast<std::size_t>(got);
-  }
-  ::close(fd);
-  text.resize(size);
-  return text;
+  return read_file(fmt::format("/proc/{}/{}", pid, name)).value_or(std::string());
 }
 
 /// Returns the rest of the line that begins with `label`, which includes the preceding newline.
