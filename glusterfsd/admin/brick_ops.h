@@ -11,8 +11,8 @@
 namespace ashlar {
 
 /// Serves the RPC program "Gluster Brick operations" on a unix socket. Request and reply are JSON
-/// objects, stored as text under the dict keys "question" and "answer". docs/internals/cli-protocol.md
-/// lists the requests and their fields. An unknown request fails with EOPNOTSUPP.
+/// objects, stored as text under the dict keys "question" and "answer". An unknown request fails
+/// with EOPNOTSUPP. docs/internals/cli-protocol.md lists the requests and their fields.
 class BrickOps final : private Program {
  public:
   /// Callbacks into the process. `graph` returns the active graph or nullptr. `dump` writes a

@@ -139,7 +139,8 @@ def test_quota_snapshots_and_glusterfind_with_a_users_data_under_reserved_names(
     assert missing(mount_snapshot(volume, "before"), paths) == []
 
     for options in ((), ("--full",)):
-        volume.node.run(["glusterfind", "pre", "nightly", volume.name, "/run/changes", "--regenerate-outfile", *options])
+        volume.node.run(["glusterfind", "pre", "nightly", volume.name, "/run/changes", "--regenerate-outfile",
+                         *options])
         lines = volume.node.file("/run/changes").read_text().splitlines()
         assert {line.split(" ")[1].split("/")[0] for line in lines} == {".glusterfs-x"}, options
 

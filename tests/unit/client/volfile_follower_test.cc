@@ -47,10 +47,10 @@ class VolfileFollowerTest : public testing::Test {
       source_ = &source;
       follower_ = &follower;
       glusterd.volfile = volfile_of("a");
-      if (follower.start(source.first().value_or("")))
+      if (const Result<Void> started = follower.start(source.first().value_or("")))
         body();
       else
-        ADD_FAILURE() << "the first graph did not start";
+        ADD_FAILURE() << "the first graph did not start: " << describe(started.error());
       source.stop();
       follower.stop();
       glusterd.stop();
@@ -59,7 +59,7 @@ class VolfileFollowerTest : public testing::Test {
     lane_.run();
   }
   static std::string volfile_of(std::string_view top) {
-    return fmt::format("volume {}\n  type test/recording\nend-volume\n", top);
+    return fmt::format("volume {}\n  type test/recording\n  option mode on\nend-volume\n", top);
   }
   void publish(std::string_view top) {
     glusterd_->volfile = volfile_of(top);
