@@ -20,9 +20,8 @@ std::string RestartFacts::crash_text() const {
 
 std::string RestartFacts::crash_remedy(const std::string& host) {
   return fmt::format(
-      "On {}, read the brick's log, and run 'dmesg' to look for disk or memory errors. If there "
-      "are "
-      "none, report a bug with the core dump ('coredumpctl list glusterfsd')",
+      "On {}, run 'dmesg' to look for disk or memory errors. If there are none, report a bug with "
+      "the brick's log from /var/log/glusterfs/bricks and a core dump",
       host);
 }
 

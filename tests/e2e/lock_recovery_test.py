@@ -160,3 +160,24 @@ def test_a_waiting_client_does_not_take_a_lock_through_a_new_brick(box):
     assert os.pwrite(holders.fds["flock"], b"new", 0) == 3 and waiter.poll() is None
     os.close(holders.fds["flock"])
     assert waiter.wait(60) == 0
+
+
+@for_kinds("replica3", "disperse")
+def a_lock_that_was_released_while_a_brick_was_down_stays_released(box, kind):
+    volume = kinds.create(box.node(), kind)
+    mount, rival = (volume.node.mount(volume.node, volume.name) for _ in range(2))
+    unlocked, closed = (os.open(mount / name, os.O_CREAT | os.O_RDWR) for name in ("unlocked", "closed"))
+    for fd in unlocked, closed:
+        WAYS["fcntl"](fd)
+    volume.kill_brick()
+    volume.wait_for_bricks(mount, len(volume.bricks) - 1)
+    fcntl.lockf(unlocked, fcntl.LOCK_UN)
+    os.close(os.open(mount / "closed", os.O_RDWR))  # closing any descriptor releases the locks of the process
+    volume.start("force")
+    for client in mount, rival:
+        volume.wait_for_bricks(client, len(volume.bricks))
+    for name in "unlocked", "closed":
+        with open(rival / name, "r+") as file:
+            assert is_granted(WAYS["fcntl"], file), name
+    for fd in unlocked, closed:
+        os.close(fd)

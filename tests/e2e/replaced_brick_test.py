@@ -1,11 +1,13 @@
 """A brick that was replaced must not serve clients that still have the old volfile. They would blame nobody."""
 
+import errno
+import fcntl
 import os
 import shutil
 import signal
 import stat
 
-from lib.case import timeout
+from lib.case import expect_errno, timeout
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.rolling import healed
 from lib.shell import wait_for
@@ -104,3 +106,43 @@ def test_an_empty_brick_of_an_arbiter_volume_that_is_started_with_force_is_heale
 @timeout(120)
 def test_an_empty_brick_of_a_dispersed_volume_that_is_started_with_force_is_healed(box):
     check_an_empty_brick_is_healed(box, ("disperse", "3", "redundancy", "1"), 2)
+
+
+def check_an_open_file_survives_new_disks(box, form):
+    """Each brick gets an empty disk in turn. The client reconnects before heal has created the files again."""
+    volume = Volume.create(box.node(), form=form, bricks=3)
+    node = volume.node
+    mount, rival = node.mount(node, "vol"), node.mount(node, "vol")
+    written, idle = (os.open(mount / name, os.O_CREAT | os.O_RDWR | os.O_SYNC) for name in ("written", "idle"))
+    fcntl.lockf(idle, fcntl.LOCK_EX)
+    for index, brick in enumerate(volume.bricks):
+        name = volume.brick_name(index)
+        node.gluster("volume", "reset-brick", "vol", name, "start")
+        os.write(written, b"down\n")
+        shutil.rmtree(brick)
+        node.gluster("volume", "heal", "vol", "disable")
+        node.gluster("volume", "reset-brick", "vol", name, name, "commit")
+        wait_for("the reconnect", lambda: mount.log().count("cannot reopen") >= 2 * (index + 1))
+        node.gluster("volume", "heal", "vol", "enable")
+        wait_for("the heal", lambda: (brick / "idle").exists() and healed(volume), timeout_s=60, poll_s=0.5)
+        os.write(written, b"back\n")
+        wait_for("the lock", lambda: "(ACTIVE)" in posix_locks(volume, index), poll_s=1.5)
+    os.close(written)
+    assert (rival / "written").read_text() == "down\nback\n" * 3
+    with open(rival / "idle", "r+") as file:
+        expect_errno(errno.EAGAIN, fcntl.lockf, file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    os.close(idle)
+
+
+def posix_locks(volume, index):
+    return "".join(line for line in volume.statedump(volume.brick_pid(index)).splitlines() if "posixlk" in line)
+
+
+@timeout(180)
+def test_an_open_file_survives_new_disks_in_a_replicated_volume(box):
+    check_an_open_file_survives_new_disks(box, ("replica", "3"))
+
+
+@timeout(180)
+def test_an_open_file_survives_new_disks_in_a_dispersed_volume(box):
+    check_an_open_file_survives_new_disks(box, ("disperse", "3", "redundancy", "1"))

@@ -9,7 +9,7 @@ import time
 from lib.case import timeout
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.shell import run, wait_for
-from lib.snapshots import mount_snapshot, names, snapshot, take, wait_for_copies
+from lib.snapshots import copies, mount_snapshot, names, snapshot, take, wait_for_copies
 from lib.trees import assert_same, make_tree, manifest
 from lib.volume import Volume
 
@@ -143,13 +143,20 @@ def test_commands_are_all_or_nothing_when_a_process_is_killed(box):
         volume.kill_brick()
         volume.start("force")
 
+    def count_degraded():
+        return (node.logs / "glusterd.log").read_text().count("the snapshot has less redundancy")
+
     for moment in range(MOMENTS):
         part = (moment + 0.5) / MOMENTS
         kill = restart_brick if moment % 2 else restart_glusterd
+        degraded = count_degraded()
         has_succeeded = interrupted(node, create, part * create_s, kill)
         run(["mkdir", mount / "probe"], timeout_s=8)  # it hangs if a brick has stayed paused
         (mount / "probe").rmdir()
         assert names(node) == ["s"] or (not has_succeeded and names(node) == [])
+        if count_degraded() > degraded:  # the brick was killed so early that the snapshot left it out
+            wait_for("the other brick's copy", lambda: copies(volume.bricks[1]) or names(node) == [])
+            snapshot(node, "delete", "all")
         wait_for_copies(volume, len(names(node)))
         volume.start("force")
         if names(node) == []:

@@ -116,6 +116,17 @@ class ChildGroup {
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
   }
+  /// Passes an unlock or a flush to the children that are down, which would otherwise reclaim the
+  /// released locks when they reconnect. May suspend.
+  template <class F>
+  void release_on_down_children(Call& call, F op) {
+    const FdPtr fd = op.fd;
+    const OpenFd* open = open_fd(*fd);
+    for (const std::size_t child : all() - up()) {
+      op.fd = open && open->fds[child] ? open->fds[child] : fd;
+      (void)wind_opened(child, call, op);  // the child forgets the locks before it fails
+    }
+  }
   /// Sends the fop to all of `targets` in parallel.
   /// cost  1 round trip. Suspends.
   template <class F>

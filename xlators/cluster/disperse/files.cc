@@ -101,6 +101,7 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
     TRY_VOID(current->store_size());
     current->close();
   }
+  group_.release_on_down_children(call, op);
   return on_open_children(call, op);
 }
 

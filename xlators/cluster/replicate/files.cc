@@ -91,6 +91,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   locks_.close(*op.fd->inode(), ChangeType::data);
+  group_.release_on_down_children(call, op);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty() || !group_.quorum().is_met(done))

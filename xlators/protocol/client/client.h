@@ -96,7 +96,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<Void> reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd);
   void reopen_all(const ConnectionPtr& connection);
   void forget_numbers();
-  void drop_locks(const Gfid& gfid, const LkOwner& owner);
+  void await_locked_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files);
+  void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
   void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
   bool may_have_locks(const Fd& fd) const {

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <mutex>
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
@@ -15,6 +16,7 @@ constexpr std::uint32_t proc_release = 41, proc_releasedir = 42;
 constexpr std::int32_t flags_of_first_open = O_CREAT | O_EXCL | O_TRUNC;
 /// The maximum number of concurrent reopens.
 constexpr std::size_t reopens_max = 32;
+constexpr Nanos locked_file_retry = std::chrono::seconds(2);
 
 /// For requests that name objects by gfid only.
 class NoNumbers final : public glfs4::FdNumbers {
@@ -109,7 +111,8 @@ Result<Void> ProtocolClient::ensure_open(const FdPtr& fd) {
   const RemoteFdPtr known = fd ? remote_shared(*fd) : RemoteFdPtr();
   if (!known) return Void{};
   if (known->is_bad) return raise(Errno::badfd);
-  if (known->number != glfs4::no_fd || !session_) return Void{};
+  const bool is_open = known->number != glfs4::no_fd && !known->reopening.is_locked();
+  if (is_open || !session_) return Void{};
   const ConnectionPtr connection = session_;
   Result<Void> opened = reopen(connection, known);
   if (!opened && connection->is_open()) return opened;
@@ -117,10 +120,13 @@ Result<Void> ProtocolClient::ensure_open(const FdPtr& fd) {
 }
 
 /// Opens the file on this connection and reclaims its locks. Suspends.
-/// errors  badfd: the file or one of its locks is lost, and the fd is permanently unusable ·
-///         others: a later attempt may succeed
+/// errors  badfd: the brick lacks the file, or a lock is lost · those of open
+///         Only a lost lock makes the fd permanently unusable.
 Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const RemoteFdPtr& fd) {
+  const std::scoped_lock one_at_a_time(fd->reopening);
   if (fd->is_bad || fd->is_closed) return raise(Errno::badfd);
+  if (!connection->is_open()) return raise(Errno::notconn);
+  if (fd->number != glfs4::no_fd) return Void{};  // another fiber has reopened it
   if (options_.strict_locks && !fd->locks.empty()) {
     log_.warning(
         "gfid {} held locks before the reconnect and strict-locks is on: its fd now fails with "
@@ -145,19 +151,16 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   if (!connection->is_open()) return raise(Errno::notconn);
   if (!opened) {
     const Errno code = opened.error().code;
-    if (code == Errno::noent || code == Errno::stale) fd->is_bad = true;
-    log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
-                 describe(opened.error()));
-    return raise(fd->is_bad ? Errno::badfd : code);
+    if (!std::exchange(fd->is_missing, code == Errno::noent || code == Errno::stale))
+      log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
+                   describe(opened.error()));
+    return raise(fd->is_missing ? Errno::badfd : code);
   }
-  // The fd was closed meanwhile, or another fiber has reopened it: release the new number.
-  if (fd->is_closed || fd->number != glfs4::no_fd) {
-    RemoteFd surplus{.gfid = fd->gfid, .is_dir = fd->is_dir, .number = number};
-    release(surplus);
-    return fd->is_closed ? Result<Void>(raise(Errno::badfd)) : Void{};
-  }
+  fd->is_missing = false;
   fd->number = number;
-  return reclaim_locks(connection, *fd);
+  if (!fd->is_closed) return reclaim_locks(connection, *fd);
+  release(*fd);  // it was closed meanwhile
+  return raise(Errno::badfd);
 }
 
 Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd) {
@@ -198,11 +201,28 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
     });
   }
   nursery.join();
+  nursery_.spawn([this, connection, open] { await_locked_files(connection, open); });
 }
 
-void ProtocolClient::drop_locks(const Gfid& gfid, const LkOwner& owner) {
+/// Retries the files that hold locks and could not be reopened, so that a brick gets the locks of an
+/// idle file too once heal has created it. Suspends.
+void ProtocolClient::await_locked_files(const ConnectionPtr& connection,
+                                        std::vector<RemoteFdPtr> files) {
+  while (connection->is_open()) {
+    std::erase_if(files, [](const RemoteFdPtr& fd) {
+      return fd->number != glfs4::no_fd || fd->is_bad || fd->is_closed || fd->locks.empty();
+    });
+    if (files.empty() || this_fiber::sleep_for(locked_file_retry) == Wake::canceled) return;
+    // reopen() logs a failure.
+    for (const RemoteFdPtr& fd : files) static_cast<void>(reopen(connection, fd));
+  }
+}
+
+/// Removes a range from the owner's locks on all fds of the file.
+void ProtocolClient::drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range) {
   for (const auto& weak : remote_fds_)
-    if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid) fd->locks.drop(owner);
+    if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid)
+      fd->locks.record(owner, 0, range);
 }
 
 }  // namespace ashlar::client

@@ -33,6 +33,20 @@ Payload payload_of(const F& op) {
 template <class F>
 constexpr bool changes_data = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
+constexpr Flock whole_file_unlock{.type = Flock::unlock};
+
+/// The range in which the request releases its owner's POSIX locks, if it does.
+template <class F>
+std::optional<Flock> range_released_by(const F& op) {
+  if constexpr (std::same_as<F, Flush>) return whole_file_unlock;
+  if constexpr (std::same_as<F, Lk>) {
+    const bool sets = op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw;
+    if (sets && op.flock.type == Flock::unlock && !op.xdata.contains(lock_keys::probe))
+      return op.flock;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 ProtocolClient::ProtocolClient(Setup setup, Options options)
@@ -100,8 +114,14 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
+  // A released lock must not be reclaimed, even if the brick never receives this request.
+  const std::optional<Flock> released = range_released_by(op);
+  if constexpr (AnyOf<F, Lk, Flush>)
+    if (released) drop_locks(op.fd->gfid(), call.lk_owner, *released);
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    TRY(const ConnectionPtr connection, usable(call));
+    // While a new connection is still reopening files, it may have reclaimed the lock already.
+    const bool follows_reclaim = released && session_ && session_->is_open();
+    TRY(const ConnectionPtr connection, follows_reclaim ? session_ : usable(call));
     if (connected_at_ > call.locks_since)
       return raise(Errno::notconn, "the caller's locks were lost with an earlier connection");
     if constexpr (VerifiedBeforeResend<F>) {
@@ -240,7 +260,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
       known->locks.record(call.lk_owner, call.pid, op.flock,
                           op.xdata.get_int(keys::lock_mode) == 1);
   } else if constexpr (std::same_as<F, Flush>) {
-    drop_locks(op.fd->gfid(), call.lk_owner);
+    drop_locks(op.fd->gfid(), call.lk_owner, whole_file_unlock);  // also those granted meanwhile
   }
   count_unsynced_change(op);
   return Void{};

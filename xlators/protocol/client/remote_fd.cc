@@ -51,8 +51,4 @@ void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock
   held_ = std::move(kept);
 }
 
-void HeldLocks::drop(const LkOwner& owner) {
-  std::erase_if(held_, [&](const Held& held) { return held.owner == owner; });
-}
-
 }  // namespace ashlar::client

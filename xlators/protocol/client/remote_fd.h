@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/inode.h"
+#include "core/sync.h"
 #include "rpc/codec/glfs4.h"
 #include "xlators/protocol/client/local_reader.h"
 
@@ -25,8 +26,6 @@ class HeldLocks {
   /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
   void record(const LkOwner& owner, std::int32_t pid, const Flock& range,
               bool is_mandatory = false);
-  /// Removes all locks of the owner, which has closed the file.
-  void drop(const LkOwner& owner);
   bool empty() const { return held_.empty(); }
   const std::vector<Held>& all() const { return held_; }
 
@@ -56,7 +55,10 @@ struct RemoteFd {
   /// The brick's number on the present connection; glfs4::no_fd when it is not open there.
   std::int64_t number = glfs4::no_fd;
   bool is_bad = false;  ///< Never usable again: EBADFD.
+  /// The last reopen did not find the file. Heal may still create it, as on a replaced disk.
+  bool is_missing = false;
   bool is_closed = false;
+  Mutex reopening;  ///< Held until the locks are reclaimed, so that no request overtakes them.
   /// As in RemoteInode, so that each fd that was open at the time reports the loss.
   bool lost_unsynced = false;
   HeldLocks locks;

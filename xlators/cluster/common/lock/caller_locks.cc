@@ -133,6 +133,8 @@ template Result<XdataReply> pass_lock(ChildGroup&, Call&, Fentrylk&, const IsEno
 Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnough& is_enough) {
   if (!op.fd) return group.raise(Errno::badf);
   const FdPtr keep = op.fd;
+  if (op.cmd != LockCmd::getlk && is_unlock(op) && !op.xdata.contains(lock_keys::probe))
+    group.release_on_down_children(call, op);
   const ChildSet up = group.up();
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
   if (op.xdata.contains(lock_keys::probe)) return probe_locks(group, call, op);
