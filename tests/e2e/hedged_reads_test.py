@@ -20,11 +20,10 @@ def check_each_brick(box, form):
                 for turn in range(READS):
                     reader.read(turn)
                 # Without hedging, a read returns only after the client has given the brick up.
-                dump = volume.statedump(reader.mount.client_pid())
-                assert len(re.findall(r"^connected=1$", dump, re.M)) == len(volume.bricks)
+                assert "disconnected from" not in reader.mount.log()
             finally:
                 os.kill(volume.brick_pid(index), signal.SIGCONT)
-        assert re.search(r"^hedged_reads=[1-9]", dump, re.M)
+        assert re.search(r"^hedged_reads=[1-9]", volume.statedump(reader.mount.client_pid()), re.M)
 
 
 def test_reads_do_not_wait_for_a_stopped_replica(box):

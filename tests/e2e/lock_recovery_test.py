@@ -6,6 +6,7 @@ import os
 import signal
 import struct
 import subprocess
+import time
 
 from lib import kinds
 from lib.case import expect_errno, timeout
@@ -151,11 +152,17 @@ def a_lost_lock_fails_its_descriptor_for_good(box, kind):
 def test_a_waiting_client_does_not_take_a_lock_through_a_new_brick(box):
     holders = Holders(box, "replica3")
     volume = holders.volume
+    # Starting a process flushes the holder's descriptors, which would bring their locks to the new brick.
+    waiter = volume.node.start(["sh", "-c", 'cat; exec flock "$0" true', holders.rival / "flock"],
+                               stdin=subprocess.PIPE)
     old, volume.bricks[0] = volume.brick_name(), volume.brick.parent / "new"
     volume.node.gluster("volume", "replace-brick", volume.name, old, volume.brick_name(), "commit", "force")
     wait_for("the heal", (volume.bricks[0] / "flock").exists)
-    waiter = volume.node.start(["flock", holders.rival / "flock", "true"])
-    wait_for("the waiting request", lambda: "(BLOCKED)" in volume.statedump(volume.brick_pid(1)), poll_s=1.5)
+    waiter.stdin.close()
+    time.sleep(0.5)
+    # The waiter gets the new brick's lock and waits on the next brick, unless the holder's retry comes first.
+    wait_for("the waiting request",
+             lambda: any("(BLOCKED)" in volume.statedump(volume.brick_pid(index)) for index in (1, 0)), poll_s=1.5)
     holders.switch_graphs()
     assert os.pwrite(holders.fds["flock"], b"new", 0) == 3 and waiter.poll() is None
     os.close(holders.fds["flock"])
