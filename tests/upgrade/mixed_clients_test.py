@@ -24,7 +24,8 @@ def lose_directory(brick, name):
 def check_heal_of_a_directory(box, server, client, option):
     """A lookup restores a directory that one subvolume has lost, with its owner."""
     nodes = box.node(server), box.node(client)
-    probe(*nodes)  # only the mounts on a node of the pool are trusted
+    # Only the mounts on a node of the pool are trusted. An older node cannot join a newer pool.
+    probe(*(reversed(nodes) if server is box.ours else nodes))
     wait_for("the pool", lambda: all(connected(node) == 1 for node in nodes))
     volume = Volume.create(nodes[0], bricks=2)
     first = volume.node.mount(volume.node, volume.name)

@@ -53,4 +53,5 @@ def test_a_client_of_the_previous_release_uses_a_traced_volume(box):
     client = box.node(previous_release(), glusterd=False)
     volume = Volume.create(box.node(), options=[("diagnostics.trace-sample", "1")])
     (client.mount(volume.node, "vol") / "file").write_text("x")
-    assert (volume.brick / "file").read_text() == "x"
+    # The first release returns from close before the brick has the data.
+    wait_for("the write", lambda: (volume.brick / "file").read_text() == "x")
