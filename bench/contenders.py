@@ -11,11 +11,13 @@ import time
 from pathlib import Path
 
 from lib.network import remote_node
+from lib.product import Product
 from lib.shell import wait_for
 from lib.volume import Volume
 from peers import PEERS
 
 _CPUCLOCK_SCHED = 2
+_MANAGED = ("gluster", "ashlar", "baseline")
 
 # Name: (words of `volume create`, bricks)
 FORMS = {
@@ -24,6 +26,7 @@ FORMS = {
     "replica-3": (("replica", "3"), 3),
     "disperse-4+2": (("disperse", "6", "redundancy", "2"), 6),
     "2x3": (("replica", "3"), 6),
+    "20x3": (("replica", "3"), 60),
 }
 
 
@@ -85,7 +88,7 @@ class Managed:
         if self._mount:
             self._mount.unmount()
         self._mount = node.mount(self._node, self.volume.name)
-        self.path = self._mount.path
+        self.path, self.client = self._mount.path, node
 
 
 class PassThrough:
@@ -122,20 +125,21 @@ class PassThrough:
 def parse_name(name):
     """Splits `ashlar:KEY=VALUE:KEY=VALUE` into the product and its volume options. Raises ValueError."""
     product, *settings = name.split(":")
-    if product not in ("gluster", "ashlar", "fuse", *PEERS):
-        raise ValueError(f"{product}: there are gluster, ashlar, fuse, {', '.join(PEERS)}")
-    if settings and (product not in ("gluster", "ashlar") or not all("=" in one for one in settings)):
-        raise ValueError(f"{name}: only gluster and ashlar take volume options, as in ashlar:KEY=VALUE")
+    if product not in (*_MANAGED, "fuse", *PEERS):
+        raise ValueError(f"{product}: there are {', '.join((*_MANAGED, 'fuse', *PEERS))}")
+    if settings and (product not in _MANAGED or not all("=" in one for one in settings)):
+        raise ValueError(f"{name}: only {', '.join(_MANAGED)} take volume options, as in ashlar:KEY=VALUE")
     return product, [one.split("=", 1) for one in settings]
 
 
 def make(box, names, options, store):
     """The contenders of these names, all mounted."""
     made = []
+    managed = {"gluster": box.theirs, "ashlar": box.ours, "baseline": Product("ashlar", options.prefix, options.baseline)}
     for name in names:
         product, settings = parse_name(name)
-        if product in ("gluster", "ashlar"):
-            which = box.ours if product == "ashlar" else box.theirs
+        if product in managed:
+            which = managed[product]
             made.append(Managed(box, name, which, store, options.volume, settings, round_trip_us=options.round_trip_us))
         elif product in PEERS:
             made.append(PEERS[product](box, store, client_node(box, box.theirs, options.round_trip_us)))

@@ -1,5 +1,7 @@
 """All groups of rows, in the order of the table."""
 
+import counts
+import growth
 import network_rows
 import programs
 import recovery
@@ -7,9 +9,9 @@ import rows
 from costs import checksums, data_recovery, redundancy, response_times, sharing
 
 TREE = network_rows.TreeCommands()
-ONCE = [network_rows.RoundTrips(), rows.Memory()]
-GROUPS = [TREE, network_rows.Streams(), rows.SmallFiles(1), rows.SmallFiles(8), rows.LargeFile(), programs.SourceTree(),
-          *recovery.GROUPS, *ONCE]
+ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
+GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFiles(1), rows.SmallFiles(8),
+          rows.LargeFile(), programs.SourceTree(), *recovery.GROUPS, *ONCE]
 # The groups of `tools/bench --costs`.
 COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times)
          for experiment in topic.EXPERIMENTS]

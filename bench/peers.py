@@ -26,7 +26,7 @@ class Peer:
 
     def __init__(self, box: Any, store: Path, client: Any) -> None:
         self._server = box.node(box.theirs, glusterd=False)
-        self._client = client or self._server
+        self.client = client or self._server
         self._data = store / self.name
         self._data.mkdir()
         self._log: Path = self._server.logs / f"{self.name}.log"
@@ -66,7 +66,7 @@ class Peer:
         wait_for(f"port {port}", lambda: self._server.run(listening).stdout, timeout_s=_START_S, poll_s=0.2)
 
     def _mount(self) -> None:
-        self._mounter = self._spawn(self._client, self._mount_command())
+        self._mounter = self._spawn(self.client, self._mount_command())
         wait_for(f"the mount of {self.name}", lambda: os.path.ismount(self.path), timeout_s=_START_S)
 
     def _log_tail(self) -> str:
@@ -93,7 +93,7 @@ class MooseFs(Peer):
             settings = {"MASTER_HOST": address, "HDD_CONF_FILENAME": disks, "CSSERV_LISTEN_PORT": 9422 + number}
             self._serve("mfschunkserver", "-f", "-c", self._configure(f"chunks{number}", **settings))
         self._mount()
-        self._client.run(["mfssetgoal", _COPIES, self.path])
+        self.client.run(["mfssetgoal", _COPIES, self.path])
         wait_for("three chunk servers", self._stores_all_copies, timeout_s=_START_S, poll_s=0.5)
 
     def _configure(self, daemon: str, **settings: object) -> Path:
@@ -106,7 +106,7 @@ class MooseFs(Peer):
     def _stores_all_copies(self) -> bool:
         probe = self.path / "probe"
         probe.write_text("data")
-        report: str = self._client.run(["mfsfileinfo", probe]).stdout
+        report: str = self.client.run(["mfsfileinfo", probe]).stdout
         probe.unlink()
         return report.count("status:VALID") == _COPIES
 

@@ -10,6 +10,8 @@ from pathlib import Path
 
 from groups import COSTS, GROUPS, TREE
 
+_NOT_SPEED = ("per op", "share", "x", "%")  # units of rows that the geometric mean leaves out
+
 
 class Results:
     """Samples by row and contender, in the order in which they were taken."""
@@ -62,7 +64,7 @@ def _geometric_mean(ratios):
 def _number(value):
     if value is None:
         return "-"
-    if 0 < value < 1:
+    if 0 < value < 10:
         return f"{value:.2f}"
     return f"{value:.0f}" if value >= 100 else f"{value:.1f}"
 
@@ -118,7 +120,7 @@ def cost_table(results):
 
 def _summary(results):
     ratios = {row: results.ratio(row, "ashlar", "gluster") for row in results.rows()}
-    ratios = {row: ratio for row, ratio in ratios.items() if ratio}
+    ratios = {row: ratio for row, ratio in ratios.items() if ratio and row.unit not in _NOT_SPEED}
     if not ratios:
         return ""
     mean = _geometric_mean(ratios.values())
@@ -133,8 +135,8 @@ def _summary(results):
 
 def _tree_summaries(results, names):
     """For each of Ashlar's contenders, a line about the commands on a tree."""
-    rivals = [name for name in names if not name.startswith(("ashlar", "fuse"))]
-    for ours in (name for name in names if name.startswith("ashlar")):
+    rivals = [name for name in names if not name.startswith(("ashlar", "baseline", "fuse"))]
+    for ours in (name for name in names if name.startswith(("ashlar", "baseline"))):
         ratios = [ratio for row in TREE.rows if (ratio := results.ratio(row, ours, "gluster"))]
         if not ratios:
             continue

@@ -20,6 +20,7 @@ class Sizes:
     heal_files         small files that are healed
     heal_mib           size of the large file that is healed
     moved_files        files of the volume that grows and shrinks
+    growth_files       files of /usr/share whose names are on the volumes of the growth rows
     tree_entries       files, directories and links of the source tree
     """
 
@@ -32,16 +33,17 @@ class Sizes:
     heal_files: int
     heal_mib: int
     moved_files: int
+    growth_files: int
     tree_entries: int
 
 
 SIZES = {
     "full": Sizes(rounds=5, small_1=4000, small_8=8000, large_mib=1024, fio_s=4, memory_files=100_000,
-                  heal_files=10_000, heal_mib=4096, moved_files=50_000, tree_entries=1400),
+                  heal_files=10_000, heal_mib=4096, moved_files=50_000, growth_files=100_000, tree_entries=1400),
     "quick": Sizes(rounds=3, small_1=800, small_8=1600, large_mib=256, fio_s=1, memory_files=5_000,
-                   heal_files=1_000, heal_mib=256, moved_files=3_000, tree_entries=700),
+                   heal_files=1_000, heal_mib=256, moved_files=3_000, growth_files=20_000, tree_entries=700),
     "smoke": Sizes(rounds=1, small_1=40, small_8=80, large_mib=8, fio_s=1, memory_files=200,
-                   heal_files=20, heal_mib=4, moved_files=60, tree_entries=20),
+                   heal_files=20, heal_mib=4, moved_files=60, growth_files=100, tree_entries=20),
 }
 
 FILE_BYTES = 4096
