@@ -1,0 +1,111 @@
+// Formats and parses the list of access keys.
+#include "protocol/s3/access_key.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <set>
+
+namespace ashlar::s3 {
+namespace {
+
+constexpr std::string_view create_buckets_flag = "create-buckets", read_only_flag = "read-only";
+
+bool is_letter_or_digit(char c) {
+  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+/// Whether the text is not empty and has only letters, digits and characters from `others`.
+bool is_word(std::string_view text, std::string_view others) {
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return is_letter_or_digit(c) || others.contains(c);
+  });
+}
+
+/// An empty text has no fields.
+std::vector<std::string_view> fields_of(std::string_view text, char separator) {
+  std::vector<std::string_view> fields;
+  for (std::size_t start = 0; !text.empty() && start <= text.size();) {
+    const std::size_t end = std::min(text.find(separator, start), text.size());
+    fields.push_back(text.substr(start, end - start));
+    start = end + 1;
+  }
+  return fields;
+}
+
+std::optional<std::uint32_t> parse_id(std::string_view text) {
+  std::uint32_t id = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+  return id;
+}
+
+std::optional<AccessKey> parse_key(std::string_view text) {
+  const std::vector<std::string_view> fields = fields_of(text, ':');
+  if (fields.size() != 7 || !is_key_name(fields[0]) || !is_word(fields[1], "") ||
+      !is_word(fields[2], "+/"))
+    return std::nullopt;
+  const std::optional<std::uint32_t> uid = parse_id(fields[3]), gid = parse_id(fields[4]);
+  if (!uid || !gid) return std::nullopt;
+  AccessKey key{.name = std::string(fields[0]),
+                .id = std::string(fields[1]),
+                .secret = std::string(fields[2]),
+                .uid = *uid,
+                .gid = *gid};
+  for (const std::string_view field : fields_of(fields[5], '+')) {
+    const std::optional<std::uint32_t> group = parse_id(field);
+    if (!group || key.groups.size() == AccessKey::groups_max) return std::nullopt;
+    key.groups.push_back(*group);
+  }
+  for (const std::string_view flag : fields_of(fields[6], '+')) {
+    if (flag != create_buckets_flag && flag != read_only_flag) return std::nullopt;
+    (flag == read_only_flag ? key.is_read_only : key.may_create_buckets) = true;
+  }
+  return key;
+}
+
+}  // namespace
+
+bool is_key_name(std::string_view text) {
+  return is_word(text, "._@-") && is_letter_or_digit(text.front()) &&
+         text.size() <= AccessKey::name_bytes_max;
+}
+
+std::string format_access_keys(std::span<const AccessKey> keys) {
+  std::string text;
+  for (const AccessKey& key : keys) {
+    std::vector<std::string_view> flags;
+    if (key.may_create_buckets) flags.push_back(create_buckets_flag);
+    if (key.is_read_only) flags.push_back(read_only_flag);
+    text +=
+        fmt::format("{}{}:{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", key.name, key.id, key.secret,
+                    key.uid, key.gid, fmt::join(key.groups, "+"), fmt::join(flags, "+"));
+  }
+  return text;
+}
+
+Result<std::vector<AccessKey>> parse_access_keys(std::string_view text) {
+  std::vector<AccessKey> keys;
+  std::set<std::string> names, ids;
+  for (const std::string_view field : fields_of(text, ',')) {
+    std::optional<AccessKey> key = parse_key(field);
+    if (!key) {
+      return fail(Errno::inval, "s3",
+                  fmt::format("access key {} does not have the form "
+                              "NAME:ID:SECRET:UID:GID:GROUPS:FLAGS",
+                              keys.size() + 1));
+    }
+    if (!names.insert(key->name).second || !ids.insert(key->id).second) {
+      return fail(Errno::inval, "s3",
+                  fmt::format("access key {} repeats the name or the ID of an earlier key",
+                              keys.size() + 1));
+    }
+    keys.push_back(*std::move(key));
+  }
+  return keys;
+}
+
+}  // namespace ashlar::s3
