@@ -126,7 +126,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   TRY_VOID(made->use_files());
-  TRY_VOID(made->use_rules(rules));
+  TRY_VOID(rules.serves_https ? made->use_https_rules() : made->use_rules(rules));
   made->own_key_ = tls::digest_of_key(SSL_CTX_get0_certificate(context));
   return made;
 }
@@ -178,6 +178,17 @@ Result<Void> TlsContext::use_rules(const TlsRules& rules) {
   return Void{};
 }
 
+Result<Void> TlsContext::use_https_rules() {
+  serves_https_ = true;
+  SSL_CTX_set_min_proto_version(context_, TLS1_2_VERSION);
+  // A renegotiation would run a handshake on the stack of the fiber that reads.
+  SSL_CTX_set_options(context_, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  // TLS 1.2 also has suites without forward secrecy or authenticated encryption.
+  if (SSL_CTX_set_cipher_list(context_, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1)
+    return unusable("OpenSSL has no secure cipher for TLS 1.2");
+  return Void{};
+}
+
 Result<Void> TlsContext::check_time() const {
   const X509* const certificate = SSL_CTX_get0_certificate(context_);
   const char* what = nullptr;
@@ -193,7 +204,7 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
   Result<std::shared_ptr<const TlsContext>> loaded = context_;
   std::string state;
   offload_brief([&, seen = seen_] {
-    const TlsFiles files = found(files_);
+    const TlsFiles files = rules_.serves_https ? files_ : found(files_);
     state = state_of(files, rules_.revocations);
     if (state != seen) loaded = TlsContext::load(files, rules_);
   });
@@ -204,6 +215,7 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
     if (is_news) log_.warning("the last certificate stays in use: {}", loaded.error().detail);
   } else {
     seen_.clear();  // so that the next attempt reports the reason again
+    if (rules_.serves_https) return fail(Errno::acces, "tls", loaded.error().detail);
     return fail(
         Errno::acces, "tls",
         loaded.error().detail +

@@ -32,6 +32,9 @@ struct TlsRules {
   std::string curves = {};
   /// The ALPN protocol name that a client sends, for a server that serves several; empty: none.
   std::string protocol = {};
+  /// The rules of an HTTPS server: it asks for no client certificate, reads no authorities, and
+  /// also accepts TLS 1.2. The other rules do not apply.
+  bool serves_https = false;
 };
 
 /// A new key (P-256) and a certificate for it that it signs itself. Both as PEM text. Blocks.
@@ -55,6 +58,7 @@ class TlsContext {
   const std::string& own_key() const { return own_key_; }
   const TlsFiles& files() const { return files_; }
   bool needs_authority() const { return needs_authority_; }
+  bool serves_https() const { return serves_https_; }
   /// errors  acces: this side's certificate has expired, or is not valid yet
   Result<Void> check_time() const;
 
@@ -63,11 +67,13 @@ class TlsContext {
   TlsContext(ssl_ctx_st* context, TlsFiles files) : context_(context), files_(std::move(files)) {}
   Result<Void> use_files();
   Result<Void> use_rules(const TlsRules& rules);
+  Result<Void> use_https_rules();
 
   ssl_ctx_st* const context_;
   const TlsFiles files_;
   std::string own_key_;
   bool needs_authority_ = false;
+  bool serves_https_ = false;
 };
 
 /// The certificate that this host shows as a client and as a brick, from files that may be renewed
@@ -75,7 +81,7 @@ class TlsContext {
 class TlsCredentials {
  public:
   /// Empty names stand for GlusterFS's files: /etc/ssl/glusterfs.pem, .key and .ca, or the same in
-  /// /usr/lib/ssl, where Debian's GlusterFS has them.
+  /// /usr/lib/ssl, where Debian's GlusterFS has them. An HTTPS server has no such defaults.
   TlsCredentials(TlsFiles files, TlsRules rules)
       : files_(std::move(files)), rules_(std::move(rules)) {}
 

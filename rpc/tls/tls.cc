@@ -107,7 +107,7 @@ Result<std::unique_ptr<TlsTransport>> TlsTransport::start(
     Side side, std::unique_ptr<Transport> below, std::shared_ptr<const TlsContext> context) {
   std::unique_ptr<TlsTransport> made(new TlsTransport(std::move(below), std::move(context)));
   TRY_VOID(made->shake_hands(side));
-  TRY_VOID(made->read_peer_certificate());
+  if (!made->context_->serves_https()) TRY_VOID(made->read_peer_certificate());
   return made;
 }
 
@@ -118,7 +118,9 @@ Result<Void> TlsTransport::shake_hands(Side side) {
     if (this_fiber::sleep_for(handshake_wait) == Wake::timed_out) below_->shut_down();
   });
   Result<Void> done = agree(side);
-  if (!done && done.error().origin == "tls" && side == Side::server) wait_for_close();
+  // A client that speaks plain HTTP to an HTTPS server gets no alert, and would wait for a reply.
+  if (!done && done.error().origin == "tls" && side == Side::server && !context_->serves_https())
+    wait_for_close();
   timer.close();
   return done;
 }

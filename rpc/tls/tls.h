@@ -1,5 +1,6 @@
 // TLS 1.3 around any transport, with certificates on both sides. The caller decides whether to
-// trust the peer, by the key that the peer has proved to own.
+// trust the peer, by the key that the peer has proved to own. TlsRules::serves_https selects the
+// server side of HTTPS instead, where the client has no certificate.
 #pragma once
 
 #include <memory>
