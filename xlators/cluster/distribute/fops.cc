@@ -2,6 +2,7 @@
 // a shorter path, because it has nothing to distribute.
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
+#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
@@ -15,6 +16,19 @@ namespace {
 /// Fops that create a file in other ways than create and mknod. No client sends them.
 template <class F>
 concept Unsupported = AnyOf<F, Put, Icreate, Namelink>;
+
+/// Runs `send(op)` for a rename or a link on the only subvolume, and syncs the new name if the
+/// request asks for that.
+template <class F, class Send>
+Result<typename F::Reply> name_on_single(Durability& durability, const Call& call, F& op,
+                                         Send send) {
+  if (!op.xdata.contains(s3_keys::durable_name)) return send(op);
+  F plain = op;
+  plain.xdata.erase(s3_keys::durable_name);
+  TRY(typename F::Reply reply, send(plain));
+  TRY_VOID(durability.sync_new_name(call, op.to, reply.stat.gfid, 0));
+  return reply;
+}
 
 }  // namespace
 
@@ -87,7 +101,11 @@ Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.link_into_bin(call, op);
   return move_within_quota(*this, call, op, [&](Link& link) {
-    return is_single() ? parts_.single.make_single(call, link) : parts_.create.fop(call, link);
+    if (is_single())
+      return name_on_single(parts_.durability, call, link,
+                            [&](Link& one) { return parts_.single.make_single(call, one); });
+    return link.xdata.contains(s3_keys::durable_name) ? parts_.create.link_durably(call, link)
+                                                      : parts_.create.fop(call, link);
   });
 }
 
@@ -103,7 +121,9 @@ Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.rename_into_bin(call, op);
   return move_within_quota(*this, call, op, [&](Rename& move) {
-    return is_single() ? parts_.single.rename_single(call, move) : parts_.rename.fop(call, move);
+    if (!is_single()) return parts_.rename.fop(call, move);
+    return name_on_single(parts_.durability, call, move,
+                          [&](Rename& one) { return parts_.single.rename_single(call, one); });
   });
 }
 
@@ -134,7 +154,8 @@ Result<Readdirp::Reply> Distribute::fop(Call& call, Readdirp& op) {
                      : parts_.readdir.read_directory(call, op);
 }
 
-/// Sent as readdirp, because only the attributes distinguish linkto files from other files.
+/// Sent as readdirp, because only the attributes distinguish linkto files from other files. A
+/// caller that sets s3_keys::plain_names accepts their names, so the subvolumes get a readdir.
 Result<Readdir::Reply> Distribute::fop(Call& call, Readdir& op) {
   if (is_single()) return next(call, op);
   Readdirp read{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};

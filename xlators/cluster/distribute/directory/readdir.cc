@@ -19,6 +19,7 @@
 #include "core/graph.h"
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
+#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -152,13 +153,22 @@ Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& o
   Batch batch{.entries = std::move(read->entries), .at_end = read->at_end};
   batch.at_end |= batch.entries.empty();
   batch.next_offset = batch.entries.empty() ? offset : batch.entries.back().d_off;
-  filter(call, op.fd, child, batch.entries);
+  if (!op.xdata.contains(s3_keys::plain_names))
+    filter(call, op.fd, child, batch.entries);
+  else
+    filter_names(op.fd, child, batch.entries);
   return batch;
 }
 
 /// cost  1 round trip
 Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Child child,
                                               std::uint64_t offset) {
+  if (op.xdata.contains(s3_keys::plain_names)) {
+    Readdir names =
+        directory_fops_.on_child(child, Readdir{.fd = op.fd, .offset = offset, .size = op.size});
+    Call own = call;
+    return at(child, own, names);
+  }
   Readdirp one = directory_fops_.on_child(child, op);
   one.offset = offset;
   one.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
@@ -218,6 +228,18 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
     if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
       hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
   }
+}
+
+/// Keeps each subdirectory only on the subvolume that lists it. Without attributes, linkto files
+/// cannot be told from other files, so they stay.
+void ReaddirFops::filter_names(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
+  const FdState& state = fd->slots().get_or_make<FdState>(index());
+  const bool is_known = state.was_up.size() == is_up_.size();
+  const LayoutPtr layout = is_known ? state.listed_by : state_of(*fd->inode()).layout;
+  std::erase_if(entries, [&](const DirEntry& entry) {
+    return entry.d_type == DT_DIR &&
+           !shows_directory(is_known ? state.was_up : is_up_, layout, entry.name, child);
+  });
 }
 
 /// Whether the entry is a linkto file. One that is the last copy of its file is recovered and

@@ -25,7 +25,7 @@ class ReaddirFops : Component {
 
   /// Opens the directory on all subvolumes. cost  1 round trip
   Result<Opendir::Reply> fop(Call& call, Opendir& op);
-  /// Returns the next entries, with their attributes.
+  /// Returns the next entries, with their attributes unless the request has s3_keys::plain_names.
   /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply
   Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
   /// Records which subvolume each protocol/client is below. Call once, when the graph is complete.
@@ -50,6 +50,7 @@ class ReaddirFops : Component {
   Result<bool> is_pending_link(const Call& call, const InodePtr& directory, Child child,
                                const DirEntry& entry);
   void filter(const Call& call, const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
+  void filter_names(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                        std::string_view entry_name, Child child) const;
 

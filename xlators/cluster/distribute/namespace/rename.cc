@@ -33,6 +33,7 @@
 #include <algorithm>
 
 #include "protocol/entry_keys.h"
+#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -62,6 +63,7 @@ struct RenameFops::FileRename {
     Rename request{.from = old_name, .to = new_name, .xdata = op.xdata};
     request.from.inode = inode;
     request.to.inode = victim_inode;
+    request.xdata.erase(s3_keys::durable_name);
     if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;
   }
@@ -199,14 +201,15 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
   return reply;
 }
 
-/// Renames on one subvolume, and syncs that if others take part. After a failed sync the outcome is
-/// unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
+/// Renames on one subvolume, and syncs that if others take part or the request asks for it. After a
+/// failed sync the outcome is unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
 Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const FileRename& job, Rename& op,
                                                   Child child) {
   TRY(Rename::Reply reply, at(child, call, op));
   const bool is_alone =
       job.source == job.hashed && job.source_hashed == job.hashed && !job.replaces_elsewhere();
-  if (!is_alone) TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, child));
+  if (!is_alone || job.op.xdata.contains(s3_keys::durable_name))
+    TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, child));
   return reply;
 }
 
