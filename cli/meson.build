@@ -28,7 +28,7 @@ cli_sources = files(
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
-  'commands/retention.cc',
+  'commands/retention.cc', 'commands/volume_s3.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,

@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "client/implicit_xlators.h"
+#include "protocol/s3/access_key.h"
+#include "protocol/s3/status.h"
 
 namespace ashlar {
 namespace {
@@ -42,8 +44,12 @@ void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after
   for (std::size_t i = 0; i < after.size(); ++i) {
     for (const auto& [key, value] : after[i].options) {
       const auto old = before[i].options.find(key);
-      if (old == before[i].options.end() || old->second != value)
+      if (old != before[i].options.end() && old->second == value) continue;
+      if (key == s3::access_keys_option || key.ends_with("password")) {
+        log.debug("{}: option {} has changed", after[i].name, key);
+      } else {
         log.debug("{}: option {} is {} now", after[i].name, key, value);
+      }
     }
   }
 }
@@ -149,6 +155,10 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
     return Void{};
   }
   TRY_VOID(start_next(spec));
+  // The old graph of an S3 gateway serves until the new one has tried to reach its bricks. It then
+  // stops even if that has failed, because the new graph may also withdraw a key.
+  if (arguments_.process_name == s3::daemon_name && wait_for_bricks())
+    await_new_bricks(before, *next_);
   Result<Void> moved = hooks_.move_files ? move_to(*next_) : Void{};
   if (moved) std::swap(graph_, next_);
   const Shield shield;  // the graph may still have to send acknowledged writes

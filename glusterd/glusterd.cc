@@ -107,8 +107,9 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
 
 // In the order in which they close: a component comes before those that it starts processes with.
 std::vector<Component*> Glusterd::components() {
-  return {&snapshots_, &snapshots_.processes, &quorum_, &recycle_daemons_, &snapshot_daemons_,
-          &self_heal_, &rebalances_,          &georep_, &quotas_,          &bricks_};
+  return {&snapshots_,   &snapshots_.processes, &quorum_,     &recycle_daemons_, &snapshot_daemons_,
+          &s3_gateways_, &self_heal_,           &rebalances_, &georep_,          &quotas_,
+          &bricks_};
 }
 
 void Glusterd::wake_components() {
@@ -176,6 +177,7 @@ Result<Void> Glusterd::bring_up() {
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
   });
   monitor_.watch_recycle(recycle_daemons_);
+  monitor_.watch_s3(s3_gateways_);
   pool_.on_peer_change([this] { wake_components(); });
   bricks_.set_gate([this](const Volume& volume) { return quorum_.may_start(volume); });
   events_.on_post([this](const NodeEvent& event) { webhooks_.deliver(event); });

@@ -12,6 +12,7 @@
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
+#include "glusterd/s3/gateway.h"
 #include "glusterd/server/cli_server.h"
 #include "glusterd/server/listener.h"
 #include "glusterd/services/bricks.h"
@@ -71,6 +72,7 @@ class Glusterd {
   Spares spares_;
   VolumeDaemons recycle_daemons_{lane_, cluster_, recycle_daemon(settings_, bricks_)};
   VolumeDaemons snapshot_daemons_{lane_, cluster_, snapshot_daemon(settings_, portmap_)};
+  VolumeDaemons s3_gateways_{lane_, cluster_, s3_gateway(settings_, cluster_)};
   Monitor monitor_;
   Health health_{services_};
   Dashboard dashboard_{settings_,

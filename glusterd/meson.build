@@ -4,7 +4,7 @@ cli11_dep = dependency('CLI11')
 glusterd_sources = files(
   'state/apply_bricks.cc', 'state/apply_checks.cc', 'state/apply_options.cc', 'state/apply_volume.cc',
   'state/apply_georep.cc', 'store/georep_file.cc',
-  'state/apply_bitrot.cc', 'state/apply_qos.cc', 'state/apply_inherited.cc',
+  'state/apply_bitrot.cc', 'state/apply_qos.cc', 'state/apply_s3.cc', 'state/apply_inherited.cc',
   'state/apply_events.cc', 'state/apply_nodes.cc', 'state/apply_spares.cc', 'store/store_settings.cc',
   'state/key_values.cc', 'state/pool_version.cc', 'state/state.cc', 'state/state_text.cc',
   'state/apply_quota.cc', 'store/quota_file.cc', 'quota/classic.cc', 'quota/survey.cc',
@@ -16,7 +16,7 @@ glusterd_sources = files(
   'pool/contact.cc', 'pool/state_machine.cc',
   'state/snapshot_bricks.cc', 'state/snapshot_options.cc',
 )
-glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
+glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
   override_options: off_data_path,
   include_directories: root_inc,
@@ -76,6 +76,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'commands/checks/taken_names.cc', 'quota/successors.cc',
   'events/process_events.cc', 'snapshots/capture_events.cc',
   'services/process_supervisor.cc',
+  's3/gateway.cc', 's3/volume_s3.cc', 'monitor/s3_facts.cc', 'doctor/check_s3.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -16,7 +16,7 @@ constexpr std::string_view blanks = " \t", list_separators = " \t,";
 
 constexpr auto comma_lists = std::to_array<std::string_view>(
     {"auth.ssl-allow", "debug.error-fops", "debug.exclude-ops", "debug.include-ops",
-     "delay-gen.enable", "performance.xattr-cache-list"});
+     "delay-gen.enable", "performance.xattr-cache-list", "s3.public-buckets"});
 // These values go to OpenSSL, which separates items with colons.
 constexpr auto colon_lists = std::to_array<std::string_view>({"ssl.cipher-list", "ssl.ec-curve"});
 

@@ -56,6 +56,9 @@ std::string option_note(const VolumeOption& option, const Volume* volume) {
   if (option.key == "cluster.spare-after" &&
       parse_time_s(effective_value(*volume, option.key)).value_or(0) > 0)
     return "cluster.spare-after also turns on server quorum for this volume.";
+  if (option.key.starts_with("s3.tls-") &&
+      volume->options.contains("s3.tls-certificate") != volume->options.contains("s3.tls-key"))
+    return "The S3 gateway speaks plain HTTP until s3.tls-certificate and s3.tls-key are both set.";
   if (option.key == "cluster.quorum-type" && lacks_quorum_count(*volume))
     return "cluster.quorum-type fixed has no effect until cluster.quorum-count is set.";
   return "";

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::size_t id_length_max = 4096;
 
-constexpr std::array<std::pair<std::string_view, VolfileKind>, 6> volume_prefixes = {{
+constexpr std::array<std::pair<std::string_view, VolfileKind>, 7> volume_prefixes = {{
+    {"s3/", VolfileKind::s3_gateway},
     {"snapd/", VolfileKind::snapd},
     {"gfproxy-client/", VolfileKind::gfproxy_client},
     {"gfproxyd/", VolfileKind::gfproxyd},

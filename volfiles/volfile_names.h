@@ -24,6 +24,7 @@ enum class VolfileKind {
   bitd,
   scrub,
   nfs,
+  s3_gateway,
 };
 
 /// A parsed volfile id.

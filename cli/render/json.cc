@@ -65,6 +65,9 @@ constexpr List lists[] = {
     {"volQuota/limit"},
     {"volRebalance/node"},
     {"volRemoveBrick/node"},
+    {"volS3Keys/key"},
+    {"volS3Keys/key/groups/gid"},
+    {"volS3Status/gateway"},
     {"volSpare/offline"},
     {"volSpare/spare"},
     {"volStatus/volumes/volume"},
@@ -208,7 +211,8 @@ constexpr auto numbers = std::to_array<std::string_view>({
 });
 static_assert(std::ranges::is_sorted(numbers));
 
-constexpr std::string_view booleans[] = {"connected", "isArbiter", "isLowerBound", "maintenance"};
+constexpr std::string_view booleans[] = {"connected",    "createBuckets", "enabled", "isArbiter",
+                                         "isLowerBound", "maintenance",   "online",  "readOnly"};
 // Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime",
                                                "maxOpenTime"};

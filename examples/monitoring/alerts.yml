@@ -137,6 +137,23 @@ groups:
         annotations:
           summary: "{{ $labels.secondary }} does not keep up with volume {{ $labels.volume }}"
           description: "See 'gluster volume geo-replication {{ $labels.volume }} {{ $labels.secondary }} status detail'."
+      - alert: AshlarS3GatewayDown
+        expr: ashlar_s3_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The S3 gateway of volume {{ $labels.volume }} on {{ $labels.instance }} is offline"
+          description: "'gluster volume s3 {{ $labels.volume }} status' shows the reason."
+      - alert: AshlarS3RequestsFailing
+        # The status 501 means that a client has asked for a feature that the gateway lacks.
+        expr: >-
+          sum by (job, instance, volume) (rate(ashlar_s3_requests_total{status=~"5..",status!="501"}[5m]))
+          > 0.05 * sum by (job, instance, volume) (rate(ashlar_s3_requests_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The S3 gateway of volume {{ $labels.volume }} on {{ $labels.instance }} fails over 5% of its requests"
+          description: "Run 'gluster health', and read {{ $labels.volume }}-s3.log in /var/log/glusterfs on that node."
       # The last two rules cover every problem that 'gluster health' lists, including those that have no rule of their own.
       - alert: AshlarPoolDegraded
         expr: max by (job, topic, volume) (ashlar_pool_problems{severity!="warning"}) > 0

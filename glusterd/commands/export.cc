@@ -35,6 +35,8 @@ Json drop_own_options(ClusterState& state) {
       is_changed = true;
     }
     if (is_changed) update_op_versions(record);
+    if (state.settings.s3_gateways.erase(name) > 0)
+      dropped.push_back({{"volume", name}, {"option", "the S3 gateway with its keys"}});
   }
   for (const auto& option : state.options)
     if (is_own_option(option.first))

@@ -11,6 +11,7 @@ const Operation* find_operation(std::string_view name) {
       volume_heal_operations,
       heal_progress_operations,
       volume_qos_operations,
+      volume_s3_operations,
       volume_lifecycle_operations,
       volume_option_operations,
       volume_get_operations,

@@ -32,6 +32,8 @@ void check_quota(Services& services, Findings& findings);
 void check_snapshots(Services& services, Findings& findings);
 /// Checks that the recycle bins expire, and only by age.
 void check_recycle(const NodeFacts& facts, Findings& findings);
+/// Checks that the S3 gateways accept connections.
+void check_s3_gateways(const NodeFacts& facts, Findings& findings);
 /// Checks that geo-replication sessions run and keep up, and that local receivers run.
 void check_georep(Services& services, Findings& findings);
 /// Checks that no rack or zone holds too many bricks of a set.

@@ -69,6 +69,7 @@ void check_operation(Services& services, const NodeFacts& facts, Findings& findi
   check_quota(services, findings);
   check_snapshots(services, findings);
   check_recycle(facts, findings);
+  check_s3_gateways(facts, findings);
   check_georep(services, findings);
   check_failure_domains(services.cluster.state(), findings);
   check_spares(services, findings);

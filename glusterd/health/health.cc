@@ -78,11 +78,16 @@ Outcome<Json> serve_health_node(Services& services, const Fields& fields) {
 
 }  // namespace
 
-Json Health::pool(Age age) {
-  std::vector<Pool::Node> nodes = services_.pool.others();
+std::vector<Pool::Node> all_nodes(const Services& services) {
+  std::vector<Pool::Node> nodes = services.pool.others();
   nodes.push_back(
-      {.contact = {.uuid = services_.cluster.state().node, .hostnames = {own_node_name(services_)}},
+      {.contact = {.uuid = services.cluster.state().node, .hostnames = {own_node_name(services)}},
        .is_connected = true});
+  return nodes;
+}
+
+Json Health::pool(Age age) {
+  const std::vector<Pool::Node> nodes = all_nodes(services_);
   std::vector<PoolMember> members = parallel(nodes, [&](const Pool::Node& member) {
     return PoolMember{member.contact.uuid, member.name(), report_from(member, age)};
   });

@@ -19,6 +19,9 @@ namespace ashlar::glusterd {
 
 struct Services;
 
+/// The nodes of the pool, including this one.
+std::vector<Pool::Node> all_nodes(const Services& services);
+
 class Health {
  public:
   /// fresh   repeat all checks, for a command that runs once

@@ -156,6 +156,8 @@ NodeFacts Monitor::collect(Nanos max_age) {
   steps.spawn([&] { facts.qos = collect_qos_facts(cluster_, bricks_, brick_timeout); });
   if (recycle_daemons_ != nullptr)
     steps.spawn([&] { facts.recycle_bins = collect_recycle_facts(*recycle_daemons_); });
+  if (s3_gateways_ != nullptr)
+    steps.spawn([&] { facts.s3_gateways = collect_s3_facts(cluster_.state(), *s3_gateways_); });
   steps.join();
   for (const auto& [volume, survey] : quotas_.latest()) facts.quotas.push_back(survey);
   facts.snapshots = snapshot_facts(cluster_.state());

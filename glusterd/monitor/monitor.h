@@ -34,6 +34,12 @@ class Monitor {
   void set_pages(HttpServer::Answer pages) { pages_ = std::move(pages); }
   /// Also reports on these recycle daemons, which must outlive this object.
   void watch_recycle(const VolumeDaemons& daemons) { recycle_daemons_ = &daemons; }
+  /// Also reports on these S3 gateways, which must outlive this object.
+  void watch_s3(const VolumeDaemons& gateways) { s3_gateways_ = &gateways; }
+  /// Asks one of them. Call watch_s3() first. Takes a second at most. Suspends.
+  S3Facts s3_gateway(const std::string& volume) const {
+    return ask_s3_gateway(*s3_gateways_, volume);
+  }
 
   /// Listens on the unix socket, and on the TCP port if the settings have one. An address that is
   /// unavailable is retried in the background, because bricks must start without it. Suspends.
@@ -75,6 +81,7 @@ class Monitor {
   const Quotas& quotas_;
   const GeorepSupervisor& georep_;
   const VolumeDaemons* recycle_daemons_ = nullptr;
+  const VolumeDaemons* s3_gateways_ = nullptr;
   std::function<void(MetricsText&)> more_metrics_;
   HttpServer::Answer pages_;
   DiskWatch disks_;

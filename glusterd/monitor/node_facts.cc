@@ -171,6 +171,7 @@ std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
   add_checksums(out, facts);
   add_journals(out, facts);
   add_recycle_metrics(out, facts.recycle_bins);
+  add_s3_metrics(out, facts.s3_gateways);
   add_profiles(out, facts);
   add_quota_metrics(out, facts.quotas);
   add_snapshot_metrics(out, facts.snapshots);

@@ -13,6 +13,7 @@
 #include "glusterd/monitor/heal_metrics.h"
 #include "glusterd/monitor/qos_metrics.h"
 #include "glusterd/monitor/recycle_facts.h"
+#include "glusterd/monitor/s3_facts.h"
 #include "glusterd/monitor/snapshot_metrics.h"
 #include "glusterd/quota/survey.h"
 #include "glusterd/services/restarts.h"
@@ -87,6 +88,7 @@ struct NodeFacts {
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
   std::vector<RecycleFacts> recycle_bins;
+  std::vector<S3Facts> s3_gateways;
   std::vector<nlohmann::json> georep_workers;
   std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
   std::vector<SnapshotFacts> snapshots;

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 
+#include "glusterd/s3/gateway.h"
 #include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
@@ -32,6 +33,14 @@ const Snapshot* snapshot_with_key(const ClusterState& state, std::string_view ke
   return id ? snapshot_of_volfile(state, *id) : nullptr;
 }
 
+Spec find_s3_volfile(const ClusterState& state, const std::string& volume, bool is_trusted) {
+  if (!is_trusted) return std::unexpected(EACCES);
+  const VolumeRecord* record = state.find(volume);
+  const S3Gateway gateway = state.settings.s3_gateway_of(volume);
+  if (record == nullptr || !gateway.is_enabled()) return std::unexpected(ENOENT);
+  return s3_gateway_volfile(record->volume, gateway);
+}
+
 }  // namespace
 
 Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
@@ -49,6 +58,8 @@ Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_truste
     if (const VolumeRecord* record = cluster.state().find(id->volume);
         is_trusted && record != nullptr && is_enabled(record->volume, "features.uss"))
       return snapshot_daemon_volfile(cluster.state(), record->volume);
+  if (const Result<VolfileId> id = parse_volfile_id(key); id && id->kind == VolfileKind::s3_gateway)
+    return find_s3_volfile(cluster.state(), id->volume, is_trusted);
   const std::vector<VolfilePlace> places = volfile_places(cluster.state().volumes, key, is_trusted);
   const std::string directory = cluster.directory();
   return offload([&]() -> Spec {

@@ -5,6 +5,8 @@
 
 #include <chrono>
 
+#include "core/files.h"
+
 namespace ashlar::glusterd {
 
 std::vector<std::string> daemon_command_line(const Settings& settings, const ServiceNames& names) {
@@ -48,6 +50,15 @@ ProcessSpecs VolumeDaemons::wanted() {
 ProcessSpecs VolumeDaemons::leftovers() {
   ProcessSpecs specs;
   for (const auto& [name, record] : cluster_.state().volumes) specs[name] = spec_of(record.volume);
+  if (kind_.pid_directory.empty()) return specs;
+  const auto files = offload([&] { return list_directory(kind_.pid_directory); });
+  if (!files) log_.error("cannot look for daemons of deleted volumes: {}", describe(files.error()));
+  constexpr std::string_view ending = ".pid";
+  for (const std::string& file : files.value_or(std::vector<std::string>{})) {
+    if (!file.ends_with(ending)) continue;
+    const std::string volume = file.substr(0, file.size() - ending.size());
+    specs.try_emplace(volume, ProcessSpec{.names = kind_.names(volume)});
+  }
   return specs;
 }
 

@@ -27,6 +27,9 @@ class VolumeDaemons : public ProcessSupervisor {
     bool is_polled = false;
     /// Whether a change of cluster.daemon-log-level restarts the daemons.
     bool follows_log_level = false;
+    /// The directory that has the file VOLUME.pid for each daemon, if there is one. With it, a
+    /// daemon is stopped even if its volume was deleted while glusterd was down.
+    std::string pid_directory = {};
   };
 
   /// `lane` and `cluster` must outlive this object.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "protocol/s3/access_key.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {
@@ -34,11 +35,23 @@ struct Webhook {
 /// Each webhook can occupy a thread.
 inline constexpr std::size_t webhooks_max = 16;
 
+/// The S3 settings of one volume. The keys stay while the gateway is disabled.
+struct S3Gateway {
+  static constexpr std::size_t keys_max = 1000;
+
+  std::uint16_t port = 0;  ///< 0 while the gateway is disabled.
+  std::vector<s3::AccessKey> keys = {};
+
+  bool is_enabled() const { return port != 0; }
+  friend bool operator==(const S3Gateway&, const S3Gateway&) = default;
+};
+
 struct PoolSettings {
   std::map<std::string, NodeSettings> nodes;         ///< By UUID.
   std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
   std::vector<Webhook> webhooks;
-  std::map<std::string, std::string> event_options;  ///< Those that were set.
+  std::map<std::string, std::string> event_options;   ///< Those that were set.
+  std::map<std::string, S3Gateway> s3_gateways = {};  ///< By volume.
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {
@@ -48,6 +61,10 @@ struct PoolSettings {
   std::vector<Brick> spares_of(const std::string& volume) const {
     const auto found = spares.find(volume);
     return found == spares.end() ? std::vector<Brick>{} : found->second;
+  }
+  S3Gateway s3_gateway_of(const std::string& volume) const {
+    const auto found = s3_gateways.find(volume);
+    return found == s3_gateways.end() ? S3Gateway{} : found->second;
   }
   friend bool operator==(const PoolSettings&, const PoolSettings&) = default;
 };
@@ -92,6 +109,23 @@ struct ChangeWebhook {
 struct SetEventOption {
   std::string name;
   std::string value;
+};
+
+/// port  0 for the default port; another port moves a gateway that is already enabled
+struct SwitchS3 {
+  std::string volume;
+  bool is_on = false;
+  std::uint16_t port = 0;
+};
+
+struct AddS3Key {
+  std::string volume;
+  s3::AccessKey key = {};
+};
+
+struct RemoveS3Key {
+  std::string volume;
+  std::string name;
 };
 
 /// A node commits this before it starts bricks that may have been replaced in its absence. It has

@@ -50,6 +50,19 @@ constexpr std::string_view features_of_version_2[] = {
     "features.worm-file-level",      "changelog.changelog", "geo-replication.indexing"};
 /// Version 2 does not know these keys.
 constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
+/// Version 3 does not know these keys.
+constexpr std::string_view keys_of_version_4[] = {"s3.address", "s3.domain", "s3.public-buckets",
+                                                  "s3.tls-certificate", "s3.tls-key"};
+
+bool needs_version_4(const Command& command) {
+  if (const auto* set = std::get_if<SetOptions>(&command))
+    return std::ranges::any_of(set->options, [](const auto& setting) {
+      return is_key_in(keys_of_version_4, setting.first);
+    });
+  if (const auto* reset = std::get_if<ResetOptions>(&command))
+    return is_key_in(keys_of_version_4, reset->key);
+  return is_one_of<SwitchS3, AddS3Key, RemoveS3Key>(command);
+}
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
   return is_key_in(keys_of_version_2, setting.first) ||
@@ -61,6 +74,7 @@ bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting)
 
 // A command that is not listed here needs the newest version, so a new command is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
+  if (needs_version_4(command)) return 4;
   // Earlier versions would store another name in place of one that is not UTF-8.
   if (json_bytes::has_escaped_bytes(encode(command))) return 3;
   if (const auto* set = std::get_if<SetOptions>(&command)) {

@@ -30,8 +30,8 @@ VolumeRecord recorded_origin(const ClusterState& state, const Snapshot& snapshot
 
 /// These options describe the role of one volume, such as a geo-replication secondary or a share.
 bool belongs_to_origin(const std::string& key) {
-  constexpr std::string_view prefixes[] = {"changelog.", "features.barrier", "features.read-only",
-                                           "geo-replication.", "user."};
+  constexpr std::string_view prefixes[] = {
+      "changelog.", "features.barrier", "features.read-only", "geo-replication.", "s3.", "user."};
   return std::ranges::any_of(prefixes,
                              [&](std::string_view prefix) { return key.starts_with(prefix); });
 }

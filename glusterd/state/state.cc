@@ -11,9 +11,15 @@
 namespace ashlar::glusterd {
 
 Outcome<Change> ClusterState::apply(const Command& command) {
+  // A crash can separate the deletion of a volume from that of its keys. A new volume of the same
+  // name must not inherit them.
+  const std::vector<std::string> orphaned_before = orphaned_s3_gateways(*this);
   TRY(Change change,
       std::visit([this](const auto& one) { return apply_command(*this, one); }, command));
   if (drop_used_spares(*this)) change.settings = true;
+  for (const std::vector<std::string>& orphaned : {orphaned_before, orphaned_s3_gateways(*this)})
+    for (const std::string& volume : orphaned)
+      if (settings.s3_gateways.erase(volume) > 0) change.settings = true;
   return change;
 }
 

@@ -30,6 +30,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Volume, name, id, type, replica,
                                                 snapshot, parent, restored_from, snapshots_max,
                                                 leaf_prefix)
 
+namespace s3 {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessKey, name, id, secret, uid, gid, groups,
+                                                may_create_buckets, is_read_only)
+}  // namespace s3
+
 namespace glusterd {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CreateVolume, volume, node_names, force)
@@ -86,8 +91,12 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance,
                                                 catch_ups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(S3Gateway, port, keys)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
-                                                event_options)
+                                                event_options, s3_gateways)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchS3, volume, is_on, port)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddS3Key, volume, key)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveS3Key, volume, name)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ForgetNode, node)
@@ -146,7 +155,10 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "catch-up",
     "change-webhook",
     "set-event-option",
-    "set-qos-rule"};
+    "set-qos-rule",
+    "switch-s3",
+    "add-s3-key",
+    "remove-s3-key"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

@@ -69,6 +69,7 @@ std::vector<VolfilePlace> places_of(const Volume& volume, const VolfileId& id, b
       return only(snapd_volfile_name(volume));
     case VolfileKind::quota_crawler:
       return only(fmt::format("{}.client.{}.vol", volume.name, id.brick));
+    case VolfileKind::s3_gateway:  // has no file
     case VolfileKind::quotad:
     case VolfileKind::bitd:
     case VolfileKind::scrub:

@@ -23,6 +23,7 @@
 #include "protocol/journal.h"
 #include "protocol/json/bytes.h"
 #include "protocol/recycle.h"
+#include "protocol/s3/status.h"
 
 namespace ashlar {
 namespace {
@@ -117,6 +118,8 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
        [](Graph& graph, const Json&) {
          return ipc_as_json(graph.top(), {.op = recycle::status_ipc});
        }},
+      {msg::brick_operation, "s3",
+       [](Graph& graph, const Json&) { return ipc_as_json(graph.top(), {.op = s3::status_ipc}); }},
       {msg::brick_operation, "statedump",
        [&](Graph&, const Json&) {
          process.dump();

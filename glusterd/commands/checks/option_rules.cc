@@ -2,17 +2,21 @@
 // brick or a socket.
 #include "glusterd/commands/checks/option_rules.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <system_error>
 
 #include "core/lane.h"
 #include "glusterd/events/http_client.h"
+#include "protocol/s3/bucket_name.h"
 #include "rpc/transport/transport.h"
 #include "volfiles/option_input.h"
 #include "volfiles/option_support.h"
@@ -48,6 +52,26 @@ bool has_empty_label(std::string_view list) {
   return false;
 }
 
+/// Whether `is_valid` accepts every part of the text between separators.
+bool has_only(std::string_view text, char separator, bool (*is_valid)(std::string_view)) {
+  return !text.empty() && std::ranges::all_of(std::views::split(text, separator), [&](auto part) {
+    return is_valid(std::string_view(part.begin(), part.end()));
+  });
+}
+
+bool is_lowercase_label(std::string_view label) {
+  return !label.empty() && label.size() <= 63 && label.front() != '-' && label.back() != '-' &&
+         label.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == label.npos;
+}
+
+bool is_listen_address(const std::string& text) {
+  in6_addr address{};
+  if (text.contains(':')) return ::inet_pton(AF_INET6, text.c_str(), &address) == 1;
+  if (text.find_first_not_of("0123456789.") == text.npos)
+    return ::inet_pton(AF_INET, text.c_str(), &address) == 1;
+  return has_only(text, '.', is_lowercase_label);
+}
+
 /// What the value should have been, or an empty string if it is usable.
 std::string_view expected_instead(const VolumeOption& option, const std::string& value) {
   const std::string_view key = option.key;
@@ -73,6 +97,14 @@ std::string_view expected_instead(const VolumeOption& option, const std::string&
     return unless(parse_integer(value) >= 0 && parse_integer(value) <= 100, "0 to 100");
   if (key == "ssl.cipher-list" || key == "ssl.ec-curve")
     return unless(is_known_to_openssl(key, value), "names that OpenSSL knows");
+  if (key == "s3.address")
+    return unless(is_listen_address(value),
+                  "an IP address or a lowercase host name, without a port");
+  if (key == "s3.domain")
+    return unless(has_only(value, '.', is_lowercase_label),
+                  "a lowercase domain name, such as s3.example.org");
+  if (key == "s3.public-buckets")
+    return unless(has_only(value, ',', s3::is_bucket_name), "bucket names, separated by commas");
   if (key == "auth.allow" || key == "auth.reject")
     return unless(!has_empty_label(value), "host names and addresses without empty parts");
   return {};

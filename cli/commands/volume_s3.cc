@@ -1,0 +1,203 @@
+// The command volume s3, and the text and XML of its replies.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cli/commands/arguments.h"
+#include "cli/commands/command.h"
+#include "cli/commands/patterns.h"
+#include "cli/render/fields.h"
+#include "cli/render/show.h"
+#include "cli/render/xml.h"
+
+namespace ashlar::cli {
+namespace {
+
+namespace op = cli_protocol::op;
+using Json = nlohmann::json;
+
+constexpr std::int64_t s3_id_max = UINT32_MAX - 1;
+
+std::unexpected<Refusal> refuse_s3_id(std::string_view what, std::string_view word) {
+  return std::unexpected(Refusal::usage(
+      fmt::format("'{}' is not a valid {}; give a number from 0 to {}", word, what, s3_id_max)));
+}
+
+std::expected<std::vector<std::int64_t>, Refusal> parse_s3_groups(std::string_view text) {
+  std::vector<std::int64_t> groups;
+  for (std::size_t start = 0; start <= text.size();) {
+    const std::string_view word = text.substr(start, text.find(',', start) - start);
+    const std::optional<std::int64_t> gid = parse_count(word, s3_id_max);
+    if (!gid) return refuse_s3_id("gid", word);
+    groups.push_back(*gid);
+    start += word.size() + 1;
+  }
+  return groups;
+}
+
+/// args  NAME uid UID gid GID, followed by the optional words in any order
+Parsed parse_s3_key(const std::string& volume, Args args) {
+  if (args.size() < 5 || args[1] != "uid" || args[3] != "gid")
+    return std::unexpected(Refusal::usage());
+  const auto uid = parse_count(args[2], s3_id_max), gid = parse_count(args[4], s3_id_max);
+  if (!uid) return refuse_s3_id("uid", args[2]);
+  if (!gid) return refuse_s3_id("gid", args[4]);
+  Json fields = {{"volname", volume}, {"name", args[0]},         {"uid", *uid},
+                 {"gid", *gid},       {"create_buckets", false}, {"read_only", false}};
+  for (std::size_t i = 5; i < args.size(); ++i) {
+    if (args[i] == "create-buckets") {
+      fields["create_buckets"] = true;
+    } else if (args[i] == "read-only") {
+      fields["read_only"] = true;
+    } else if (args[i] == "groups" && i + 1 < args.size() && !fields.contains("groups")) {
+      const auto groups = parse_s3_groups(args[++i]);
+      if (!groups) return std::unexpected(groups.error());
+      fields["groups"] = *groups;
+    } else {
+      return std::unexpected(Refusal::usage());
+    }
+  }
+  return request(op::volume_s3_add_key, std::move(fields));
+}
+
+Parsed parse_s3(Session&, Args args) {
+  const auto begins = [&](std::initializer_list<std::string_view> words) {
+    return args.size() > words.size() && std::equal(words.begin(), words.end(), args.begin() + 1);
+  };
+  const std::size_t count = args.size();
+  if (count == 2 && begins({"enable"}))
+    return request(op::volume_s3_enable, {{"volname", args[0]}, {"port", 0}});
+  if (count == 4 && begins({"enable", "port"})) {
+    const std::int64_t port = parse_count(args[3], UINT16_MAX).value_or(0);
+    if (port > 0) return request(op::volume_s3_enable, {{"volname", args[0]}, {"port", port}});
+    return std::unexpected(Refusal::usage(
+        fmt::format("'{}' is not a valid port; give a number from 1 to 65535", args[3])));
+  }
+  if (count == 2 && begins({"disable"}))
+    return request(op::volume_s3_disable, {{"volname", args[0]}});
+  if (count == 2 && begins({"status"}))
+    return request(op::volume_s3_status, {{"volname", args[0]}});
+  if (count == 3 && begins({"key", "list"}))
+    return request(op::volume_s3_list_keys, {{"volname", args[0]}});
+  if (count == 4 && begins({"key", "remove"}))
+    return request(op::volume_s3_remove_key, {{"volname", args[0]}, {"name", args[3]}});
+  if (begins({"key", "add"})) return parse_s3_key(args[0], args.subspan(3));
+  return std::unexpected(Refusal::usage());
+}
+
+std::string s3_status_text(const Exchange& exchange) {
+  const Json& data = exchange.reply.data;
+  if (!flag(data, "is_enabled"))
+    return fmt::format("S3 is not enabled on volume {}\n", text(exchange.request.args, "volname"));
+  constexpr auto row = "{:<23} {:<39} {:<8} {}\n";
+  std::string out = fmt::format(row, "NODE", "URL", "PID", "STATE");
+  for (const Json& gateway : list(data, "gateways")) {
+    const std::string& failure = text(gateway, "failure");
+    const std::int64_t pid = number(gateway, "pid");
+    out += fmt::format(row, text(gateway, "node"), text(gateway, "url"),
+                       pid > 0 ? std::to_string(pid) : "-",
+                       failure.empty() ? "online" : "offline: " + failure);
+  }
+  return out;
+}
+
+std::vector<std::string> s3_groups_of(const Json& key) {
+  std::vector<std::string> groups;
+  for (const Json& gid : list(key, "groups")) groups.push_back(gid.dump());
+  return groups;
+}
+
+std::string s3_keys_text(const Json& data) {
+  constexpr auto row = "{:<19} {:<21} {:<10} {:<10} {:<15} {}\n";
+  std::string out = fmt::format(row, "NAME", "ACCESS KEY", "UID", "GID", "GROUPS", "FLAGS");
+  for (const Json& key : list(data, "keys")) {
+    const std::string groups = fmt::format("{}", fmt::join(s3_groups_of(key), ","));
+    const char* flags = flag(key, "read_only")        ? "read-only"
+                        : flag(key, "create_buckets") ? "create-buckets"
+                                                      : "-";
+    out += fmt::format(row, text(key, "name"), text(key, "access_key"), number(key, "uid"),
+                       number(key, "gid"), groups.empty() ? "-" : groups, flags);
+  }
+  return out;
+}
+
+void add_s3_gateways(XmlDocument& xml, const Json& data) {
+  xml.element("enabled", std::int64_t{flag(data, "is_enabled")});
+  for (const Json& gateway : list(data, "gateways")) {
+    xml.begin("gateway");
+    xml.element("node", text(gateway, "node"));
+    xml.element("url", text(gateway, "url"));
+    xml.element("pid", number(gateway, "pid"));
+    xml.element("online", std::int64_t{text(gateway, "failure").empty()});
+    xml.element("failure", text(gateway, "failure"));
+    xml.end();
+  }
+}
+
+void add_s3_keys(XmlDocument& xml, const Json& data) {
+  for (const Json& key : list(data, "keys")) {
+    xml.begin("key");
+    xml.element("name", text(key, "name"));
+    xml.element("accessKey", text(key, "access_key"));
+    xml.element("uid", number(key, "uid"));
+    xml.element("gid", number(key, "gid"));
+    xml.begin("groups");
+    for (const std::string& gid : s3_groups_of(key)) xml.element("gid", gid);
+    xml.end();
+    xml.element("createBuckets", std::int64_t{flag(key, "create_buckets")});
+    xml.element("readOnly", std::int64_t{flag(key, "read_only")});
+    xml.end();
+  }
+}
+
+Output s3_xml(const Exchange& exchange) {
+  const Json& data = exchange.reply.data;
+  XmlDocument xml;
+  xml.begin_envelope(exchange.reply);
+  if (exchange.request.op == op::volume_s3_status) {
+    xml.begin("volS3Status");
+    add_s3_gateways(xml, data);
+  } else if (exchange.request.op == op::volume_s3_list_keys) {
+    xml.begin("volS3Keys");
+    add_s3_keys(xml, data);
+  } else if (exchange.request.op == op::volume_s3_add_key) {
+    xml.begin("volS3Key");
+    xml.element("accessKey", text(data, "access_key"));
+    xml.element("secretKey", text(data, "secret_key"));
+  } else {
+    xml.element("note", optional_text(data, "note"));
+  }
+  return document(xml.finish());
+}
+
+Output show_s3(const Exchange& exchange) {
+  if (exchange.failed()) return show_message(exchange, failed_line("volume s3", exchange.reply));
+  if (exchange.xml) return s3_xml(exchange);
+  const Json& data = exchange.reply.data;
+  if (exchange.request.op == op::volume_s3_status) return success(s3_status_text(exchange));
+  if (exchange.request.op == op::volume_s3_list_keys) return success(s3_keys_text(data));
+  if (exchange.request.op == op::volume_s3_add_key)
+    return success(fmt::format("Access key: {}\nSecret key: {}\n", text(data, "access_key"),
+                               text(data, "secret_key")));
+  Output shown = success("volume s3: success\n");
+  if (const std::string note = optional_text(data, "note"); !note.empty())
+    shown.err = fmt::format("Note: {}\n", note);
+  return shown;
+}
+
+}  // namespace
+
+std::span<const Command> volume_s3_commands() {
+  static constexpr Command commands[] = {
+      {.words = "volume s3", .usage = pattern::volume_s3, .parse = parse_s3, .show = show_s3},
+  };
+  return commands;
+}
+
+}  // namespace ashlar::cli

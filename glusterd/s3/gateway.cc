@@ -1,0 +1,68 @@
+// The names, command line and volfile of the S3 gateway.
+#include "glusterd/s3/gateway.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "protocol/s3/status.h"
+#include "volfiles/generate.h"
+#include "volfiles/option_support.h"
+#include "volfiles/volfile.h"
+#include "volfiles/volfile_names.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+
+VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster) {
+  const std::string name(s3::daemon_name);
+  const std::string pid_directory = fmt::format("{}/{}", settings.run_directory, name);
+  const auto names = [&settings, name, pid_directory](const std::string& volume) -> ServiceNames {
+    const std::string pid_file = fmt::format("{}/{}.pid", pid_directory, volume);
+    const VolfileId id{.kind = VolfileKind::s3_gateway, .volume = volume};
+    return {.label = "the S3 gateway of volume " + volume,
+            .name = name,
+            .pid_file = pid_file,
+            .socket = service_socket(settings.run_directory, pid_file),
+            .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
+            .identity = {{"--volfile-id", volfile_id_text(id)}, {"--process-name", name}},
+            .daemon_of = volume};
+  };
+  return {.names = names,
+          .command_line =
+              [&settings](const Volume&, const ServiceNames& service) {
+                return daemon_command_line(settings, service);
+              },
+          .is_wanted =
+              [&cluster](const Volume& volume) {
+                return cluster.state().settings.s3_gateway_of(volume.name).is_enabled();
+              },
+          .pid_directory = pid_directory};
+}
+
+std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
+  Volume served = with_effective_options(volume);
+  // The gateway acknowledges a change only when the bricks have it.
+  if (effective_value(served, "performance.delegations") == "write")
+    served.options["performance.delegations"] = "read";
+  // A key below .snaps would serve deleted objects, even from a public bucket.
+  served.options.erase("features.uss");
+  Volfile volfile = client_volfile(served, true);
+
+  VolumeBlock block{.name = fmt::format("{}-{}", volume.name, s3::daemon_name),
+                    .type = "protocol/s3",
+                    .subvolumes = {volfile.volumes.back().name}};
+  block.set("volume-name", volume.name);
+  block.set("port", std::to_string(gateway.port));
+  for (const std::string key :
+       {"address", "domain", "tls-certificate", "tls-key", "public-buckets"})
+    if (const auto set = volume.options.find("s3." + key); set != volume.options.end())
+      block.set(key, set->second);
+  if (!gateway.keys.empty())
+    block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
+  volfile.volumes.push_back(std::move(block));
+  return print_volfile(volfile);
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,211 @@
+// Handlers of volume s3.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "glusterd/commands/operation.h"
+#include "glusterd/health/health.h"
+#include "glusterd/state/json_text.h"
+#include "rpc/tls/tls.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+/// errors  glusterd itself uses the port, or may give it to a brick
+Outcome<Void> check_s3_port(const Settings& settings, std::int64_t port) {
+  if (port < 1 || port > UINT16_MAX) return refuse("the port must be a number from 1 to 65535");
+  if (port == settings.listen_port || port == settings.monitoring_port)
+    return refuse(fmt::format("glusterd uses port {}; choose another port", port));
+  if (port >= settings.base_port && port <= settings.max_port)
+    return refuse(fmt::format("the ports {} to {} are reserved for bricks; choose another port",
+                              settings.base_port, settings.max_port));
+  return Void{};
+}
+
+/// Waits briefly for this node's gateway, so that a script can use it at once. Returns what the
+/// administrator should know about it, if anything. Suspends.
+std::string await_s3_gateway(Services& services, const Volume& volume) {
+  if (volume.status != VolumeStatus::started)
+    return fmt::format("The gateways start when volume {} is started.", volume.name);
+  const Nanos end = services.lane.now() + std::chrono::seconds(5);
+  S3Facts facts;
+  do {
+    this_fiber::sleep_for(std::chrono::milliseconds(50));
+    facts = services.monitor.s3_gateway(volume.name);
+  } while (!facts.is_online() && services.lane.now() < end);
+  if (!facts.is_online())
+    return fmt::format("The gateway on this node is not online yet: {}", facts.status.failure);
+  if (is_enabled(volume, "features.worm"))
+    return "Uploads fail while features.worm is on, because it forbids renames.";
+  return "";
+}
+
+/// A node that is cut off from the pool keeps serving with the configuration that it has.
+std::string note_about_absent_nodes(const Services& services, std::string_view consequence) {
+  std::vector<std::string> names;
+  for (const Pool::Node& node : services.pool.others())
+    if (!node.is_connected) names.push_back(node.name());
+  if (names.empty()) return "";
+  return fmt::format("A gateway on these nodes {} until their glusterd is connected again: {}",
+                     consequence, fmt::join(names, ", "));
+}
+
+Outcome<Json> enable_s3(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY(const std::int64_t port, fields.number("port"));
+  TRY_VOID(check_s3_port(services.settings, port == 0 ? s3::default_port : port));
+  TRY_VOID(services.cluster.commit(
+      SwitchS3{.volume = name, .is_on = true, .port = static_cast<std::uint16_t>(port)}));
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  const Volume volume = record->volume;
+  return Json{{"note", await_s3_gateway(services, volume)}};
+}
+
+Outcome<Json> disable_s3(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY_VOID(services.cluster.commit(SwitchS3{.volume = name}));
+  return Json{{"note", note_about_absent_nodes(services, "keeps running")}};
+}
+
+// --- Keys ---------------------------------------------------------------------------------------
+
+/// The largest value means "no user" or "no group" in chown(2).
+Outcome<std::uint32_t> s3_identity_of(const Json& value) {
+  if (value.is_number_integer() && value >= 0 && value < UINT32_MAX)
+    return value.get<std::uint32_t>();
+  return refuse(fmt::format("a uid or gid must be a number from 0 to {}", UINT32_MAX - 1));
+}
+
+Outcome<Json> add_s3_key(Services& services, const Fields& fields) {
+  constexpr std::size_t id_digits = 20, secret_digits = 40;
+  AddS3Key command;
+  s3::AccessKey& key = command.key;
+  TRY(command.volume, fields.text("volname"));
+  TRY(key.name, fields.text("name"));
+  TRY(const std::int64_t uid, fields.number("uid"));
+  TRY(const std::int64_t gid, fields.number("gid"));
+  TRY(key.uid, s3_identity_of(uid));
+  TRY(key.gid, s3_identity_of(gid));
+  for (const Json& group : list_in(fields.all(), "groups")) {
+    TRY(const std::uint32_t id, s3_identity_of(group));
+    key.groups.push_back(id);
+  }
+  TRY(key.may_create_buckets, fields.boolean("create_buckets"));
+  TRY(key.is_read_only, fields.boolean("read_only"));
+  key.id = make_secret().substr(0, id_digits);
+  for (char& digit : key.id) digit = static_cast<char>(std::toupper(digit));
+  key.secret = make_secret().substr(0, secret_digits);
+  TRY_VOID(services.cluster.commit(command));
+  return Json{{"access_key", key.id}, {"secret_key", key.secret}};
+}
+
+Outcome<Json> remove_s3_key(Services& services, const Fields& fields) {
+  RemoveS3Key command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.name, fields.text("name"));
+  TRY_VOID(services.cluster.commit(command));
+  return Json{{"note", note_about_absent_nodes(services, "accepts the key")}};
+}
+
+Outcome<Json> list_s3_keys(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY_VOID(services.cluster.state().get(name));
+  const S3Gateway gateway = services.cluster.state().settings.s3_gateway_of(name);
+  Json keys = Json::array();
+  for (const s3::AccessKey& key : gateway.keys)
+    keys.push_back({{"name", key.name},
+                    {"access_key", key.id},
+                    {"uid", key.uid},
+                    {"gid", key.gid},
+                    {"groups", key.groups},
+                    {"create_buckets", key.may_create_buckets},
+                    {"read_only", key.is_read_only}});
+  return Json{{"keys", std::move(keys)}};
+}
+
+// --- Status -------------------------------------------------------------------------------------
+
+std::string s3_url(const Volume& volume, std::uint16_t port, const std::string& node_name) {
+  const auto address = volume.options.find("s3.address");
+  const bool is_specific =
+      address != volume.options.end() && address->second != "0.0.0.0" && address->second != "::";
+  const std::string& host = is_specific ? address->second : node_name;
+  const bool has_tls =
+      volume.options.contains("s3.tls-certificate") && volume.options.contains("s3.tls-key");
+  return fmt::format("{}://{}:{}", has_tls ? "https" : "http",
+                     host.contains(':') ? "[" + host + "]" : host, port);
+}
+
+Json offline_s3_gateway(const std::string& reason) { return {{"pid", -1}, {"failure", reason}}; }
+
+Json own_s3_gateway(Services& services, const std::string& volume) {
+  const S3Facts facts = services.monitor.s3_gateway(volume);
+  return {{"pid", facts.pid}, {"failure", facts.status.failure}};
+}
+
+Outcome<Json> report_s3_gateway(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  return own_s3_gateway(services, name);
+}
+
+/// Suspends.
+Json ask_about_s3_gateway(Services& services, const Pool::Node& node, const std::string& volume) {
+  if (node.contact.uuid == services.cluster.state().node) return own_s3_gateway(services, volume);
+  if (!node.is_connected) return offline_s3_gateway("the node's glusterd is not connected");
+  const cli_protocol::Request request{
+      .op = std::string(pool_op::run_local),
+      .args = {{"op", cli_protocol::op::volume_s3_node}, {"args", {{"volname", volume}}}},
+      .command = ""};
+  const Result<cli_protocol::Reply> reply =
+      services.pool.ask(node, request, std::chrono::seconds(5));
+  if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;
+  return offline_s3_gateway("the node does not report: " +
+                            (reply ? reply->op_errstr : describe(reply.error())));
+}
+
+Outcome<Json> s3_status(Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  const Volume volume = record->volume;
+  const S3Gateway gateway = services.cluster.state().settings.s3_gateway_of(name);
+  std::vector<Pool::Node> nodes;
+  if (gateway.is_enabled()) nodes = all_nodes(services);
+  std::ranges::sort(nodes, {}, &Pool::Node::name);
+  const std::vector<Json> rows = parallel(nodes, [&](const Pool::Node& node) {
+    Json row = volume.status == VolumeStatus::started
+                   ? ask_about_s3_gateway(services, node, name)
+                   : offline_s3_gateway("the volume is not started");
+    row["node"] = node.name();
+    row["url"] = s3_url(volume, gateway.port, node.name());
+    return row;
+  });
+  return Json{{"is_enabled", gateway.is_enabled()}, {"gateways", rows}};
+}
+
+}  // namespace
+
+std::span<const Operation> volume_s3_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_s3_enable, enable_s3, Access::change, true},
+      {cli_protocol::op::volume_s3_disable, disable_s3, Access::change, true},
+      {cli_protocol::op::volume_s3_add_key, add_s3_key, Access::change, true},
+      {cli_protocol::op::volume_s3_remove_key, remove_s3_key, Access::change, true},
+      {cli_protocol::op::volume_s3_list_keys, list_s3_keys, Access::inspect, false},
+      {cli_protocol::op::volume_s3_status, s3_status, Access::inspect, false},
+      {cli_protocol::op::volume_s3_node, report_s3_gateway, Access::inspect, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd
