@@ -2,7 +2,7 @@
 
 import os
 
-from lib import bitrot, georep, quota, recycle, snapshots, trees
+from lib import bitrot, georep, quota, recycle, s3, snapshots, trees
 from lib.pairs import workload
 from lib.pairs.site import TREE
 from lib.shell import wait_for
@@ -132,6 +132,28 @@ class WriteDelegations(Feature):
     options = (("performance.delegations", "write"),)
 
 
+class S3Gateway(Feature):
+    """The tree is also a bucket. Uploads go to another bucket, so that the tree stays equal to the model."""
+
+    def use(self, site):
+        self.gateway, self.client = s3.with_bucket(site.volume, "objects", workload.ANNA)
+        self.reader = self.gateway.client(self.gateway.add_key("root", 0, "read-only"))
+        self.etag = self.client.put("/objects/before/the event", b"before").headers["ETag"]
+
+    def check(self, site):
+        self.gateway.wait_until_online()
+        files = {str(path.relative_to(site.model)): path for path in site.model.rglob("*")
+                 if path.is_file() and not path.is_symlink()}
+        keys = sorted((key for key in files if key.encode(errors="replace").decode() == key), key=str.encode)
+        assert list(self.reader.listing(f"/{TREE}")) == keys
+        for key in keys:
+            assert self.reader.get(f"/{TREE}/{key}") == files[key].read_bytes(), key
+        assert self.client.listing("/objects") == {"before/the event": self.etag}
+        data = os.urandom(5 * workload.MIB)
+        self.client.put("/objects/before/the event", data)
+        assert (site.writer / "objects/before/the event").read_bytes() == data
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -141,5 +163,6 @@ FEATURES = {
     "snapshots": (Snapshots,),
     "georep": (GeoReplication,),
     "write-delegations": (WriteDelegations,),
+    "s3": (S3Gateway,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

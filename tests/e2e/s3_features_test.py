@@ -1,0 +1,106 @@
+"""Quota, the recycle bin, snapshots, geo-replication and WORM apply to objects as they do to files."""
+
+import os
+
+from lib import georep, quota, recycle, s3, snapshots
+from lib.case import timeout
+from lib.s3 import MIB
+from lib.shell import wait_for
+
+REPLICA = {"form": ("replica", "3"), "bricks": 3}
+
+
+@timeout(180)
+def test_an_upload_beyond_the_quota_leaves_the_old_object(box):
+    volume, mount = box.mounted_volume(**REPLICA)
+    quota.quota(volume, "enable")
+    _, client = s3.with_bucket(volume)
+    quota.quota(volume, "limit-usage", "/bucket", "4MB")
+    old = os.urandom(MIB)
+    client.put("/bucket/a", old)
+    wait_for("the usage", lambda: MIB <= quota.used(volume, "/bucket") < 2 * MIB, poll_s=0.5)
+    assert client.expect(403, "PUT", "/bucket/a", os.urandom(32 * MIB)).code() == "QuotaExceeded"
+    assert client.get("/bucket/a") == old and os.listdir(mount / "bucket") == ["a"]
+    client.delete("/bucket/a")
+    wait_for("the freed space", lambda: quota.used(volume, "/bucket") < MIB, poll_s=0.5)
+
+
+@timeout(180)
+def test_a_deleted_object_comes_back_from_the_recycle_bin(box):
+    volume, mount = box.mounted_volume(volume_options=recycle.ON, bricks=2)
+    _, client = s3.with_bucket(volume)
+    path = "/bucket/2030/cat.jpg"
+    etag = client.put(path, b"whiskers", headers={"If-None-Match": "*", "x-amz-meta-color": "grey"}).headers["ETag"]
+    client.expect(400, "PUT", path, b"damaged", headers={"Content-MD5": "A" * 22 + "=="})
+    client.delete(path)
+    assert client.listing("/bucket") == {}
+    kept = recycle.listed(mount, "--all", uid=1000)
+    assert [name for name in kept if "cat.jpg" in name] == [path], kept
+    recycle.recycle(mount, "restore", mount / "bucket/2030", uid=1000)
+    assert client.get(path) == b"whiskers"
+    assert (client.head(path)["ETag"], client.head(path)["x-amz-meta-color"]) == (etag, "grey")
+
+
+@timeout(180)
+def test_a_clone_of_a_snapshot_serves_the_objects_with_their_metadata(box):
+    volume, _ = box.mounted_volume(**REPLICA)
+    _, client = s3.with_bucket(volume)
+    etag = client.put("/bucket/a", b"first", headers={"Content-Type": "text/x-first"}).headers["ETag"]
+    snapshots.take(volume, "then", activate=True)
+    client.put("/bucket/a", b"second")
+    assert (snapshots.mount_snapshot(volume, "then") / "bucket/a").read_bytes() == b"first"
+
+    snapshots.snapshot(volume.node, "clone", "clone", "then")
+    volume.node.gluster("volume", "start", "clone")
+    clone = s3.Gateway.enabled(type(volume)(volume.node, "clone", volume.brick), 9001)
+    reader = clone.client(clone.add_key("anna", 1000, "read-only"))
+    wait_for("the clone's bricks", lambda: reader.request("GET", "/bucket/a").body == b"first")
+    assert (reader.head("/bucket/a")["ETag"], reader.head("/bucket/a")["Content-Type"]) == (etag, "text/x-first")
+    assert client.get("/bucket/a") == b"second"
+
+
+@timeout(300)
+def test_the_secondary_of_geo_replication_serves_the_same_objects(box):
+    session = georep.Session.between_new_sites(box)
+    _, client = s3.with_bucket(session.primary)
+    parts = [os.urandom(5 * MIB), b"end"]
+    client.put("/bucket/replaced", b"old")
+    client.put("/bucket/directory/deleted", b"data")
+    upload = client.create_upload("/bucket/large")
+    etags = [client.put_part("/bucket/large", upload, number, part) for number, part in enumerate(parts, 1)]
+    session.wait_until_synced()
+    client.complete_upload("/bucket/large", upload, etags)
+    client.put("/bucket/replaced", b"new", headers={"x-amz-meta-color": "grey"})
+    client.delete("/bucket/directory/deleted")
+    session.wait_until_synced()
+
+    gateway = s3.Gateway.enabled(session.secondary)
+    reader = gateway.client(gateway.add_key("anna", 1000))
+    assert reader.listing("/bucket") == client.listing("/bucket")
+    assert sorted(os.listdir(session.target / "bucket")) == ["large", "replaced"]
+    assert reader.get("/bucket/large") == b"".join(parts)
+    assert reader.head("/bucket/replaced")["x-amz-meta-color"] == "grey"
+    assert reader.expect(403, "PUT", "/bucket/new", b"data").code() == "AccessDenied"
+
+
+def test_objects_of_a_worm_volume_can_be_read_but_not_changed(box):
+    volume, _ = box.mounted_volume()
+    gateway, client = s3.with_bucket(volume)
+    client.put("/bucket/a", b"kept")
+    gateway.command("disable")
+    volume.set("features.worm", "on")
+    assert "features.worm" in gateway.command("enable").stderr
+    gateway.wait_until_online()
+    client.expect(403, "PUT", "/bucket/a", b"other")
+    client.expect(403, "DELETE", "/bucket/a")
+    assert client.get("/bucket/a") == b"kept"
+
+
+def test_root_squash_applies_to_keys_and_leaves_multipart_uploads_working(box):
+    volume, _ = box.mounted_volume(bricks=2, volume_options=(("server.root-squash", "on"),))
+    gateway, client = s3.with_bucket(volume)
+    upload = client.create_upload("/bucket/a")
+    client.complete_upload("/bucket/a", upload, [client.put_part("/bucket/a", upload, 1, b"data")])
+    assert client.get("/bucket/a") == b"data"
+    assert {(brick / "bucket").stat().st_uid for brick in volume.bricks} == {1000}
+    gateway.client(gateway.add_key("root", 0)).expect(403, "GET", "/bucket/a")
