@@ -5,6 +5,7 @@ xlator_link_args = ['-Wl,-z,nodelete']
 subdir('storage/posix')
 subdir('protocol/client')
 subdir('protocol/server')
+subdir('protocol/s3')
 subdir('features/locks')
 subdir('features/common')
 subdir('features/index')

@@ -12,6 +12,7 @@
 
 #include "core/real_lane.h"
 #include "rpc/transport/peer_user.h"
+#include "rpc/transport/shared_port.h"
 #include "rpc/transport/socket_address.h"
 #include "rpc/transport/socket_stream.h"
 
@@ -147,7 +148,7 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
 }
 
 Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& address,
-                               const TransportOptions& options) {
+                               const TransportOptions& options, bool shares_port) {
   const int family = address.storage.ss_family;
   Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
@@ -158,6 +159,7 @@ Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& ad
       return socket_failed(last_errno(), "set the mode of", endpoint);
   } else {
     set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
+    if (shares_port) set_option(socket, SOL_SOCKET, SO_REUSEPORT, 1);
   }
   if (family == AF_INET6) set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
   if (::bind(socket.fd(), address.get(), address.size) != 0)
@@ -165,6 +167,29 @@ Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& ad
   if (::listen(socket.fd(), options.listen_backlog) != 0)
     return socket_failed(last_errno(), "listen at", endpoint);
   return socket;
+}
+
+Result<std::unique_ptr<Listener>> make_listener(Lane& lane, const Endpoint& endpoint,
+                                                const TransportOptions& options, bool shares_port) {
+  auto* real = dynamic_cast<RealLane*>(&lane);
+  if (!real) return fail(Errno::opnotsupp, "transport", "sockets need a RealLane");
+  AddressFamily family = options.family;
+  // Without a family, one IPv6 socket would take IPv4 too, but not where IPv6 is switched off.
+  if (family == AddressFamily::any && endpoint.host.empty()) family = AddressFamily::inet;
+  TRY(const std::vector<SocketAddress> addresses, resolve(endpoint, family, true));
+  Result<Socket> socket = fail(Errno::noent, "transport", "no address to listen at");
+  for (const SocketAddress& address : addresses) {
+    socket = bind_and_listen(endpoint, address, options, shares_port);
+    if (socket) break;
+  }
+  if (!socket) return std::unexpected(socket.error());
+  Endpoint bound = endpoint;
+  if (endpoint.kind == Endpoint::Kind::tcp) {
+    SocketAddress local;
+    ::getsockname(socket->fd(), local.get(), &local.size);
+    bound.port = local.port();
+  }
+  return std::make_unique<SocketListener>(*real, *std::move(socket), std::move(bound), options);
 }
 
 }  // namespace
@@ -184,25 +209,13 @@ Result<std::unique_ptr<Transport>> connect_socket(Lane& lane, const Endpoint& en
 
 Result<std::unique_ptr<Listener>> listen_socket(Lane& lane, const Endpoint& endpoint,
                                                 const TransportOptions& options) {
-  auto* real = dynamic_cast<RealLane*>(&lane);
-  if (!real) return fail(Errno::opnotsupp, "transport", "sockets need a RealLane");
-  AddressFamily family = options.family;
-  // Without a family, one IPv6 socket would take IPv4 too, but not where IPv6 is switched off.
-  if (family == AddressFamily::any && endpoint.host.empty()) family = AddressFamily::inet;
-  TRY(const std::vector<SocketAddress> addresses, resolve(endpoint, family, true));
-  Result<Socket> socket = fail(Errno::noent, "transport", "no address to listen at");
-  for (const SocketAddress& address : addresses) {
-    socket = bind_and_listen(endpoint, address, options);
-    if (socket) break;
-  }
-  if (!socket) return std::unexpected(socket.error());
-  Endpoint bound = endpoint;
-  if (endpoint.kind == Endpoint::Kind::tcp) {
-    SocketAddress local;
-    ::getsockname(socket->fd(), local.get(), &local.size);
-    bound.port = local.port();
-  }
-  return std::make_unique<SocketListener>(*real, *std::move(socket), std::move(bound), options);
+  return make_listener(lane, endpoint, options, false);
+}
+
+Result<std::unique_ptr<Listener>> listen_at_shared_port(Lane& lane, const Endpoint& endpoint,
+                                                        const TransportOptions& options) {
+  if (endpoint.kind != Endpoint::Kind::tcp) return listen_transport(lane, endpoint, options);
+  return make_listener(lane, endpoint, options, true);
 }
 
 }  // namespace ashlar

@@ -1,0 +1,113 @@
+// Computes digests with OpenSSL and crc.h.
+#include "xlators/protocol/s3/digest/digest.h"
+
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include "core/check.h"
+#include "core/lane.h"
+#include "xlators/protocol/s3/digest/crc.h"
+
+namespace ashlar::s3 {
+namespace {
+
+const Crc* crc_of(Algorithm algorithm) {
+  if (algorithm == Algorithm::crc32) return &crc_32;
+  if (algorithm == Algorithm::crc32c) return &crc_32c;
+  return algorithm == Algorithm::crc64nvme ? &crc_64nvme : nullptr;
+}
+
+// OpenSSL would otherwise search its providers for each digest. MD5 only names contents here, so
+// it may come from a provider that is not approved for FIPS.
+const EVP_MD* hash_of(Algorithm algorithm) {
+  static const EVP_MD* const md5 = EVP_MD_fetch(nullptr, "MD5", "-fips");
+  static const EVP_MD* const sha1 = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  if (algorithm == Algorithm::md5) return md5;
+  return algorithm == Algorithm::sha1 ? sha1 : sha256;
+}
+
+std::string crc_to_bytes(const Crc& crc, std::uint64_t value) {
+  std::string bytes;
+  for (int shift = crc.bits - 8; shift >= 0; shift -= 8) bytes += static_cast<char>(value >> shift);
+  return bytes;
+}
+
+std::uint64_t crc_from_bytes(std::string_view bytes) {
+  std::uint64_t value = 0;
+  for (const char byte : bytes) value = value << 8 | static_cast<unsigned char>(byte);
+  return value;
+}
+
+}  // namespace
+
+bool is_crc(Algorithm algorithm) { return crc_of(algorithm) != nullptr; }
+
+std::size_t digest_bytes(Algorithm algorithm) {
+  if (const Crc* crc = crc_of(algorithm)) return crc->bits / 8;
+  return EVP_MD_get_size(hash_of(algorithm));
+}
+
+void Digest::FreeContext::operator()(evp_md_ctx_st* context) const { EVP_MD_CTX_free(context); }
+
+Digest::Digest(Algorithm algorithm)
+    : algorithm_(algorithm), context_(is_crc(algorithm) ? nullptr : EVP_MD_CTX_new()) {
+  restart();
+}
+
+void Digest::restart() {
+  crc_ = 0;
+  if (is_crc(algorithm_)) return;
+  check(context_ && EVP_DigestInit_ex(context_.get(), hash_of(algorithm_), nullptr) == 1,
+        "OpenSSL provides MD5, SHA-1 and SHA-256");
+}
+
+void Digest::add(std::string_view bytes) {
+  if (bytes.size() >= offload_bytes_min && this_fiber::exists())
+    offload([&] { add_here(bytes); });
+  else
+    add_here(bytes);
+}
+
+void Digest::add_here(std::string_view bytes) {
+  if (const Crc* crc = crc_of(algorithm_))
+    crc_ = crc->extend(crc_, bytes);
+  else
+    check(EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()) == 1, "OpenSSL hashes");
+}
+
+std::string Digest::finish() {
+  std::string bytes(digest_bytes(algorithm_), '\0');
+  if (const Crc* crc = crc_of(algorithm_))
+    bytes = crc_to_bytes(*crc, crc_);
+  else
+    check(EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(bytes.data()),
+                             nullptr) == 1,
+          "OpenSSL hashes");
+  restart();
+  return bytes;
+}
+
+std::string digest_of(Algorithm algorithm, std::string_view bytes) {
+  Digest digest(algorithm);
+  digest.add(bytes);
+  return digest.finish();
+}
+
+std::string hmac(Algorithm algorithm, std::string_view key, std::string_view text) {
+  std::string bytes(digest_bytes(algorithm), '\0');
+  check(HMAC(hash_of(algorithm), key.data(), static_cast<int>(key.size()),
+             reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+             reinterpret_cast<unsigned char*>(bytes.data()), nullptr) != nullptr,
+        "OpenSSL provides HMAC");
+  return bytes;
+}
+
+std::string combine_crcs(Algorithm algorithm, std::string_view first, std::string_view second,
+                         std::uint64_t second_bytes) {
+  const Crc& crc = *crc_of(algorithm);
+  return crc_to_bytes(crc,
+                      crc.combine(crc_from_bytes(first), crc_from_bytes(second), second_bytes));
+}
+
+}  // namespace ashlar::s3

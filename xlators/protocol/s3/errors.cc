@@ -1,0 +1,62 @@
+// Stores S3's codes in an Error, and translates the errors of fops.
+#include "xlators/protocol/s3/errors.h"
+
+#include <fmt/core.h>
+
+namespace ashlar::s3 {
+namespace {
+
+constexpr KeyName code_key{"s3-code"};
+constexpr KeyName status_key{"s3-status"};
+
+}  // namespace
+
+std::unexpected<Error> refuse(const Code& code, std::string_view message) {
+  Error error(Errno::proto, "s3", std::string(message));
+  error.xdata.set_text(code_key, std::string(code.name));
+  error.xdata.set_int(status_key, code.status);
+  return std::unexpected(std::move(error));
+}
+
+std::unexpected<Error> unsupported(std::string_view feature) {
+  return refuse(codes::not_implemented, fmt::format("This gateway does not support {}.", feature));
+}
+
+Code code_of(const Error& error) {
+  if (const auto name = error.xdata.get_text(code_key))
+    return {*name, static_cast<int>(error.xdata.get_int(status_key).value_or(500))};
+  switch (error.code) {
+    case Errno::acces:
+    case Errno::perm:
+    case Errno::rofs:
+      return codes::access_denied;
+    case Errno::dquot:
+      return codes::quota_exceeded;
+    case Errno::nospc:
+      return codes::insufficient_storage;
+    case Errno::fbig:
+      return codes::entity_too_large;
+    case Errno::nametoolong:
+      return codes::key_too_long;
+    case Errno::notconn:
+    case Errno::timedout:
+    case Errno::canceled:
+    case Errno::again:
+    case Errno::busy:
+    case Errno::noent:  // another client has removed what the request was using
+    case Errno::stale:
+      return codes::service_unavailable;
+    default:
+      return codes::internal_error;
+  }
+}
+
+// The detail of a failed fop may name bricks and gfids, so it goes only to the log.
+std::string message_of(const Error& error) {
+  if (error.xdata.contains(code_key)) return error.detail;
+  const bool is_temporary = code_of(error) == codes::service_unavailable;
+  return fmt::format("The volume reports: {}.{}", describe(error.code),
+                     is_temporary ? " Try again." : "");
+}
+
+}  // namespace ashlar::s3

@@ -1,0 +1,73 @@
+// What the gateway records about an object, and the xattrs that hold it (docs/internals/s3.md).
+// Users can write these xattrs through a mount, so every decoder treats them as untrusted.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/iatt.h"
+#include "core/keys.h"
+#include "xlators/protocol/s3/digest/checksum.h"
+
+namespace ashlar::s3 {
+
+namespace xattrs {
+inline constexpr KeyName metadata{"user.ashlar.s3"};
+inline constexpr KeyName tags{"user.ashlar.s3.tags"};
+inline constexpr KeyName cors{"user.ashlar.s3.cors"};
+/// On a directory that the gateway removes when it becomes empty.
+inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
+}  // namespace xattrs
+
+/// The standard headers that are stored with an object.
+inline constexpr std::string_view stored_header_names[] = {
+    "Content-Type",        "Content-Encoding", "Content-Language",
+    "Content-Disposition", "Cache-Control",    "Expires"};
+inline constexpr std::string_view user_metadata_prefix = "x-amz-meta-";
+
+/// Returns those headers of a request that are stored with an object, as they are sent back.
+/// errors  MetadataTooLarge · InvalidArgument: a name is not valid in HTTP
+Result<Fields> headers_to_store(const Fields& request_headers);
+/// Returns the fields of a record that are stored headers, and drops all others.
+Fields stored_headers_in(const Fields& record);
+
+struct ByteRange {
+  std::uint64_t offset = 0, bytes = 0;
+  friend bool operator==(const ByteRange&, const ByteRange&) = default;
+};
+
+struct ObjectMetadata {
+  /// Consecutive parts of one size.
+  struct PartRun {
+    std::uint64_t count = 0, bytes = 0;
+    friend bool operator==(const PartRun&, const PartRun&) = default;
+  };
+
+  std::uint64_t size = 0;
+  FileTime mtime;
+  std::string etag;  ///< Without quotes.
+  Checksum checksum;
+  std::string upload_id;  ///< Empty unless the object comes from a multipart upload.
+  /// Empty also if the parts have more different sizes than an xattr can hold.
+  std::vector<PartRun> parts;
+  Fields headers;
+
+  /// Returns the stored metadata if it is still valid for the file, and otherwise metadata with a
+  /// derived ETag and no headers. A directory without valid metadata is no object.
+  static std::optional<ObjectMetadata> of(const Iatt& stat, std::optional<std::string_view> xattr);
+  static std::optional<ObjectMetadata> decode(std::string_view xattr);
+  std::string encode() const;
+
+  void set_part_sizes(const std::vector<std::uint64_t>& sizes);
+  std::uint64_t part_count() const;
+  /// number  from 1 to part_count()
+  ByteRange part(std::uint64_t number) const;
+
+  friend bool operator==(const ObjectMetadata&, const ObjectMetadata&) = default;
+};
+
+inline std::string in_quotes(std::string_view etag) { return '"' + std::string(etag) + '"'; }
+
+}  // namespace ashlar::s3

@@ -1,0 +1,107 @@
+// ListBuckets, CreateBucket, HeadBucket and DeleteBucket.
+#include <algorithm>
+
+#include "protocol/s3/bucket_name.h"
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/store/removal.h"
+#include "xlators/protocol/s3/text/dates.h"
+#include "xlators/protocol/s3/text/encoding.h"
+
+namespace ashlar::s3 {
+namespace {
+
+/// Returns the buckets that the caller may read, among the names with the prefix after `marker`.
+Result<std::map<std::string, FileTime>> readable_buckets(const Files& files,
+                                                         std::string_view prefix,
+                                                         std::string_view marker) {
+  std::vector<std::string> names;
+  TRY_VOID(files.housekeeping().read_directory(
+      files.inodes().root(), {.is_plain = true}, [&](DirEntry& entry) {
+        if (is_bucket_name(entry.name) && entry.name.starts_with(prefix) && entry.name > marker)
+          names.push_back(std::move(entry.name));
+        return true;
+      }));
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  std::map<std::string, FileTime> buckets;
+  TRY_VOID(for_each_in_parallel(names.size(), [&](std::size_t i) -> Result<Void> {
+    const Result<Bucket> bucket = Bucket::find(files, names[i]);
+    const Result<Void> readable =
+        bucket ? files.check_readable(bucket->node().inode) : std::unexpected(bucket.error());
+    if (readable) buckets.emplace(names[i], bucket->node().stat.ctime);
+    if (readable || is_gone(readable.error()) || code_of(readable.error()).status < 500)
+      return Void{};
+    return readable;
+  }));
+  return buckets;
+}
+
+}  // namespace
+
+Result<Void> list_buckets(Exchange& exchange) {
+  const Fields& query = exchange.request.query;
+  TRY(const std::uint64_t count_max, exchange.page_size("max-buckets", 10'000));
+  const std::optional<std::string> marker = from_base64(query.get("continuation-token"));
+  if (count_max == 0 || !marker)
+    return refuse(codes::invalid_argument,
+                  "max-buckets must be positive, and the continuation token must be from a reply.");
+  TRY(const auto buckets, readable_buckets(exchange.files(), query.get("prefix"), *marker));
+  XmlWriter xml("ListAllMyBucketsResult");
+  exchange.write_user(xml, "Owner", exchange.authentication.key->uid);
+  xml.open("Buckets");
+  std::uint64_t count = 0;
+  std::string_view last;
+  for (const auto& [name, ctime] : buckets) {
+    if (count++ == count_max) break;
+    xml.open("Bucket");
+    xml.text("Name", last = name);
+    xml.text("CreationDate", iso_date(ctime.sec));
+    xml.close();
+  }
+  xml.close();
+  if (buckets.size() > count_max) xml.text("ContinuationToken", to_base64(last));
+  if (query.has("prefix")) xml.text("Prefix", query.get("prefix"));
+  return exchange.response.send_xml(xml.finish());
+}
+
+Result<Void> create_bucket(Exchange& exchange) {
+  const std::string& name = exchange.request.bucket;
+  if (!is_bucket_name(name))
+    return refuse(
+        codes::invalid_bucket_name,
+        "A bucket's name has 3 to 63 lowercase letters, digits, dots and dashes. It begins "
+        "and ends with a letter or digit, has no dot beside a dot or dash, and is not an "
+        "IP address.");
+  const Files files = exchange.files();
+  const InodePtr root = files.inodes().root();
+  TRY(std::optional<Node> existing, files.find(root, name));
+  if (!existing) {
+    const Files creator =
+        exchange.authentication.key->may_create_buckets ? files.unchecked() : files;
+    const Result<Node> made = creator.make_directory(root, name, 0700);
+    if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+    TRY(existing, files.find(root, name));
+    if (made) TRY_VOID(files.sync(root));
+  }
+  if (!existing || !existing->stat.is_dir() || existing->stat.uid != files.call().uid)
+    return refuse(codes::bucket_already_exists, "The name is taken. Choose another one.");
+  exchange.response.headers.add("Location", "/" + name);
+  return exchange.response.send_empty(200);
+}
+
+Result<Void> head_bucket(Exchange& exchange) {
+  TRY_VOID(exchange.readable_bucket());
+  exchange.response.headers.add("x-amz-bucket-region", "us-east-1");
+  return exchange.response.send_empty(200);
+}
+
+Result<Void> delete_bucket(Exchange& exchange) {
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY_VOID(bucket.check_owner());
+  TRY_VOID(remove_bucket(bucket));
+  TRY_VOID(bucket.files().sync(bucket.files().inodes().root()));
+  return exchange.response.send_empty(204);
+}
+
+}  // namespace ashlar::s3

@@ -1,0 +1,140 @@
+// CopyObject and UploadPartCopy. The data passes through the gateway, because replicate, disperse
+// and shard do not support COPY_FILE_RANGE.
+#include <fmt/core.h>
+
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/model/tags.h"
+#include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/store/new_object.h"
+#include "xlators/protocol/s3/text/dates.h"
+#include "xlators/protocol/s3/text/encoding.h"
+
+namespace ashlar::s3 {
+namespace {
+
+Result<OpenObject> open_copy_source(const Exchange& exchange, const CopySource& name) {
+  const Fields& headers = exchange.request.headers;
+  if (!exchange.document.empty())
+    return refuse(codes::invalid_request, "A copy must not have a body.");
+  TRY(const Bucket bucket, Bucket::find(exchange.files(), name.bucket));
+  TRY_VOID(check_expected_owner(bucket, headers.find("x-amz-source-expected-bucket-owner")));
+  TRY(OpenObject source, bucket.open_object(name.key, true));
+  if (evaluate_read_conditions(headers, "x-amz-copy-source-", source.metadata) !=
+      ReadVerdict::proceed)
+    return condition_failed();
+  return source;
+}
+
+Result<ContentDigests> copy_data(const Exchange& exchange, const OpenObject& source,
+                                 ByteRange range, const BlockWriter& write,
+                                 const ChecksumKind* kind) {
+  ContentHasher hasher(kind);
+  TRY_VOID(transfer(file_blocks(exchange.shared.budget, exchange.files(), source.fd, range),
+                    &hasher, write));
+  return hasher.finish();
+}
+
+/// Reads x-amz-metadata-directive or x-amz-tagging-directive.
+Result<bool> is_replaced(const Fields& headers, std::string_view name) {
+  const std::string_view directive = headers.find(name).value_or("COPY");
+  if (directive == "COPY" || directive == "REPLACE") return directive == "REPLACE";
+  return refuse(codes::invalid_argument, fmt::format("{} must be COPY or REPLACE.", name));
+}
+
+/// Returns the headers and the tags that the copy gets.
+Result<NewObject> describe_copy(const Exchange& exchange, const CopySource& name,
+                                const Object& source, bool replaces_headers) {
+  const Fields& headers = exchange.request.headers;
+  NewObject object{.condition = WriteCondition::from(headers)};
+  TRY(object.metadata.headers,
+      replaces_headers ? headers_to_store(headers) : source.metadata.headers);
+  if (!object.metadata.headers.has("Content-Type"))
+    object.metadata.headers.add("Content-Type", exchange.shared.content_types.of(name.key));
+  TRY(const bool replaces_tags, is_replaced(headers, "x-amz-tagging-directive"));
+  TRY(object.tags, replaces_tags ? tags_from_header(headers.get("x-amz-tagging"))
+                                 : tags_from_xattr(source.node.xattrs.get_bytes(xattrs::tags)));
+  return object;
+}
+
+/// Gives an object other headers and tags. Its data, and so its ETag and mtime, stay.
+Result<Void> rewrite_xattrs(const Files& files, const Object& source, NewObject& object) {
+  TRY_VOID(object.condition.check(&source.metadata));
+  Fields headers = std::move(object.metadata.headers);
+  object.metadata = source.metadata;
+  object.metadata.headers = std::move(headers);
+  TRY_VOID(files.replace_xattr(source.node.inode, xattrs::metadata, object.metadata.encode()));
+  if (object.tags.to_record() != source.node.xattrs.get_bytes(xattrs::tags).value_or(""))
+    TRY_VOID(files.replace_xattr(source.node.inode, xattrs::tags, object.tags.to_record()));
+  return files.sync(source.node.inode);
+}
+
+}  // namespace
+
+Result<Void> copy_object(Exchange& exchange) {
+  const Request& request = exchange.request;
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const Key key, Key::parse(request.key));
+  TRY(const CopySource name, CopySource::parse(request.headers.get("x-amz-copy-source")));
+  if (request.headers.has("x-amz-copy-source-range"))
+    return refuse(codes::invalid_argument, "Only UploadPartCopy takes x-amz-copy-source-range.");
+  TRY(const bool replaces_headers, is_replaced(request.headers, "x-amz-metadata-directive"));
+  TRY(const ChecksumKind* kind, requested_checksum_kind(request.headers));
+  TRY(const OpenObject source, open_copy_source(exchange, name));
+  TRY(NewObject object, describe_copy(exchange, name, source, replaces_headers));
+  const bool is_onto_itself = name.bucket == request.bucket && name.key == request.key;
+  if (kind == nullptr) kind = source.metadata.checksum.kind;
+  const bool keeps_data = is_onto_itself && kind == source.metadata.checksum.kind;
+  if (keeps_data && !replaces_headers)
+    return refuse(codes::invalid_request,
+                  "A copy of an object onto itself needs the x-amz-metadata-directive REPLACE.");
+  if (keeps_data) {
+    TRY_VOID(rewrite_xattrs(bucket.files(), source, object));
+  } else {
+    TRY_VOID(check_destination(bucket, key, object.condition));
+    TRY_VOID(exchange.response.keep_client_waiting([&] {
+      return store_object(bucket, key, object, [&](const BlockWriter& write) {
+        return copy_data(exchange, source, {0, source.metadata.size}, write, kind);
+      });
+    }));
+  }
+  XmlWriter xml("CopyObjectResult");
+  xml.text("LastModified", iso_date(object.metadata.mtime.sec));
+  xml.text("ETag", in_quotes(object.metadata.etag));
+  if (const Checksum& checksum = object.metadata.checksum) {
+    xml.text(checksum.kind->element, checksum.text());
+    xml.text("ChecksumType", checksum.type());
+  }
+  return exchange.response.send_xml(xml.finish());
+}
+
+Result<Void> upload_part_copy(Exchange& exchange) {
+  const Request& request = exchange.request;
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const std::uint64_t number, part_number_of(request));
+  TRY(const CopySource name, CopySource::parse(request.headers.get("x-amz-copy-source")));
+  TRY(const OpenObject source, open_copy_source(exchange, name));
+  ByteRange range{0, source.metadata.size};
+  if (const auto header = request.headers.find("x-amz-copy-source-range")) {
+    TRY(range, parse_copy_range(*header, source.metadata.size));
+  }
+  if (range.bytes > upload_bytes_max) return upload_too_large();
+  const NewPart part{.upload_id = request.query.get("uploadId"),
+                     .key = request.key,
+                     .number = number,
+                     .bytes = range.bytes,
+                     .fill = [&](const BlockWriter& write, const ChecksumKind* kind) {
+                       return copy_data(exchange, source, range, write, kind);
+                     }};
+  PartRecord record;
+  TRY_VOID(exchange.response.keep_client_waiting([&]() -> Result<Void> {
+    TRY(record, write_part(bucket, exchange.shared.data_files, part));
+    return Void{};
+  }));
+  XmlWriter xml("CopyPartResult");
+  xml.text("LastModified", iso_date(record.stored_s));
+  xml.text("ETag", in_quotes(to_hex(record.md5)));
+  if (record.checksum) xml.text(record.checksum.kind->element, record.checksum.text());
+  return exchange.response.send_xml(xml.finish());
+}
+
+}  // namespace ashlar::s3

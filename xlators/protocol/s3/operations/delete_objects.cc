@@ -1,0 +1,89 @@
+// DeleteObject and DeleteObjects.
+#include <set>
+
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/store/removal.h"
+#include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/text/xml_reader.h"
+
+namespace ashlar::s3 {
+namespace {
+
+using PathSet = std::set<std::vector<std::string>>;
+
+/// A key that cannot exist counts as deleted.
+/// emptied  gets the path that may need pruning
+Result<Void> delete_key(const Bucket& bucket, std::string_view text,
+                        std::optional<std::string_view> if_match, PathSet& emptied) {
+  const Result<Key> key = Key::parse(text);
+  if (!key) return Void{};
+  TRY_VOID(remove_object(bucket, *key, if_match));
+  emptied.insert(prune_path(*key));
+  return Void{};
+}
+
+Result<Void> delete_listed(const Bucket& bucket, const XmlElement& object, PathSet& emptied) {
+  TRY_VOID(check_version_id(object.text_of("VersionId")));
+  if (object.child("Size") != nullptr || object.child("LastModifiedTime") != nullptr)
+    return unsupported("conditions on times and sizes");
+  return delete_key(bucket, *object.text_of("Key"), object.text_of("ETag"), emptied);
+}
+
+Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root) {
+  std::vector<const XmlElement*> objects;
+  for (const XmlElement& element : root.children) {
+    if (element.name != "Object") continue;
+    if (element.child("Key") == nullptr)
+      return refuse(codes::malformed_xml, "Each Object needs a Key.");
+    objects.push_back(&element);
+  }
+  if (objects.empty() || objects.size() > 1000)
+    return refuse(codes::malformed_xml, "DeleteObjects takes 1 to 1,000 keys.");
+  return objects;
+}
+
+}  // namespace
+
+Result<Void> delete_object(Exchange& exchange) {
+  const Fields& headers = exchange.request.headers;
+  TRY(const Bucket bucket, exchange.bucket());
+  if (headers.has("if-none-match") || headers.has("if-unmodified-since"))
+    return unsupported("conditions other than If-Match on a deletion");
+  PathSet emptied;
+  TRY_VOID(delete_key(bucket, exchange.request.key, headers.find("if-match"), emptied));
+  for (const auto& path : emptied) bucket.prune(path);
+  return exchange.response.send_empty(204);
+}
+
+Result<Void> delete_objects(Exchange& exchange) {
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const XmlElement root, parse_xml(exchange.document, "Delete"));
+  TRY(const std::vector<const XmlElement*> objects, objects_to_delete(root));
+  std::vector<Result<Void>> outcomes(objects.size());
+  TRY_VOID(exchange.response.keep_client_waiting([&] {
+    PathSet emptied;
+    Result<Void> done = for_each_in_parallel(objects.size(), [&](std::size_t i) {
+      outcomes[i] = delete_listed(bucket, *objects[i], emptied);
+      return Void{};
+    });
+    for (const auto& path : emptied) bucket.prune(path);
+    return done;
+  }));
+  const bool is_quiet = lowercase(trim(root.text_of("Quiet").value_or(""))) == "true";
+  XmlWriter xml("DeleteResult");
+  for (std::size_t i = 0; i < objects.size(); ++i) {
+    if (outcomes[i] && is_quiet) continue;
+    xml.open(outcomes[i] ? "Deleted" : "Error");
+    xml.text("Key", *objects[i]->text_of("Key"));
+    if (const auto version = objects[i]->text_of("VersionId")) xml.text("VersionId", *version);
+    if (!outcomes[i]) {
+      xml.text("Code", code_of(outcomes[i].error()).name);
+      xml.text("Message", message_of(outcomes[i].error()));
+    }
+    xml.close();
+  }
+  return exchange.response.send_xml(xml.finish());
+}
+
+}  // namespace ashlar::s3

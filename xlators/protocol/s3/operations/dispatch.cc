@@ -1,0 +1,160 @@
+// The table of operations, and the checks that all requests pass.
+#include "xlators/protocol/s3/operations/dispatch.h"
+
+#include <algorithm>
+
+#include "core/name_text.h"
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/unsupported.h"
+
+namespace ashlar::s3 {
+namespace {
+
+enum class Target : std::uint8_t { service, bucket, object };
+
+enum RouteFlags : std::uint8_t {
+  /// An unsigned request may use it on a public bucket.
+  is_public = 1,
+  /// The headers carry no signature.
+  is_unsigned = 2,
+  /// The body is read into Exchange::document first.
+  has_document = 4,
+  /// An x-amz-checksum header describes the object, not the body.
+  has_object_checksum = 8,
+  takes_part_number = 16,
+  has_copy_source = 32,
+};
+
+struct Route {
+  std::string_view name, method;
+  Target target;
+  std::string_view subresource;
+  Result<Void> (*run)(Exchange&);
+  int flags = 0;
+};
+
+Result<Void> refuse_versioning(Exchange&) { return unsupported("versioning"); }
+Result<Void> refuse_other_service(Exchange&) { return unsupported("IAM and STS"); }
+
+// clang-format off
+constexpr Route routes[] = {
+    {"GetObject", "GET", Target::object, "", get_object, is_public | takes_part_number},
+    {"HeadObject", "HEAD", Target::object, "", get_object, is_public | takes_part_number},
+    {"PutObject", "PUT", Target::object, "", put_object},
+    {"CopyObject", "PUT", Target::object, "", copy_object, has_copy_source | has_document},
+    {"DeleteObject", "DELETE", Target::object, "", delete_object},
+    {"GetObjectAcl", "GET", Target::object, "acl", get_acl},
+    {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document},
+    {"GetObjectTagging", "GET", Target::object, "tagging", get_tagging},
+    {"PutObjectTagging", "PUT", Target::object, "tagging", put_tagging, has_document},
+    {"DeleteObjectTagging", "DELETE", Target::object, "tagging", delete_tagging},
+    {"CreateMultipartUpload", "POST", Target::object, "uploads", create_multipart_upload,
+     has_document | has_object_checksum},
+    {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number},
+    {"UploadPartCopy", "PUT", Target::object, "uploadId", upload_part_copy,
+     takes_part_number | has_copy_source | has_document},
+    {"CompleteMultipartUpload", "POST", Target::object, "uploadId", complete_multipart_upload,
+     has_document | has_object_checksum},
+    {"AbortMultipartUpload", "DELETE", Target::object, "uploadId", abort_multipart_upload},
+    {"ListParts", "GET", Target::object, "uploadId", list_parts},
+
+    {"ListObjects", "GET", Target::bucket, "", list_objects, is_public},
+    {"ListObjectsV2", "GET", Target::bucket, "list-type", list_objects_v2, is_public},
+    {"ListObjectVersions", "GET", Target::bucket, "versions", list_object_versions, is_public},
+    {"ListMultipartUploads", "GET", Target::bucket, "uploads", list_multipart_uploads},
+    {"HeadBucket", "HEAD", Target::bucket, "", head_bucket, is_public},
+    {"CreateBucket", "PUT", Target::bucket, "", create_bucket, has_document},
+    {"DeleteBucket", "DELETE", Target::bucket, "", delete_bucket},
+    {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned},
+    {"DeleteObjects", "POST", Target::bucket, "delete", delete_objects, has_document},
+    {"GetBucketAcl", "GET", Target::bucket, "acl", get_acl},
+    {"PutBucketAcl", "PUT", Target::bucket, "acl", put_acl, has_document},
+    {"GetBucketCors", "GET", Target::bucket, "cors", get_bucket_cors},
+    {"PutBucketCors", "PUT", Target::bucket, "cors", put_bucket_cors, has_document},
+    {"DeleteBucketCors", "DELETE", Target::bucket, "cors", delete_bucket_cors},
+    {"GetBucketLocation", "GET", Target::bucket, "location", get_bucket_location, is_public},
+    {"GetBucketTagging", "GET", Target::bucket, "tagging", get_tagging},
+    {"PutBucketTagging", "PUT", Target::bucket, "tagging", put_tagging, has_document},
+    {"DeleteBucketTagging", "DELETE", Target::bucket, "tagging", delete_tagging},
+    {"GetBucketVersioning", "GET", Target::bucket, "versioning", get_bucket_versioning},
+    {"PutBucketVersioning", "PUT", Target::bucket, "versioning", refuse_versioning},
+
+    {"ListBuckets", "GET", Target::service, "", list_buckets},
+    {unknown_operation, "POST", Target::service, "", refuse_other_service, is_unsigned},
+};
+// clang-format on
+constexpr Route preflight_route{"OptionsObject",  "OPTIONS",  Target::object, "",
+                                answer_preflight, is_unsigned};
+
+Result<const Route*> find_route(const Request& request) {
+  // A browser asks with the URL of the request that it intends to send.
+  if (request.method == "OPTIONS") return &preflight_route;
+  TRY(const std::string_view subresource, subresource_of(request.query));
+  const Target target = request.bucket.empty() ? Target::service
+                        : request.key.empty()  ? Target::bucket
+                                               : Target::object;
+  const bool copies = request.method == "PUT" && request.headers.has("x-amz-copy-source");
+  for (const Route& route : routes) {
+    if (route.method != request.method || route.target != target ||
+        route.subresource != subresource || ((route.flags & has_copy_source) != 0) != copies)
+      continue;
+    if (request.query.has("partNumber") && (route.flags & takes_part_number) == 0)
+      return refuse(codes::invalid_argument, "This operation takes no partNumber.");
+    TRY_VOID(check_version_id(request.query.find("versionId")));
+    return &route;
+  }
+  return refuse(codes::method_not_allowed, "The method is not allowed for this resource.");
+}
+
+Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
+  const AccessKey* key = exchange.authentication.key;
+  if (key == nullptr &&
+      ((route.flags & is_public) == 0 ||
+       std::ranges::count(exchange.settings->public_buckets, exchange.request.bucket) == 0))
+    return refuse(codes::access_denied, "The request needs a signature.");
+  if (key != nullptr && key->is_read_only && route.method != "GET" && route.method != "HEAD")
+    return refuse(codes::access_denied, "The access key is read-only.");
+  return Void{};
+}
+
+Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
+  TRY(exchange.request, Request::from(exchange.head, exchange.settings->domain));
+  Request& request = exchange.request;
+  Result<const Route*> route = find_route(request);
+  if (route) operation = (*route)->name;
+  if (request.method != "OPTIONS") add_cors_headers(exchange);
+  if (route && ((*route)->flags & is_unsigned) != 0) return (*route)->run(exchange);
+
+  const std::size_t headers_before = request.headers.size();
+  TRY(exchange.authentication, authenticate(request, exchange.settings->keys, exchange.now_s()));
+  // A presigned URL can carry x-amz-copy-source.
+  if (request.headers.size() != headers_before) route = find_route(request);
+  if (!route) return std::unexpected(route.error());
+  operation = (*route)->name;
+  const int flags = (*route)->flags;
+  TRY_VOID(check_permitted(exchange, **route));
+  exchange.on_authenticated();
+  TRY_VOID(check_headers_supported(request.headers));
+  if ((flags & has_document) != 0)
+    TRY_VOID(exchange.read_document((flags & has_object_checksum) == 0));
+  return (*route)->run(exchange);
+}
+
+}  // namespace
+
+std::string_view dispatch(Exchange& exchange) {
+  std::string_view operation = unknown_operation;
+  const Result<Void> outcome = run_request(exchange, operation);
+  if (outcome) return operation;
+  // The query is never logged, because that of a presigned URL grants access.
+  const Code code = code_of(outcome.error());
+  if (code.status >= 500 && code != codes::not_implemented)
+    exchange.shared.log.warning("request {}, {} of {}: {}", exchange.response.request_id(),
+                                operation, name_text::for_terminal(exchange.request.path),
+                                name_text::for_terminal(describe(outcome.error())));
+  exchange.response.send_error(outcome.error(), exchange.request.raw_path);
+  return operation;
+}
+
+}  // namespace ashlar::s3

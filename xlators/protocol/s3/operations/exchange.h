@@ -1,0 +1,89 @@
+// One request on its way to a reply, and what all requests of a gateway share.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "xlators/protocol/s3/http/request_body.h"
+#include "xlators/protocol/s3/http/response.h"
+#include "xlators/protocol/s3/listing/continuation.h"
+#include "xlators/protocol/s3/listing/directory_reader.h"
+#include "xlators/protocol/s3/model/content_types.h"
+#include "xlators/protocol/s3/store/part_writer.h"
+#include "xlators/protocol/s3/text/xml_writer.h"
+
+namespace ashlar::s3 {
+
+/// The options that concern requests. A request keeps those with which it began.
+struct Settings {
+  std::vector<AccessKey> keys;
+  std::string domain;
+  std::vector<std::string> public_buckets;
+};
+
+struct SharedState {
+  SharedState(Xlator& gateway_, const Log& log_) : gateway(gateway_), log(log_) {}
+
+  /// Returns the volume as the holder of a key sees it. Null stands for an unsigned request.
+  Files files_of(const AccessKey* key) const;
+
+  Xlator& gateway;
+  const Log& log;
+  std::shared_ptr<const Settings> settings;
+  MemoryBudget budget{gateway.lane(), 256 << 20};
+  DirectoryReader directories{gateway.lane(), {}};
+  RecentMarkers markers{gateway.lane()};
+  OpenDataFiles data_files;
+  ContentTypes content_types;
+};
+
+/// An operation either sends a reply and succeeds, or returns the error that the client gets.
+struct Exchange {
+  SharedState& shared;
+  const std::shared_ptr<const Settings> settings;
+  const RequestHead& head;
+  Source& raw_body;
+  Response& response;
+  const bool is_https;
+  /// Called when the caller has been admitted, which lifts the time limit for unknown clients.
+  const std::function<void()> on_authenticated;
+  Request request = {};
+  Authentication authentication = {};
+  /// For an operation with an XML body: the body, which has been verified.
+  std::string document = {};
+  MemoryBudget::Reservation document_memory = {};
+
+  std::int64_t now_s() const { return shared.gateway.lane().wall_time().sec; }
+  Files files() const { return shared.files_of(authentication.key); }
+  /// Returns the request's bucket with the xattrs. Suspends.
+  /// errors  NoSuchBucket · AccessDenied: it has another owner than x-amz-expected-bucket-owner
+  Result<Bucket> bucket(std::initializer_list<KeyName> xattrs = {}) const;
+  /// As bucket(), for a caller who must be allowed to list it.
+  Result<Bucket> readable_bucket(std::initializer_list<KeyName> xattrs = {}) const;
+
+  /// Returns the body of a PutObject or an UploadPart, unread.
+  /// errors  MissingContentLength · EntityTooLarge · as RequestBody::open
+  Result<std::unique_ptr<RequestBody>> open_upload();
+  /// Asks the client for the body, passes it to `write`, and verifies it. Suspends.
+  /// kind  of the checksum to compute if the client sends none; it may be null
+  Result<ContentDigests> receive(RequestBody& body, const BlockWriter& write,
+                                 const ChecksumKind* kind);
+  /// Reads and verifies `document`. Suspends. errors  MaxMessageLengthExceeded
+  /// has_own_checksum  false if an x-amz-checksum header describes something else
+  Result<Void> read_document(bool has_own_checksum);
+
+  /// Returns the number in a parameter, but at most `limit`, which is also the default.
+  Result<std::uint64_t> page_size(std::string_view parameter, std::uint64_t limit) const;
+  /// Adds the ID and the DisplayName of a user to the open element.
+  void write_user(XmlWriter& xml, std::uint32_t uid) const;
+  void write_user(XmlWriter& xml, std::string_view element, std::uint32_t uid) const;
+  /// Adds the headers of a checksum to the reply, if there is a checksum.
+  void add_checksum_headers(const Checksum& checksum, bool with_type) const;
+  /// The URL of an object in the request's bucket, as the client would write it.
+  std::string location_of(std::string_view key) const;
+};
+
+/// Checks the value of x-amz-expected-bucket-owner or a similar header, if there is one.
+Result<Void> check_expected_owner(const Bucket& bucket, std::optional<std::string_view> uid);
+
+}  // namespace ashlar::s3

@@ -1,0 +1,57 @@
+// The operations that clients use in passing, for features of which the gateway has one setting.
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/operations.h"
+
+namespace ashlar::s3 {
+namespace {
+
+/// Returns the owner of the request's bucket or object, which the caller must be allowed to read.
+Result<std::uint32_t> owner_of_target(const Exchange& exchange) {
+  if (exchange.request.key.empty()) {
+    TRY(const Bucket bucket, exchange.readable_bucket());
+    return bucket.node().stat.uid;
+  }
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));
+  return object.node.stat.uid;
+}
+
+}  // namespace
+
+// Clients ask for the location before any other request, also if they may only write.
+Result<Void> get_bucket_location(Exchange& exchange) {
+  TRY_VOID(exchange.bucket());
+  return exchange.response.send_xml(XmlWriter("LocationConstraint").finish());
+}
+
+Result<Void> get_bucket_versioning(Exchange& exchange) {
+  TRY_VOID(exchange.readable_bucket());
+  return exchange.response.send_xml(XmlWriter("VersioningConfiguration").finish());
+}
+
+Result<Void> get_acl(Exchange& exchange) {
+  TRY(const std::uint32_t uid, owner_of_target(exchange));
+  XmlWriter xml("AccessControlPolicy");
+  exchange.write_user(xml, "Owner", uid);
+  xml.open("AccessControlList");
+  xml.open("Grant");
+  xml.open("Grantee",
+           R"(xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser")");
+  exchange.write_user(xml, uid);
+  xml.close();
+  xml.text("Permission", "FULL_CONTROL");
+  return exchange.response.send_xml(xml.finish());
+}
+
+// check_headers_supported has refused every canned ACL that would grant something.
+Result<Void> put_acl(Exchange& exchange) {
+  TRY(const std::uint32_t uid, owner_of_target(exchange));
+  if (!exchange.document.empty() || exchange.request.headers.get("x-amz-acl").empty())
+    return unsupported("ACLs. Change the mode or the POSIX ACL through a mount");
+  const std::uint32_t caller = exchange.authentication.key->uid;
+  if (caller != 0 && caller != uid)
+    return refuse(codes::access_denied, "Only the owner may set an ACL.");
+  return exchange.response.send_empty(200);
+}
+
+}  // namespace ashlar::s3

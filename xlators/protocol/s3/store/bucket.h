@@ -1,0 +1,79 @@
+// A bucket: finds its objects, and creates and removes the directories that their keys imply.
+#pragma once
+
+#include <span>
+
+#include "xlators/protocol/s3/model/metadata.h"
+#include "xlators/protocol/s3/model/names.h"
+#include "xlators/protocol/s3/store/files.h"
+
+namespace ashlar::s3 {
+
+struct Object {
+  Node node;  ///< With the xattr of the tags.
+  ObjectMetadata metadata;
+};
+
+/// An object whose data stays readable even if it is replaced or deleted.
+struct OpenObject : Object {
+  FdPtr fd;  ///< Null for a directory, which has no data.
+};
+
+using Path = std::span<const std::string>;
+
+/// Every path is resolved from the bucket, one component at a time, with the caller's identity. All
+/// functions suspend.
+class Bucket {
+ public:
+  Bucket(Files files, std::string name, Node node)
+      : files_(std::move(files)), name_(std::move(name)), node_(std::move(node)) {}
+  /// errors  NoSuchBucket
+  static Result<Bucket> find(const Files& files, std::string_view name,
+                             std::initializer_list<KeyName> xattrs = {});
+
+  const Files& files() const { return files_; }
+  const std::string& name() const { return name_; }
+  const Node& node() const { return node_; }
+  Bucket housekeeping() const { return {files_.housekeeping(), name_, node_}; }
+  /// errors  AccessDenied: the caller is neither the owner nor root
+  Result<Void> check_owner() const;
+  /// errors  NoSuchBucket: the bucket has been deleted since it was found
+  Result<Void> check_exists() const;
+
+  /// Returns the directory with its metadata xattr, or nothing if the path leads to none.
+  Result<std::optional<Node>> find_directory(Path path) const;
+  /// Returns the object of this key, whose directory the caller has found.
+  Result<std::optional<Object>> object_in(const InodePtr& directory, const Key& key) const;
+  /// The key need not be valid. errors  NoSuchKey
+  Result<Object> find_object(std::string_view key) const;
+  /// As find_object, and checks that the caller may read it.
+  /// wants_data  whether to open the file
+  Result<OpenObject> open_object(std::string_view key, bool wants_data) const;
+
+  /// Creates the missing directories of the path, and runs `work` in the last one. If `work` fails
+  /// with ENOENT or ESTALE because the directory has been removed, it starts again.
+  /// errors  ObjectParentIsFile · NoSuchBucket
+  Result<Void> in_directory(Path path,
+                            const std::function<Result<Void>(const InodePtr&)>& work) const;
+  /// Returns the subdirectory, which it creates as an implicit one if it is missing.
+  Result<Node> ensure_directory(const InodePtr& parent, std::string_view name) const;
+  /// Removes the implicit directories of the path from the bottom up, while they are empty. It only
+  /// logs a failure, because no request depends on it.
+  void prune(Path path) const;
+  /// Removes an empty directory unless it is an object. errors  notempty, also for an object
+  Result<Void> remove_directory(const InodePtr& parent, std::string_view name) const;
+
+ private:
+  Result<Void> try_prune(Path path) const;
+
+  Files files_;
+  std::string name_;
+  Node node_;
+};
+
+/// Returns the metadata, or nothing if the node is not an object.
+std::optional<ObjectMetadata> metadata_of(const Node& node);
+/// Returns the key's components including its name.
+std::vector<std::string> full_path(const Key& key);
+
+}  // namespace ashlar::s3

@@ -1,0 +1,102 @@
+// The volume as one caller sees it: the fops that the gateway sends, in a convenient form.
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <optional>
+
+#include "core/xlator.h"
+
+namespace ashlar::s3 {
+
+/// The outcome of a lookup.
+struct Node {
+  InodePtr inode;
+  Iatt stat;
+  Dict xattrs;  ///< Has the xattrs that were asked for, if they exist.
+};
+
+/// Every function that returns a Result suspends. None follows a symbolic link.
+class Files {
+ public:
+  Files(Xlator& gateway, const Log& log, Call call)
+      : gateway_(&gateway), log_(&log), call_(std::move(call)) {}
+
+  const Call& call() const { return call_; }
+  Lane& lane() const { return gateway_->lane(); }
+  InodeTable& inodes() const { return gateway_->inodes(); }
+  const Log& log() const { return *log_; }
+  /// Returns the view of root, for the gateway's own files.
+  Files housekeeping() const;
+  /// Returns the caller's view without permission checks. New objects still belong to the caller.
+  Files unchecked() const;
+
+  /// Translators change the Call, so each fop gets its own. Several fibers may send at once.
+  template <class F>
+  Result<typename F::Reply> send(F op) const {
+    Call call = call_;
+    return gateway_->next(call, op);
+  }
+
+  /// Returns nothing if the name, or the directory itself, does not exist.
+  Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
+                                   std::initializer_list<KeyName> xattrs = {}) const;
+  /// errors  acces
+  Result<Void> check_readable(const InodePtr& inode) const;
+
+  /// The directory's default ACL, if it has one, replaces the umask of 022.
+  Result<Node> make_directory(const InodePtr& parent, std::string_view name, std::uint32_t mode,
+                              Dict xattrs = {}) const;
+  /// Creates a file that does not exist yet.
+  Result<FdPtr> create(const InodePtr& directory, std::string_view name, std::uint32_t mode) const;
+  /// Removes a file of the gateway's own, bypassing the recycle bin. It need not exist.
+  Result<Void> remove_own(const InodePtr& directory, std::string_view name) const;
+
+  Result<FdPtr> open(const InodePtr& file, std::int32_t flags) const;
+  /// Returns fewer bytes only at the end of the file.
+  /// flags  O_DIRECT bypasses the caches of the client graph
+  Result<Payload> read(const FdPtr& fd, std::uint64_t offset, std::size_t bytes,
+                       std::uint32_t flags = 0) const;
+  Result<Void> write(const FdPtr& fd, std::uint64_t offset, Payload data) const;
+  /// Waits until all writes have reached the bricks and are durable there.
+  Result<Void> sync(const FdPtr& fd) const;
+  /// Makes the attributes and xattrs of a file or directory, and a directory's names, durable.
+  Result<Void> sync(const InodePtr& inode) const;
+  /// Makes the path to a directory durable on all reachable subvolumes, unless this gateway has
+  /// done so already. A file's own sync covers only its subvolume, but lookups begin on others.
+  Result<Void> sync_path_once(const InodePtr& directory) const;
+
+  /// errors  MetadataTooLarge: the file system has no room for so many bytes of xattrs
+  Result<Void> set_xattrs(const InodePtr& inode, const Dict& xattrs) const;
+  Result<Void> set_xattrs(const FdPtr& fd, const Dict& xattrs) const;
+  /// Sets the xattr, or removes it if the value is empty.
+  Result<Void> replace_xattr(const InodePtr& inode, KeyName name, std::string value) const;
+
+  struct ReadOptions {
+    /// Return only names and types, possibly twice; see s3_keys::plain_names.
+    bool is_plain = false;
+    std::optional<KeyName> xattr = {};
+    std::uint32_t batch_bytes = 128 << 10;
+  };
+  /// Calls `visit` for each entry except "." and "..", until it returns false.
+  Result<Void> read_directory(const InodePtr& directory, const ReadOptions& options,
+                              const std::function<Result<bool>(DirEntry&)>& visit) const;
+
+  /// Runs `work` under an entry lock that excludes all gateways, but no other client. Fops that are
+  /// sent through its argument fail if the lock has been lost with a connection.
+  Result<Void> with_lock(const InodePtr& directory, std::string_view name,
+                         const std::function<Result<Void>(const Files& locked)>& work) const;
+
+ private:
+  Dict with_new_gfid(Dict xdata) const;
+
+  Xlator* gateway_;
+  const Log* log_;
+  Call call_;
+};
+
+/// Calls `work` with each number below `count`, 64 at a time. Stops after an error. Suspends.
+Result<Void> for_each_in_parallel(std::size_t count,
+                                  const std::function<Result<Void>(std::size_t)>& work);
+
+}  // namespace ashlar::s3

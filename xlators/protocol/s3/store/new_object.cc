@@ -1,0 +1,170 @@
+// The steps from a temporary file to a durable object (docs/internals/s3.md).
+#include "xlators/protocol/s3/store/new_object.h"
+
+#include "core/name_text.h"
+#include "protocol/entry_keys.h"
+#include "protocol/s3/keys.h"
+#include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/text/encoding.h"
+
+namespace ashlar::s3 {
+namespace {
+
+std::unexpected<Error> key_is_directory() {
+  return refuse(codes::existing_object_is_directory,
+                "The key names a directory. Delete the objects below it, or choose another key.");
+}
+
+/// A file that stays behind is hidden, and a later listing removes it.
+void remove_temporary_name(const Files& files, const TemporaryFile& file) {
+  const Shield shield;
+  const Result<Void> removed = files.remove_own(file.directory, file.name);
+  if (!removed)
+    files.log().warning("cannot remove the temporary file {}: {}",
+                        name_text::for_terminal(describe(Loc::of(file.directory, file.name))),
+                        describe(removed.error()));
+}
+
+Result<Void> check_name(const Files& files, const InodePtr& directory, const Key& key,
+                        const WriteCondition& condition) {
+  TRY(const std::optional<Node> node, files.find(directory, key.name(), {xattrs::metadata}));
+  if (node && node->stat.is_dir() && !key.is_directory()) return key_is_directory();
+  const std::optional<ObjectMetadata> current = node ? metadata_of(*node) : std::nullopt;
+  return condition.check(current ? &*current : nullptr);
+}
+
+Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& object) {
+  // A write that arrived after the mtime was set would invalidate the metadata.
+  TRY_VOID(files.send(Flush{.fd = fd}));
+  const FileTime now = files.lane().wall_time();
+  TRY(const Fsetattr::Reply changed,
+      files.send(Fsetattr{.fd = fd, .stbuf = {.mtime = now}, .valid = setattr_valid::mtime}));
+  object.metadata.mtime = changed.poststat.is_valid() ? changed.poststat.mtime : now;
+  Dict values;
+  values.set_bytes(xattrs::metadata, object.metadata.encode());
+  if (!object.tags.empty()) values.set_bytes(xattrs::tags, object.tags.to_record());
+  TRY_VOID(files.set_xattrs(fd, values));
+  return files.sync(fd);
+}
+
+Result<Void> rename_into_place(const Files& files, const Key& key, const TemporaryFile& file) {
+  Rename op{.from = Loc::of(file.directory, file.name, file.fd->inode()),
+            .to = Loc::of(file.directory, key.name())};
+  op.xdata.set_int(s3_keys::durable_name, 1);
+  const Result<Rename::Reply> reply = files.send(std::move(op));
+  if (reply) return Void{};
+  if (reply.error() == Errno::isdir || reply.error() == Errno::notempty) return key_is_directory();
+  return std::unexpected(reply.error());
+}
+
+/// The bricks grant a name to only one link, so this needs no lock and also excludes mounts.
+Result<Void> link_into_place(const Files& files, const Key& key, const TemporaryFile& file) {
+  const InodePtr inode = file.fd->inode();
+  Link op{.from = Loc::of(inode), .to = Loc::of(file.directory, key.name(), inode)};
+  op.xdata.set_gfid(rename_keys::old_parent, file.directory->gfid());
+  op.xdata.set_int(s3_keys::durable_name, 1);
+  const Result<Link::Reply> reply = files.send(std::move(op));
+  if (!reply && reply.error() != Errno::exist) return std::unexpected(reply.error());
+  if (!reply) {
+    TRY_VOID(check_name(files, file.directory, key, {}));
+    return condition_failed();
+  }
+  remove_temporary_name(files, file);
+  return Void{};
+}
+
+Result<Void> write_directory_object(const Bucket& bucket, const Key& key, NewObject& object) {
+  object.metadata.mtime = bucket.files().lane().wall_time();
+  Result<Void> outcome = bucket.in_directory(key.parents(), [&](const InodePtr& parent) {
+    return bucket.files().with_lock(parent, key.name(), [&](const Files& locked) -> Result<Void> {
+      TRY(const Node directory, bucket.ensure_directory(parent, key.name()));
+      TRY_VOID(check_name(locked, parent, key, object.condition));
+      TRY_VOID(locked.replace_xattr(directory.inode, xattrs::metadata, object.metadata.encode()));
+      TRY_VOID(locked.replace_xattr(directory.inode, xattrs::tags, object.tags.to_record()));
+      return locked.sync(directory.inode);
+    });
+  });
+  if (!outcome) bucket.prune(full_path(key));
+  return outcome;
+}
+
+}  // namespace
+
+Result<TemporaryFile> TemporaryFile::create(const Bucket& bucket, const Key& key,
+                                            std::string name) {
+  TemporaryFile file{.name = std::move(name)};
+  const Result<Void> created =
+      bucket.in_directory(key.parents(), [&](const InodePtr& directory) -> Result<Void> {
+        file.directory = directory;
+        TRY(file.fd, bucket.files().create(directory, file.name, 0666));
+        return Void{};
+      });
+  if (created) return file;
+  // After a server's error, the file may exist nevertheless.
+  if (file.directory && created.error() != Errno::exist && code_of(created.error()).status >= 500)
+    remove_temporary_name(bucket.files(), file);
+  bucket.prune(key.parents());
+  return std::unexpected(created.error());
+}
+
+void TemporaryFile::discard(const Bucket& bucket, const Key& key) {
+  fd = {};
+  remove_temporary_name(bucket.files(), *this);
+  bucket.prune(key.parents());
+}
+
+Result<Void> check_destination(const Bucket& bucket, const Key& key,
+                               const WriteCondition& condition) {
+  TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
+  if (!directory) return condition.check(nullptr);
+  return check_name(bucket.files(), directory->inode, key, condition);
+}
+
+Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
+                     NewObject& object) {
+  const Files& files = bucket.files();
+  TRY_VOID(store_attributes(files, file.fd, object));
+  if (!object.condition.is_set()) return rename_into_place(files, key, file);
+  if (object.condition.needs_free_name()) return link_into_place(files, key, file);
+  return files.with_lock(file.directory, key.name(), [&](const Files& locked) -> Result<Void> {
+    TRY_VOID(check_name(locked, file.directory, key, object.condition));
+    return rename_into_place(locked, key, file);
+  });
+}
+
+Result<Void> write_object(const Bucket& bucket, const Key& key, NewObject& object,
+                          const std::function<Result<Void>(const FdPtr&)>& fill) {
+  const std::uint64_t number = bucket.files().lane().random();
+  TRY(TemporaryFile file,
+      TemporaryFile::create(bucket, key, temporary_name(key.name(), Temporary::put, number)));
+  Result<Void> outcome = fill(file.fd);
+  if (outcome) outcome = publish(bucket, key, file, object);
+  if (outcome) return outcome;
+  file.discard(bucket, key);
+  if (is_gone(outcome.error())) TRY_VOID(bucket.check_exists());
+  return outcome;
+}
+
+std::unexpected<Error> directory_has_data() {
+  return refuse(codes::invalid_argument,
+                "A key that ends with a slash is a directory, and cannot have data.");
+}
+
+Result<Void> store_object(const Bucket& bucket, const Key& key, NewObject& object,
+                          const ObjectSource& source) {
+  const auto fill = [&](const BlockWriter& write) -> Result<Void> {
+    TRY(ContentDigests digests, source(write));
+    object.metadata.size = digests.bytes;
+    object.metadata.etag = to_hex(digests.md5);
+    object.metadata.checksum = std::move(digests.checksum);
+    return Void{};
+  };
+  if (!key.is_directory())
+    return write_object(bucket, key, object,
+                        [&](const FdPtr& fd) { return fill(file_writer(bucket.files(), fd)); });
+  TRY_VOID(
+      fill([](std::uint64_t, const Payload&) -> Result<Void> { return directory_has_data(); }));
+  return write_directory_object(bucket, key, object);
+}
+
+}  // namespace ashlar::s3

@@ -1,0 +1,24 @@
+// The notations of time in S3's messages. Times are seconds since 1970.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ashlar::s3 {
+
+/// "Fri, 24 May 2013 00:00:00 GMT", for headers.
+std::string http_date(std::int64_t time_s);
+/// "2013-05-24T00:00:00.000Z", for XML.
+std::string iso_date(std::int64_t time_s);
+/// "20130524T000000Z", for Signature Version 4.
+std::string compact_date(std::int64_t time_s);
+
+/// Also reads the two obsolete forms of RFC 9110, and the zones "UTC", "+0000" and "-0000".
+std::optional<std::int64_t> parse_http_date(std::string_view text);
+/// The fraction of a second is optional, and is dropped.
+std::optional<std::int64_t> parse_iso_date(std::string_view text);
+std::optional<std::int64_t> parse_compact_date(std::string_view text);
+
+}  // namespace ashlar::s3

@@ -1,0 +1,117 @@
+// Builds a small tree from libxml2's SAX events. libxml2's own tree would take 30 times the size of
+// a hostile document.
+#include "xlators/protocol/s3/text/xml_reader.h"
+
+#include <fmt/core.h>
+#include <libxml/parser.h>
+
+#include "core/lane.h"
+#include "xlators/protocol/s3/errors.h"
+
+namespace ashlar::s3 {
+namespace {
+
+class XmlTreeBuilder {
+ public:
+  /// Returns nothing if the document is not acceptable. Blocks.
+  std::optional<XmlElement> build(std::string_view document) {
+    xmlSAXHandler handler{};
+    handler.initialized = XML_SAX2_MAGIC;
+    handler.startElementNs = &on_start;
+    handler.endElementNs = &on_end;
+    handler.characters = handler.ignorableWhitespace = handler.cdataBlock = &on_text;
+    handler.internalSubset = &on_doctype;
+    handler.serror = [](void*, auto) {};  // instead of a message on standard error
+    parser_ = xmlCreatePushParserCtxt(&handler, this, nullptr, 0, nullptr);
+    if (parser_ == nullptr) return {};
+    xmlCtxtUseOptions(parser_, XML_PARSE_NONET);
+    const int status =
+        xmlParseChunk(parser_, document.data(), static_cast<int>(document.size()), 1);
+    const bool is_good = status == 0 && parser_->wellFormed != 0 && !is_refused_;
+    xmlFreeParserCtxt(parser_);
+    if (!is_good || top_.children.size() != 1) return {};
+    return std::move(top_.children.front());
+  }
+
+ private:
+  static constexpr std::size_t depth_max = 8;
+  /// CompleteMultipartUpload has 10,000 parts with a number, an ETag and checksums.
+  static constexpr std::size_t elements_max = 80'001;
+
+  static XmlTreeBuilder& of(void* self) { return *static_cast<XmlTreeBuilder*>(self); }
+
+  static void on_start(void* self, const xmlChar* name, const xmlChar*, const xmlChar*, int,
+                       const xmlChar**, int, int, const xmlChar**) {
+    XmlTreeBuilder& builder = of(self);
+    if (builder.open_.size() > depth_max || ++builder.elements_ > elements_max)
+      return builder.stop();
+    XmlElement& element = builder.open_.back()->children.emplace_back();
+    element.name = reinterpret_cast<const char*>(name);
+    builder.open_.push_back(&element);
+  }
+  static void on_end(void* self, const xmlChar*, const xmlChar*, const xmlChar*) {
+    if (!of(self).is_refused_) of(self).open_.pop_back();
+  }
+  static void on_text(void* self, const xmlChar* text, int bytes) {
+    of(self).open_.back()->text.append(reinterpret_cast<const char*>(text), bytes);
+  }
+  static void on_doctype(void* self, const xmlChar*, const xmlChar*, const xmlChar*) {
+    of(self).stop();
+  }
+  void stop() {
+    is_refused_ = true;
+    xmlStopParser(parser_);
+  }
+
+  xmlParserCtxt* parser_ = nullptr;
+  XmlElement top_;
+  std::vector<XmlElement*> open_{&top_};
+  std::size_t elements_ = 0;
+  bool is_refused_ = false;
+};
+
+/// libxml2 compares each attribute of an element with all earlier ones before it reports the
+/// element, so the limit must be checked first. Each attribute has `=` and then a quote.
+bool has_too_many_attributes(std::string_view document) {
+  constexpr std::size_t attributes_max = 1024;
+  std::size_t count = 0;
+  char previous = 0;
+  for (const char c : document) {
+    if (c == '<') count = 0;
+    if (previous == '=' && (c == '"' || c == '\'') && ++count > attributes_max) return true;
+    if (static_cast<unsigned char>(c) > ' ') previous = c;
+  }
+  return false;
+}
+
+}  // namespace
+
+const XmlElement* XmlElement::child(std::string_view child_name) const {
+  for (const XmlElement& one : children)
+    if (one.name == child_name) return &one;
+  return nullptr;
+}
+
+std::optional<std::string_view> XmlElement::text_of(std::string_view child_name) const {
+  const XmlElement* found = child(child_name);
+  if (found == nullptr) return {};
+  return found->text;
+}
+
+Result<XmlElement> parse_xml(std::string_view document, std::string_view root) {
+  xmlInitParser();  // its first call must not run on two threads at once
+  std::optional<XmlElement> tree;
+  const auto build = [&] {
+    if (!has_too_many_attributes(document)) tree = XmlTreeBuilder().build(document);
+  };
+  if (this_fiber::exists())
+    offload(build);
+  else
+    build();
+  if (!tree || tree->name != root)
+    return refuse(codes::malformed_xml,
+                  fmt::format("Send a well-formed {} document without a DOCTYPE.", root));
+  return *std::move(tree);
+}
+
+}  // namespace ashlar::s3
