@@ -87,8 +87,9 @@ def multipart_upload(server: Server, sizes: Sizes, prefix: str, _scratch: Path) 
     start = time.monotonic()
     upload = client.create_upload(key)
     with ThreadPoolExecutor(_PARTS_AT_ONCE) as threads:
-        numbers = range(1, sizes.multipart_mib // _PART_MIB + 1)
-        etags = list(threads.map(lambda number: client.put_part(key, upload, number, part), numbers))
+        sent = [threads.submit(client.put_part, key, upload, number + 1, part)
+                for number in range(sizes.multipart_mib // _PART_MIB)]
+    etags = [future.result() for future in sent]
     uploaded = time.monotonic()
     client.complete_upload(key, upload, etags)
     completed = time.monotonic()

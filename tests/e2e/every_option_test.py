@@ -21,7 +21,7 @@ RESTRICTED = {
 EXTRA = {
     "cluster.stripe-block-size": "1MB", "ssl.cipher-list": "HIGH", "ssl.ec-curve": "prime256v1",
     "debug.exclude-ops": "read", "debug.include-ops": "write", "debug.error-fops": "link", "delay-gen.enable": "link",
-    "storage.create-mask": "0x1f",
+    "storage.create-mask": "0x1f", "s3.public-buckets": "photos",
 }
 BY_TYPE = {
     "boolean": ["on", "off"], "percent": ["0", "100%"], "percent-or-size": ["0", "100%", "1M"],

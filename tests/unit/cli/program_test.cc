@@ -188,6 +188,9 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume heal <VOLNAME> progress",
       "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
       "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
+      "volume s3 <VOLNAME> {enable [port <PORT>] | disable | status | key list | "
+      "key remove <NAME> | key add <NAME> uid <UID> gid <GID> [groups <GID,...>] "
+      "[create-buckets] [read-only]}",
       "volume set {help|help-xml}",
       "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};
   const std::vector<std::string> global = {"doctor", "exit",     "health [--watch]",

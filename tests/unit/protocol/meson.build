@@ -4,3 +4,4 @@ test('recovery-record', executable('recovery_record_test', 'recovery_record_test
   dependencies: [core_dep, gtest_main_dep]))
 test('brick-formats', executable('brick_formats_test', 'handle_walk_test.cc', 'internal_xattrs_test.cc',
   override_options: jumbo, dependencies: [core_dep, gtest_main_dep]))
+test('s3-formats', executable('s3_formats_test', 's3_formats_test.cc', dependencies: [s3_protocol_dep, gtest_main_dep]))
