@@ -1,6 +1,7 @@
 subdir('storage/posix')
 subdir('protocol/client')
 subdir('protocol/server')
+subdir('protocol/s3')
 subdir('features/locks')
 subdir('features/index')
 subdir('features/changelog')
