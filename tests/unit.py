@@ -49,6 +49,7 @@ SLOW_CASES = [
     # These wait for seconds of real time, or create many files.
     "PosixCrashTest.AKilledBrickIsServedAgain",
     "IndexTest.StoreSaysThatABaseFileIsFull",
+    "Slow/S3Durability.*", "S3Limits.OneConnectionTooMany*", "S3Limits.AnUploadExpires*",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",
     *later_seeds("AccountingTest.*/", first=5),

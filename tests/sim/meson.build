@@ -52,6 +52,7 @@ test('cluster-sim-long-early-seeds', cluster_sim, args: ['--kept', files('early_
 subdir('pool')
 subdir('capture')
 subdir('georep')
+subdir('s3')
 test('cluster-sim-replay', find_program('replay.py'), timeout: 300,
   args: [cluster_sim, '1-1', 'replica3', 'rebalance2x3', 'disperse3+redundancy', 'shard+durability'])
 test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '1-1'], suite: 'long', timeout: 900)

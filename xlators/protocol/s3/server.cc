@@ -144,7 +144,9 @@ bool Server::serve_request(Client& client) {
     client.response = nullptr;
   }
   ++status_.requests[{std::string(operation), static_cast<std::uint16_t>(response.status())}];
-  if (!parsed || !client.reader.is_between_requests() || is_stopping_) connection.discard_input();
+  // A client that has not asked for the end may have sent another request already.
+  const bool ends_unasked = head.keeps_alive && response.closes();
+  if (!parsed || !client.reader.is_between_requests() || ends_unasked) connection.discard_input();
   return !response.closes() && !connection.is_closed();
 }
 
