@@ -16,6 +16,7 @@ fuzz_targets = {
   'units_fuzz': [core_dep],
   'volfile_fuzz': [volfiles_dep],
   'volfile_id_fuzz': [volfiles_dep],
+  'write_ranges_fuzz': [core_dep],
 }
 foreach name, deps : fuzz_targets
   if get_option('fuzz')

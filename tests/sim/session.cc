@@ -71,6 +71,23 @@ Result<Write::Reply> Session::write(const FdPtr& fd, std::size_t block, std::uin
       Write{.fd = fd, .offset = block * block_bytes_, .data = Payload(IoBuf::copy_of(bytes))});
 }
 
+void Session::write_in_parallel(const FdPtr& fd, std::vector<BlockWrite>& writes) {
+  parallel(writes, [&](BlockWrite& one) {
+    one.outcome = write(fd, one.block, one.number);
+    return Void{};
+  });
+}
+
+std::vector<std::size_t> several_blocks(RandomStream& random) {
+  std::vector<std::size_t> blocks;
+  for (std::size_t block = 0; block < Object::blocks_max; ++block) {
+    blocks.push_back(block);
+    std::swap(blocks.back(), blocks[random.below(blocks.size())]);
+  }
+  blocks.resize(2 + random.below(Object::blocks_max - 1));
+  return blocks;
+}
+
 Result<Void> Session::look_at(const std::string& path, State& state) {
   TRY(const Place place, find(path));
   if (!place.stat) return fail(Errno::noent, "sim", path + " is listed but not found");

@@ -47,6 +47,14 @@ class Session {
   Result<Object> read(const FdPtr& fd);
   Result<Write::Reply> write(const FdPtr& fd, std::size_t block, std::uint64_t number,
                              std::size_t blocks = 1);
+  /// A write of one block, and its outcome.
+  struct BlockWrite {
+    std::size_t block;
+    std::uint64_t number;
+    Result<Write::Reply> outcome = {};
+  };
+  /// Sends all of `writes` at once, and sets their outcomes.
+  void write_in_parallel(const FdPtr& fd, std::vector<BlockWrite>& writes);
   /// Everything in a directory and below it whose path there begins with `prefix`.
   Result<State> look_at_all(const std::string& prefix);
   /// The line of the statedump that counts what features/recycle could not keep.
@@ -74,6 +82,9 @@ inline Gfid new_gfid(RandomStream& random) {
   const std::uint64_t first = random.next();
   return Gfid::from_random(first, random.next());
 }
+
+/// Two or more different blocks of a file, in random order.
+std::vector<std::size_t> several_blocks(RandomStream& random);
 
 inline constexpr const char* sim_xattr = "user.sim";
 

@@ -150,16 +150,25 @@ Result<Session::Place> SyncingWorker::find(Session& session, const SyncedFile& f
 Result<Void> SyncingWorker::write(Session& session, SyncedFile& file, const FdPtr& fd,
                                   SyncedContent::Writes& unsynced) {
   for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) {
-    const std::size_t block = random_.below(Object::blocks_max);
-    const std::uint64_t number = owner_ * 1000 + ++numbers_;
-    file.content.may_write(block, number);
-    TRY(const Write::Reply reply,
-        traced(fmt::format("write {} block {} with {}", file.paths.back(), block, number),
-               session.write(fd, block, number)));
-    if (reply.written != cluster_.volume().block_bytes())
-      return fail(Errno::io, "sim", "the write was short");
-    unsynced[block] = number;
-    if (fd->flags() & O_DSYNC) file.content.synced(std::exchange(unsynced, {}));
+    const std::vector<std::size_t> blocks =
+        cluster_.volume().writes_in_parallel()
+            ? several_blocks(random_)
+            : std::vector<std::size_t>{random_.below(Object::blocks_max)};
+    std::vector<Session::BlockWrite> writes;
+    for (const std::size_t block : blocks) {
+      writes.push_back({block, owner_ * 1000 + ++numbers_});
+      file.content.may_write(block, writes.back().number);
+    }
+    session.write_in_parallel(fd, writes);
+    for (const auto& [block, number, outcome] : writes) {
+      TRY(const Write::Reply reply,
+          traced(fmt::format("write {} block {} with {}", file.paths.back(), block, number),
+                 outcome));
+      if (reply.written != cluster_.volume().block_bytes())
+        return fail(Errno::io, "sim", "the write was short");
+      unsynced[block] = number;
+      if (fd->flags() & O_DSYNC) file.content.synced(std::exchange(unsynced, {}));
+    }
   }
   return Void{};
 }

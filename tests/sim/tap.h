@@ -3,6 +3,7 @@
 #include <string>
 
 #include "core/xlator.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/index_keys.h"
 #include "tests/sim/trace.h"
 
@@ -45,6 +46,9 @@ class Tap final : public EveryFopXlator<Tap> {
       return subject_of_object(op) + counted(op.dict) + noted(op.xdata);
     else if constexpr (requires { op.dict; })
       return subject_of_object(op) + named(op.dict);
+    else if constexpr (std::same_as<F, Write>)
+      return subject_of_object(op) +
+             (write_ranges::has_list(op) ? fmt::format(" {} ranges", write_ranges::count(op)) : "");
     else if constexpr (requires { op.stbuf; })
       return subject_of_object(op) +
              (op.valid & setattr_valid::mode ? fmt::format(" mode {:o}", op.stbuf.mode) : "");

@@ -134,6 +134,12 @@ Volume::Volume(const Shape& shape, RandomStream random)
   if (shape_.has_journal) leaf_options_.insert({{"username", "user"}, {"password", "secret"}});
   // Blocks that share a shard, or have one each.
   if (shape_.is_sharded) block_bytes_ = draw_half() ? shard_bytes : shard_bytes / 2;
+  if (shape_.is_dispersed()) {
+    // Only writes to different stripes form a group. The copy leaves the later draws as they are.
+    RandomStream choice = RandomStream(random_).fork();
+    writes_in_parallel_ = choice.one_in(2);
+    if (writes_in_parallel_ && !shape_.is_sharded) block_bytes_ = choice.one_in(3) ? 2560 : 2048;
+  }
   if (shape_.is_striped) block_bytes_ = draw_half() ? chunk_bytes : chunk_bytes / 2;
 }
 

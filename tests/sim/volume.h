@@ -25,6 +25,8 @@ class Volume {
   bool may_kill_clients() const { return may_kill_clients_; }
   /// Bytes of a block of the model's files.
   std::size_t block_bytes() const { return block_bytes_; }
+  /// Whether applications write several blocks of a file at once, which disperse sends as a group.
+  bool writes_in_parallel() const { return writes_in_parallel_; }
 
   /// As add-brick does; clients know of it when they get a new graph.
   void add(std::size_t group) { groups_.push_back(group); }
@@ -57,6 +59,7 @@ class Volume {
   const Shape shape_;
   const bool may_kill_clients_;
   std::size_t block_bytes_ = 512;
+  bool writes_in_parallel_ = false;
   OptionMap group_options_, leaf_options_;
   std::vector<std::size_t> groups_;
   std::optional<std::size_t> leaving_;

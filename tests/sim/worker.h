@@ -52,6 +52,8 @@ class Worker {
   void use(Opened& file);
   void read(const Opened& file);
   void write(const Opened& file, std::size_t block);
+  void write_several(const Opened& file);
+  void note_write(const Opened& file, const Session::BlockWrite& write);
   void write_all(const Opened& file);
   void append(const Opened& file);
   void clear(const Opened& file);

@@ -15,6 +15,7 @@ void Worker::open() {
   const auto opened = session_->open(*place, O_RDWR | (appends ? O_APPEND : 0));
   said("open " + path, opened ? nullptr : &opened.error());
   if (opened) opened_.push_back({opened->fd, place->stat->gfid, path});
+  if (opened && cluster_.volume().writes_in_parallel()) write_several(opened_.back());
   // A removal in doubt may have been decided in between. The kernel looks the name up again then.
   if (!opened && opened.error() == Errno::stale && may_be_nameless(place->stat->gfid)) return;
   if (!opened && !is_uncertain(opened.error().code))
@@ -75,6 +76,7 @@ void Worker::set_xattr() {
 
 void Worker::use(Opened& file) {
   if (file.appends() && draw(2) == 0) return append(file);
+  if (cluster_.volume().writes_in_parallel() && draw(2) == 0) return write_several(file);
   if (does_more() && draw(3) == 0) {
     switch (draw(3)) {
       case 0:
@@ -105,12 +107,26 @@ void Worker::use(Opened& file) {
 void Worker::write(const Opened& file, std::size_t block) {
   if (file.appends()) return append(file);
   const std::uint64_t number = owner_ * 1000 + ++numbers_;
-  const auto how = [=](Object& object) {
+  note_write(file, {block, number, session_->write(file.fd, block, number)});
+}
+
+/// The blocks differ, so the model may apply the writes in any order.
+void Worker::write_several(const Opened& file) {
+  if (file.appends()) return append(file);
+  std::vector<Session::BlockWrite> writes;
+  for (const std::size_t block : several_blocks(random_))
+    writes.push_back({block, owner_ * 1000 + ++numbers_});
+  session_->write_in_parallel(file.fd, writes);
+  for (const Session::BlockWrite& write : writes) note_write(file, write);
+}
+
+void Worker::note_write(const Opened& file, const Session::BlockWrite& write) {
+  const auto how = [block = write.block, number = write.number](Object& object) {
     object.content[block] = number;
     object.blocks = std::max(object.blocks, block + 1);
   };
-  note(session_->write(file.fd, block, number), file.gfid, steps::change(file.gfid, how),
-       fmt::format("write {} block {} with {}", file.what, block, number));
+  note(write.outcome, file.gfid, steps::change(file.gfid, how),
+       fmt::format("write {} block {} with {}", file.what, write.block, write.number));
 }
 
 /// All of the file at once: a piece of it may be written, and another one not.

@@ -19,6 +19,7 @@
 #include "glusterd/snapshots/brick_copies.h"
 #include "tests/sim/capture/simulated_brick.h"
 #include "tests/sim/file_system.h"
+#include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/temporary_brick.h"
 
 namespace ashlar::sim {
@@ -99,6 +100,24 @@ TEST(Capture, EqualsTheBrickAtThePause) {
   simulate_seeds([](History& h) {
     // Large offsets give files of several pieces.
     h.expect_content(h.copy, h.capture_under_load(4, h.random.one_in(3) ? 13'000'000 : 60'000));
+  });
+}
+
+TEST(Capture, KeepsTheOldBytesOfEachRangeOfAGroupedWrite) {
+  simulate([](History& h) {
+    const FdPtr fd = h.brick->create(h.brick->at("f"), 1);
+    const WriteParts parts = {{0, "A"}, {40'000'000, "B"}, {80'000'000, "C"}};
+    for (const std::uint64_t offset : {20'000'000, 40'000'000, 60'000'000, 80'000'000, 99'000'000})
+      h.brick->write(fd, offset, 1);
+    const auto byte_at = [](const std::string& brick, std::uint64_t offset) {
+      return std::ifstream(brick + "/f").seekg(static_cast<std::streamoff>(offset)).get();
+    };
+    std::map<std::uint64_t, int> expected;
+    for (const auto& part : parts) expected[part.first] = byte_at(h.path, part.first);
+    h.begin_copy();
+    EXPECT_TRUE(h.brick->send(grouped_write(fd, parts)));
+    EXPECT_EQ(h.brick->wait_for_copy(h.copy), "done");
+    for (const auto& [offset, byte] : expected) EXPECT_EQ(byte_at(h.copy, offset), byte) << offset;
   });
 }
 

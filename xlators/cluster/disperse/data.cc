@@ -52,8 +52,9 @@ void Disperse::report_unreadable(std::size_t child, const InodePtr& file) {
   heal_in_background(file);
 }
 
-/// The writes to one file run one after another.
-/// cost  see StripeIo::write; with O_SYNC or O_DSYNC also HeldLock::sync. Suspends.
+/// Writes that share a stripe run one after another. Others are encoded in parallel, and may be
+/// sent together.
+/// cost  see StripeIo::encode and GroupCommit::write. Suspends.
 Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.data.empty()) return raise(Errno::inval, "a write of zero bytes");
@@ -68,13 +69,18 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
                   appends
                       ? Extent::whole(ChangeType::data)
                       : Extent::bytes(first, group_.align_up(op.offset + op.data.size()) - first));
-  std::lock_guard one_at_a_time(held->writing);
-  const std::uint64_t before = held->size();
-  const std::uint64_t offset = appends ? before : op.offset;
-  const std::uint64_t after = std::max(before, offset + op.data.size());
-  const auto flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC);
-  StripeIo::Change change{.offset = offset, .data = op.data, .size = after, .flags = flags};
-  change.asks_for_room = op.xdata.contains(quota_keys::room);
+  const std::uint64_t offset = appends ? held->size() : op.offset;
+  TRY(StripeIo::Encoded stripes, io_.encode(call, *held, fd, offset, op.data));
+  QueuedWrite write{
+      .call = call,
+      .fd = fd,
+      .offset = offset,
+      .data = op.data,
+      .stripes = std::move(stripes),
+
+      .extras = {.flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC),
+                 .asks_for_room = op.xdata.contains(quota_keys::room)},
+      .is_synchronous = ((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0};
   LocalOrder& attributes = good_bricks_.state(*inode).attributes;
   std::optional<Turn> for_setattr;
   // Otherwise the reply does not confirm the attached setattr, and the caller sends it by itself.
@@ -82,13 +88,9 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
       group_.all_support_steps() && held->version().metadata != 0) {
     for_setattr.emplace(attributes, Extent::whole(ChangeType::metadata));
     Dict xdata = op.xdata;
-    change.setattr = compound_keys::take_setattr(xdata);
+    write.extras.setattr = compound_keys::take_setattr(xdata);
   }
-  TRY(PrePostReply done, io_.write(call, *held, fd, change));
-  if (((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0)
-    TRY_VOID(sync_locked(*held, call, fd));
-  group_.show_size(done.prestat, before);
-  group_.show_size(done.poststat, after);
+  TRY(PrePostReply done, commits_.write(*held, write));
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
                       .prestat = done.prestat,
                       .poststat = done.poststat,

@@ -6,6 +6,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/state_event.h"
+#include "xlators/cluster/disperse/group_commit.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -166,7 +167,6 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags, std::int32_t brick_flags);
   template <class F>
   Result<typename F::Reply> on_open_children(Call& call, F& op);
-  Result<Fsync::Reply> sync_locked(HeldLock& held, Call& call, const FdPtr& fd);
   bool may_list() const override { return group_.is_enough(group_.up()); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
@@ -204,6 +204,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   GoodBricks good_bricks_;
   EagerLocks locks_;
   StripeIo io_;
+  GroupCommit commits_{group_, io_};
   Healer healer_;
   HealDaemon daemon_;
   BackgroundHeals heals_;

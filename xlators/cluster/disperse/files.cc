@@ -105,13 +105,6 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   return on_open_children(call, op);
 }
 
-/// The caller holds `held.writing`. cost  see HeldLock::sync. Suspends.
-Result<Fsync::Reply> Disperse::sync_locked(HeldLock& held, Call& call, const FdPtr& fd) {
-  TRY(Fsync::Reply reply, held.sync(call, fd));
-  if (!group_.is_quorum(held.members())) return raise(Errno::notconn);
-  return reply;
-}
-
 /// Fragments are useless without their version and size, so fdatasync is a full fsync too.
 /// cost  see HeldLock::sync. Suspends.
 Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
@@ -121,7 +114,7 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
   const LockRef held(locks_, std::move(acquired));
   std::lock_guard no_writes(held->writing);
-  Result<Fsync::Reply> reply = sync_locked(*held, call, fd);
+  Result<Fsync::Reply> reply = held->sync_on_quorum(call, fd);
   if (auto earlier = std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;

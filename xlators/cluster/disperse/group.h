@@ -97,6 +97,12 @@ class Group : public ChildGroup {
   /// connection. On these, a CREATE can include the lock and the pre-op for the first write.
   ChildSet atomic_writers() const { return same_session(atomic_writers_, writer_sessions_); }
   void record_atomic_writers(ChildSet seen, const Sessions& sessions);
+  /// The bricks that have announced write_ranges::supported on their current connection.
+  ChildSet range_writers() const { return same_session(range_writers_, range_sessions_); }
+  void record_range_writer(std::size_t child, const Sessions& sessions) {
+    range_writers_.add(child);
+    range_sessions_[child] = sessions[child];
+  }
 
   /// Bricks that may have lost recent changes, according to their last answers.
   ChildSet unverified() const { return unverified_; }
@@ -127,6 +133,8 @@ class Group : public ChildGroup {
   std::size_t turn_ = 0;  ///< For read-policy round-robin.
   ChildSet atomic_writers_, unverified_;
   Sessions writer_sessions_{};
+  ChildSet range_writers_;
+  Sessions range_sessions_{};
 };
 
 }  // namespace ashlar::disperse

@@ -76,7 +76,7 @@ struct Options {
       key("optimistic-change-log", &Options::optimistic,
           "Entry and metadata changes skip the pre-op while all bricks take part"),
       key("parallel-writes", &Options::parallel_writes,
-          "No effect: the writes of a file go one after the other"),
+          "Concurrent writes to different stripes of a file are sent in one request"),
       key("stripe-cache", &Options::stripe_cache,
           "Partly written stripes that are cached, so that the next write need not read them")
           .range(0, 10),

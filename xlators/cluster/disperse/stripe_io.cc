@@ -2,22 +2,35 @@
 #include "xlators/cluster/disperse/stripe_io.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
+#include "core/check.h"
 #include "protocol/quota/client_keys.h"
 
 namespace ashlar::disperse {
 namespace {
+
+void copy_payload(const Payload& data, std::byte* to) {
+  for (const IoBuf& part : data.buffers())
+    to = std::copy(part.data(), part.data() + part.size(), to);
+}
 
 /// Returns the payload as one buffer, without copying if possible.
 IoBuf flatten(const Payload& data) {
   if (data.empty()) return {};
   if (data.buffers().size() == 1) return data.buffers().front();
   const IoBuf flat = IoBuf::allocate(data.size());
-  std::byte* to = flat.data();
-  for (const IoBuf& part : data.buffers())
-    to = std::copy(part.data(), part.data() + part.size(), to);
+  copy_payload(data, flat.data());
   return flat;
+}
+
+/// The bricks that have failed a write and could not restore what it had replaced.
+ChildSet with_torn_fragment(const Answers<Write>& answers) {
+  ChildSet children;
+  for (const std::size_t child : failed(answers))
+    if (answers[child]->error().xdata.contains(write_ranges::not_restored)) children.add(child);
+  return children;
 }
 
 }  // namespace
@@ -125,101 +138,112 @@ Result<IoBuf> StripeIo::stripe(Call& call, HeldLock& held, const FdPtr& fd, std:
 
 // --- Writing ------------------------------------------------------------------------------------
 
-/// The whole stripes of a write, in up to three runs. Only the first and the last may need old
-/// data.
-struct StripeIo::Runs {
-  struct Run {
-    std::uint64_t offset;
-    IoBuf data;
-    bool is_partial;
-  };
-  std::vector<Run> runs;
-  std::uint64_t begin = 0, end = 0;
-};
-
-Result<StripeIo::Runs> StripeIo::divide(Call& call, HeldLock& held, const FdPtr& fd,
-                                        const Change& change) {
-  const IoBuf data = flatten(change.data);
-  const std::uint64_t end = change.offset + data.size();
-  Runs parts{.runs = {}, .begin = group_.align_down(change.offset), .end = group_.align_up(end)};
-  if (data.empty()) {
-    parts.end = parts.begin;
-    return parts;
-  }
-  std::uint64_t at = change.offset;
-  while (at < end) {
+/// Extends the data to whole stripes. The first and the last stripe may need the file's old bytes,
+/// and are then added to `partial`. Suspends.
+Result<Payload> StripeIo::whole_stripes(Call& call, HeldLock& held, const FdPtr& fd,
+                                        std::uint64_t offset, const Payload& data,
+                                        std::vector<HeldLock::Stripe>& partial) {
+  const std::uint64_t end = offset + data.size(), whole_end = group_.align_down(end);
+  Payload stripes;
+  for (std::uint64_t at = offset; at < end;) {
     const std::uint64_t stripe_begin = group_.align_down(at);
-    const std::uint64_t whole_end = group_.align_down(end);
     if (at == stripe_begin && at < whole_end) {
-      parts.runs.push_back({at, data.slice(at - change.offset, whole_end - at), false});
+      stripes.append(flatten(data.slice(at - offset, whole_end - at)));
       at = whole_end;
       continue;
     }
     const std::uint64_t part_end = std::min(end, stripe_begin + group_.stripe_bytes());
     TRY(const IoBuf merged, stripe(call, held, fd, stripe_begin));
-    std::memcpy(merged.data() + (at - stripe_begin), data.data() + (at - change.offset),
-                part_end - at);
-    parts.runs.push_back({stripe_begin, merged, true});
+    copy_payload(data.slice(at - offset, part_end - at), merged.data() + (at - stripe_begin));
+    stripes.append(merged);
+    partial.push_back({stripe_begin, merged});
     at = part_end;
   }
-  return parts;
+  return stripes;
 }
 
-void StripeIo::remember(HeldLock& held, const Runs& parts) const {
+Result<StripeIo::Encoded> StripeIo::encode(Call& call, HeldLock& held, const FdPtr& fd,
+                                           std::uint64_t offset, const Payload& data) {
+  Encoded encoded;
+  encoded.members = held.members();
+  TRY(const Payload stripes, whole_stripes(call, held, fd, offset, data, encoded.partial));
+  const std::uint64_t bytes = group_.in_fragment(stripes.size());
+  encoded.in_fragment = {.offset = group_.in_fragment(group_.align_down(offset)), .size = bytes};
+  // A lock only loses bricks, so these include all to which send() writes later.
+  const ChildSet targets = held.members() | held.healing();
+  encoded.fragments.resize(group_.size());
+  std::array<std::byte*, children_max> out{};
+  for (const std::size_t child : targets) {
+    encoded.fragments[child] = IoBuf::allocate(bytes);
+    out[child] = encoded.fragments[child].data();
+  }
+  for (const IoBuf& run : stripes.buffers()) {
+    const std::size_t count = run.size() / group_.stripe_bytes();
+    group_.codec().encode(run.data(), count, targets, out);
+    for (const std::size_t child : targets) out[child] += count * chunk_bytes;
+  }
+  return encoded;
+}
+
+void StripeIo::remember(HeldLock& held, const Encoded& part) const {
   std::erase_if(held.stripes, [&](const HeldLock::Stripe& one) {
-    return one.offset >= parts.begin && one.offset < parts.end;
+    const std::uint64_t offset = group_.in_fragment(one.offset);
+    return offset >= part.in_fragment.offset && offset < part.in_fragment.end();
   });
-  for (const Runs::Run& run : parts.runs)
-    if (run.is_partial) held.stripes.push_front({run.offset, run.data});
+  for (const HeldLock::Stripe& one : part.partial) held.stripes.push_front(one);
   while (held.stripes.size() > group_.options().stripe_cache) held.stripes.pop_back();
 }
 
 Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd,
                                      const Change& change) {
-  if (change.size > group_.align_up(held.size())) TRY_VOID(truncate_stale_tail(call, held, fd));
-  TRY(const Runs parts, divide(call, held, fd, change));
+  TRY(const Encoded part, encode(call, held, fd, change.offset, change.data));
+  return send(call, held, fd, std::array{&part}, change.size, {});
+}
+
+Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
+                                    std::span<const Encoded* const> parts, std::uint64_t size,
+                                    const Extras& extras) {
+  if (size > group_.align_up(held.size())) TRY_VOID(truncate_stale_tail(call, held, fd));
+  std::vector<write_ranges::Range> ranges;
+  ranges.reserve(parts.size());
+  for (const Encoded* part : parts) ranges.push_back(part->in_fragment);
+  const std::uint64_t bytes = write_ranges::total_size(ranges);
   const bool is_atomic = held.has_atomic_writes();
-  if (parts.runs.empty() && !is_atomic) {
-    held.resized(change.size);
+  if (bytes == 0 && !is_atomic) {
+    held.resized(size);
     return PrePostReply{};
   }
-  const std::uint64_t bytes = group_.in_fragment(parts.end - parts.begin);
-  TRY(const std::optional<SyncPoint> base,
-      held.base_for_write(group_.in_fragment(parts.begin), bytes, change.size));
+  Write op{.fd = fd, .offset = ranges.front().offset, .flag = extras.flags};
+  TRY(const std::optional<SyncPoint> base, held.base_for_write(op.offset, bytes, size));
   const ChildSet members = held.members(), targets = members | held.healing();
-  std::vector<IoBuf> fragments(group_.size());
-  std::vector<std::byte*> out(group_.size());
-  for (const std::size_t child : targets) {
-    if (bytes > 0) fragments[child] = IoBuf::allocate(bytes);
-    out[child] = fragments[child].data();
-  }
-  for (const Runs::Run& run : parts.runs) {
-    const std::size_t count = run.data.size() / group_.stripe_bytes();
-    group_.codec().encode(run.data.data(), count, targets, out);
-    for (const std::size_t child : targets) out[child] += count * chunk_bytes;
-  }
-  Write op{.fd = fd, .offset = group_.in_fragment(parts.begin), .flag = change.flags};
   const std::uint64_t step = is_atomic ? held.next_step() : 0;
   if (is_atomic) {
     op.xdata.set_uint(keys::write_step, step);
-    op.xdata.set_uint(keys::write_size, change.size);
+    op.xdata.set_uint(keys::write_size, size);
     op.xdata.set_uint(keys::write_targets, members.bits());
   }
-  if (change.asks_for_room) op.xdata.set_int(quota_keys::room, 1);
-  const bool sets_attributes = !change.setattr.empty() && held.is_complete();
-  if (sets_attributes) op.xdata.merge(change.setattr);
-  Answers<Write> answers = group_.wind_each<Write>(targets, call, [&](std::size_t child) {
-    Write part = op;
-    part.data = Payload(fragments[child]);
-    if (base && members.contains(child)) part.xdata.set_bytes(keys::write_base, base->encode());
-    return part;
+  Call sender = call;
+  if (ranges.size() > 1) {
+    op.xdata.set_bytes(write_ranges::list, write_ranges::encode(ranges));
+    // A later connection may lead to a brick that ignores the list, so this is never sent again.
+    sender.locks_since = std::min(call.locks_since, group_.lane().now());
+  }
+  if (extras.asks_for_room) op.xdata.set_int(quota_keys::room, 1);
+  const bool sets_attributes = !extras.setattr.empty() && held.is_complete();
+  if (sets_attributes) op.xdata.merge(extras.setattr);
+  Answers<Write> answers = group_.wind_each<Write>(targets, sender, [&](std::size_t child) {
+    Write request = op;
+    for (const Encoded* part : parts) request.data.append(part->fragments.at(child));
+    check(request.data.size() == bytes, "a write is encoded for each of its targets");
+    if (base && members.contains(child)) request.xdata.set_bytes(keys::write_base, base->encode());
+    return request;
   });
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
-  Result<PrePostReply> reply = evaluate_write(held, answers, bytes, change.size, step);
+  Result<PrePostReply> reply = evaluate_write(held, answers, bytes, size, step);
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);
   *group_.missed_changes(*held.inode()) |= group_.all() - held.members();
   if (reply)
-    remember(held, parts);
+    for (const Encoded* part : parts) remember(held, *part);
   else
     held.stripes.clear();
   return reply;
@@ -236,12 +260,14 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
   group_.log_disk_errors("a write", held.inode()->gfid(), answers);
   if (!group_.is_quorum(counting)) {
     const Error error = group_.relevant_error(answers);
+    Result<Void> rolled_back;
     if (held.has_atomic_writes())
-      TRY_VOID(held.roll_back_write(counting, step));
+      rolled_back = held.roll_back_write(counting, step);
     else if (!succeeded(answers).empty())
       held.leave_in_doubt(ChangeType::data);
     held.exclude(failed_with(answers, Errno::notconn));
-    return std::unexpected(error);
+    held.exclude_torn(with_torn_fragment(answers), error);
+    return std::unexpected(rolled_back ? error : rolled_back.error());
   }
   held.exclude(held.members() - counting);
   held.wrote(counting, size, step);

@@ -1,6 +1,10 @@
 // The data path of disperse.
 #pragma once
 
+#include <span>
+#include <vector>
+
+#include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -27,19 +31,48 @@ class StripeIo {
   bool decode_inline(const Answers<Lookup>& answers, ChildSet up_to_date, std::uint64_t bytes,
                      std::byte* data) const;
 
+  /// The whole stripes that a write changes, as the bricks store them.
+  struct Encoded {
+    write_ranges::Range in_fragment;
+    std::vector<IoBuf> fragments;           ///< Indexed by child.
+    std::vector<HeldLock::Stripe> partial;  ///< The stripes that the write covers only in part.
+    ChildSet members;                       ///< Of the lock, before the partial stripes were read.
+
+    /// A brick that has dropped out since may have returned wrong bytes, because a concurrent sync
+    /// had failed there. The write must then be encoded again.
+    bool is_outdated(const HeldLock& held) const {
+      return !partial.empty() && held.members() != members;
+    }
+  };
+  /// Encodes a write for the members and the bricks being healed. Other stripes of the file may
+  /// change meanwhile, so the caller need not hold `held.writing`; see Encoded::is_outdated().
+  /// cost  1 round trip for each partial stripe that is not cached. Suspends.
+  /// errors  as read()
+  Result<Encoded> encode(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset,
+                         const Payload& data);
+
+  /// What a WRITE to the bricks carries besides its data.
+  struct Extras {
+    std::uint32_t flags = 0;     ///< As Write::flag.
+    Dict setattr = {};           ///< The keys of compound_keys::add_setattr(), or none.
+    bool asks_for_room = false;  ///< Whether the bricks are asked for quota_keys::room.
+  };
+  /// Writes all `parts` to enough bricks, or none of them, and sets the file's size to `size`.
+  /// Several parts must be in ascending order, and need bricks in Group::range_writers(). The
+  /// caller holds `held.writing`. Returns the attributes of one fragment before and after.
+  /// cost  1 round trip, and that of HeldLock::base_for_write. Suspends.
+  /// errors  notconn: too few bricks are left · the bricks'
+  Result<PrePostReply> send(Call& call, HeldLock& held, const FdPtr& fd,
+                            std::span<const Encoded* const> parts, std::uint64_t size,
+                            const Extras& extras);
+
   /// A write of `data` at `offset`, after which the file has `size` bytes.
   struct Change {
     std::uint64_t offset = 0;
     Payload data;
     std::uint64_t size = 0;
-    std::uint32_t flags = 0;     ///< As Write::flag.
-    Dict setattr = {};           ///< The keys of compound_keys::add_setattr(), or none.
-    bool asks_for_room = false;  ///< Whether the bricks are asked for quota_keys::room.
   };
-  /// Writes to enough bricks, or to none. The caller holds `held.writing`. Returns the attributes
-  /// of one fragment before and after.
-  /// cost  1 round trip; 1 more for each partial stripe that is not cached. Suspends.
-  /// errors  as read()
+  /// encode() and send() for one change. The caller holds `held.writing`. Suspends.
   Result<PrePostReply> write(Call& call, HeldLock& held, const FdPtr& fd, const Change& change);
 
   /// Truncates all fragments to the length for a file of this size.
@@ -53,12 +86,12 @@ class StripeIo {
   Result<Void> truncate_stale_tail(Call& call, HeldLock& held, const FdPtr& fd);
 
  private:
-  struct Runs;
   Answers<Read> read_fragments(Call& call, HeldLock& held, const Read& op, ChildSet left,
                                std::size_t count, HedgedReads* hedges);
   Result<IoBuf> stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset);
-  Result<Runs> divide(Call& call, HeldLock& held, const FdPtr& fd, const Change& change);
-  void remember(HeldLock& held, const Runs& parts) const;
+  Result<Payload> whole_stripes(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset,
+                                const Payload& data, std::vector<HeldLock::Stripe>& partial);
+  void remember(HeldLock& held, const Encoded& part) const;
   Result<PrePostReply> evaluate_write(HeldLock& held, const Answers<Write>& answers,
                                       std::uint64_t bytes, std::uint64_t size, std::uint64_t step);
 

@@ -9,6 +9,7 @@
 #include "core/log_settings.h"
 #include "core/private_file.h"
 #include "core/xlator.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/local_file.h"
 #include "tally.h"
 #include "traffic_meter.h"
@@ -84,7 +85,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, publ
       track_fd<F>(*reply);
       count_for_top(op, *reply);
       if constexpr (AnyOf<F, Read>) transferred(op.fd, TopKind::read, reply->data.size(), took);
-      if constexpr (AnyOf<F, Write>) transferred(op.fd, TopKind::write, reply->written, took);
+      if constexpr (AnyOf<F, Write>) count_written(op, reply->written, took);
     }
     return reply;
   }
@@ -157,9 +158,17 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, publ
     else if constexpr (AnyOf<F, Read>)
       bump(op.fd, TopKind::read);
     else if constexpr (AnyOf<F, Write>)
-      bump(op.fd, TopKind::write);
+      for (std::size_t left = write_ranges::count(op); left > 0; --left)
+        bump(op.fd, TopKind::write);
     else if constexpr (AnyOf<F, Readdir, Readdirp>)
       bump(op.fd, TopKind::readdir);
+  }
+  /// Each range of a group of writes counts as a write of its size, with its share of the time.
+  void count_written(const Write& op, std::size_t written, Nanos took) {
+    if (!write_ranges::has_list(op)) return transferred(op.fd, TopKind::write, written, took);
+    const std::vector<write_ranges::Range> ranges = write_ranges::of(op);
+    for (const write_ranges::Range& range : ranges)
+      transferred(op.fd, TopKind::write, range.size, took / std::ssize(ranges));
   }
   void opened(const FdPtr& fd, bool is_dir);
   void bump(const FdPtr& fd, TopKind kind);

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <vector>
 
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
@@ -43,7 +45,7 @@ struct ByteRange {
   std::uint64_t start = 0, end = 0;
 
   static ByteRange of(std::uint64_t offset, std::uint64_t size) {
-    return size == 0 ? ByteRange{} : ByteRange{offset, saturating_sum(offset, size)};
+    return {offset, saturating_sum(offset, size)};
   }
   /// The file system allocates whole blocks, which usually have the size of a page.
   ByteRange pages() const {
@@ -53,29 +55,45 @@ struct ByteRange {
   std::uint64_t size() const { return end - start; }
 };
 
-/// The range that the request writes or allocates. Space that is reserved beyond the end of a file
+/// The ranges that the request writes or allocates. Space that is reserved beyond the end of a file
 /// counts only when the file grows into it, but it has to fit when it is requested.
 template <class F>
-ByteRange allocated_by(const F& op, const Charge& file) {
+std::vector<ByteRange> allocated_by(const F& op, const Charge& file) {
+  std::vector<ByteRange> ranges;
+  const auto add = [&](std::uint64_t offset, std::uint64_t size) {
+    if (size > 0) ranges.push_back(ByteRange::of(offset, size));
+  };
   if constexpr (std::same_as<F, Write>) {
     const bool appends = !op.fd->is_anonymous() && (op.fd->flags() & O_APPEND) != 0;
-    return ByteRange::of(appends ? file.length : op.offset, op.data.size());
+    for (const write_ranges::Range& range : write_ranges::of(op))
+      add(appends ? file.length : range.offset, range.size);
   } else if constexpr (AnyOf<F, Fallocate, Zerofill>) {
-    return ByteRange::of(op.offset, op.size);
+    add(op.offset, op.size);
   } else if constexpr (std::same_as<F, CopyFileRange>) {
-    return ByteRange::of(op.off_out, op.size);
-  } else {
-    return {};
+    add(op.off_out, op.size);
   }
+  return ranges;
 }
 
-/// The charge of `file` if the request succeeds, as far as it grows. The range that the request
-/// allocates is taken to be a hole.
+/// The bytes of `ranges`, in whole pages, for which the file at `path` has no space. Blocks.
+Result<std::uint64_t> bytes_to_allocate(const std::string& path,
+                                        const std::vector<ByteRange>& ranges) {
+  std::uint64_t total = 0;
+  for (const ByteRange& range : ranges) {
+    TRY(const std::uint64_t bytes, unallocated_bytes(path, range.pages().start, range.pages().end));
+    total += bytes;
+  }
+  return total;
+}
+
+/// The charge of `file` if the request succeeds, as far as it grows. The ranges that the request
+/// allocates are taken to be holes.
 template <class F>
 Charge grown_by(const F& op, Charge file) {
-  const ByteRange range = allocated_by(op, file);
-  file.length = std::max(file.length, range.end);
-  file.allocated = saturating_sum(file.allocated, range.pages().size());
+  for (const ByteRange& range : allocated_by(op, file)) {
+    file.length = std::max(file.length, range.end);
+    file.allocated = saturating_sum(file.allocated, range.pages().size());
+  }
   if constexpr (XattrCounting<F>) {
     const std::string_view sizes = op.dict.get_bytes(shard_size_xattr).value_or("");
     const std::uint64_t added = leading_number(sizes);
@@ -130,8 +148,8 @@ void Accounting::add_room(const InodePtr& inode, Dict& xdata) {
 /// errors  dquot · that with which the file could not be read
 template <ChangesObject F>
 Result<Void> Accounting::admit(const Call& call, const F& op, Change& change) {
-  const ByteRange pages = allocated_by(op, change.charge()).pages();
-  if (pages.size() > 0 && !call.is_internal() && !enforcer().limits().empty())
+  const std::vector<ByteRange> ranges = allocated_by(op, change.charge());
+  if (!ranges.empty() && !call.is_internal() && !enforcer().limits().empty())
     TRY_VOID(change.loaded());
   Charge grown = grown_by(op, change.charge());
   if constexpr (XattrCounting<F>) {
@@ -148,8 +166,7 @@ Result<Void> Accounting::admit(const Call& call, const F& op, Change& change) {
     // An overwrite needs no room, but only the file system knows where the holes are.
     if (!S_ISREG(grown.mode) || change.charge().hole_bytes() == 0) return enforcer().refuse();
     const std::string path = handle_path(options_.directory, change.gfid());
-    TRY(const std::uint64_t needed,
-        offload([&] { return unallocated_bytes(path, pages.start, pages.end); }));
+    TRY(const std::uint64_t needed, offload([&] { return bytes_to_allocate(path, ranges); }));
     grown = grown_by(op, change.charge());
     grown.allocated = saturating_sum(change.charge().allocated, needed);
     TRY_VOID(check(call, op.xdata, change.charge(), grown));

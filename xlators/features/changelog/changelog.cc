@@ -17,6 +17,7 @@
 #include "core/private_file.h"
 #include "core/xlator.h"
 #include "protocol/bitrot.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/journal.h"
 #include "protocol/journal/codec.h"
 #include "xlators/features/changelog/changes.h"
@@ -188,6 +189,13 @@ class Changelog final : public EveryFopXlator<Changelog> {
     const Inode* inode = target_inode(op);
     if constexpr (std::same_as<F, CopyFileRange>) inode = op.to ? op.to->inode().get() : nullptr;
     if (!inode) return;
+    if constexpr (std::same_as<F, Write>) {
+      if (write_ranges::has_list(op)) {
+        for (const write_ranges::Range& range : write_ranges::of(op))
+          add_object(call, inode->gfid(), {range.offset, range.end()});
+        return;
+      }
+    }
     const std::optional<Extent> extent = changed_extent(op, reply);
     if (!extent) return;
     Gfid gfid = inode->gfid();

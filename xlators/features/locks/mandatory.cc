@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "protocol/disperse/write_ranges.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -105,7 +106,16 @@ Result<Read::Reply> Locks::fop(Call& call, Read& op) {
   return do_io(call, op, {inode_of(op.fd), op.fd.get(), op.offset, op.size, false});
 }
 Result<Write::Reply> Locks::fop(Call& call, Write& op) {
-  return do_io(call, op, {inode_of(op.fd), op.fd.get(), op.offset, op.data.size(), true});
+  if (!has_mandatory_locking() || !write_ranges::has_list(op))
+    return do_io(call, op, {inode_of(op.fd), op.fd.get(), op.offset, op.data.size(), true});
+  // While a group of writes waited for one range, another could be locked. So a group never waits:
+  // without a descriptor it gets EAGAIN, and the client then sends its writes one at a time.
+  for (const write_ranges::Range& range : write_ranges::of(op))
+    if (const Errno outcome =
+            admit(call, {inode_of(op.fd), nullptr, range.offset, range.size, true});
+        outcome != Errno::ok)
+      return raise(outcome);
+  return every(call, op);
 }
 Result<Truncate::Reply> Locks::fop(Call& call, Truncate& op) {
   return do_io(call, op, {op.loc.inode.get(), nullptr, op.offset, to_end, true});

@@ -14,6 +14,7 @@
 #include "core/xlator.h"
 #include "fair_gate.h"
 #include "priorities.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/local_file.h"
 #include "protocol/qos/pacer.h"
 #include "protocol/qos/peer.h"
@@ -157,7 +158,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   static std::uint64_t cost_of(const F& op) {
     constexpr std::uint64_t bytes_per_unit = 64 << 10;
     if constexpr (std::same_as<F, Read>) return 1 + op.size / bytes_per_unit;
-    if constexpr (std::same_as<F, Write>) return 1 + op.data.size() / bytes_per_unit;
+    if constexpr (std::same_as<F, Write>)
+      return write_ranges::count(op) + op.data.size() / bytes_per_unit;
     return 1;
   }
 

@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/delegation.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
 #include "protocol/journal.h"
 #include "protocol/local_file.h"
@@ -183,6 +184,7 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
     request.bytes = op.data.size();
   else
     request.bytes = op.size;
+  if constexpr (is_write) request.operations = write_ranges::count(op);
   const std::optional<Nanos> due = server.throttle().charge(request);
   const bool is_delayed = due && *due > server.lane().now();
   if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();

@@ -52,14 +52,14 @@ std::optional<Nanos> Throttle::charge(const Request& request) {
   for (Account& account : accounts_) {
     const qos::Rule& rule = account.rule;
     if (!rule.applies_to(host, request.call.uid)) continue;
-    ++account.requests;
+    account.requests += request.operations;
     account.bytes += request.bytes;
     if (rule.iops == 0 && rule.bytes_per_s == 0) continue;
     request.file.slots().get_or_make<LimitedFile>(server_.index()).until = now + throttle_memory;
     const Nanos own =
         is_exempt(request)
             ? now
-            : std::max(advance_due(account.request_due, 1, rule.iops, now),
+            : std::max(advance_due(account.request_due, request.operations, rule.iops, now),
                        advance_due(account.byte_due, request.bytes, rule.bytes_per_s, now));
     account.delayed += own > now;
     due = std::max(due.value_or(now), own);

@@ -26,6 +26,7 @@ class Throttle {
     Inode& file;
     std::uint64_t bytes;
     bool is_write;
+    std::uint64_t operations = 1;  ///< More for a group of writes to a dispersed file.
   };
 
   explicit Throttle(Xlator& server) : server_(server) {}

@@ -11,6 +11,7 @@
 #include "protocol/delegation.h"
 #include "protocol/qos/peer.h"
 #include "protocol/qos/rules.h"
+#include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/protocol/pair.h"
 
 namespace ashlar {
@@ -88,6 +89,17 @@ TEST_P(ThrottleTest, DelaysOnlyTheLimitedUser) {
     EXPECT_NEAR(write(300, others_pass), 3, 0.2);
     EXPECT_TRUE(is_read_limited({.uid = limited_uid}));
     EXPECT_EQ(failed, 0);
+  });
+}
+
+TEST_P(ThrottleTest, ChargesEachRangeOfAGroupedWrite) {
+  with_rules("uid=7,iops=10", [&] {
+    WriteParts parts;
+    for (std::uint64_t offset = 0; offset < 30; ++offset) parts[2 * offset] = "x";
+    const Nanos began = lane.now();
+    EXPECT_TRUE(
+        send(grouped_write(Fd::anonymous(inode(30), O_RDWR), parts), Call{.uid = limited_uid}));
+    EXPECT_GT(lane.now() - began, 2500ms);
   });
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "protocol/compound_keys.h"
+#include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/change_outcome.h"
 
 namespace ashlar::disperse {
@@ -158,6 +159,7 @@ HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
       damaged_.add(child);
     if (fragments_[child].is_unreadable) unreadable_.add(child);
     if (reply.xdata.get_int(keys::atomic_writes).value_or(0) != 0) seen.atomic_writers.add(child);
+    if (reply.xdata.contains(write_ranges::supported)) group_.record_range_writer(child, sessions_);
     if (const auto targets = reply.xdata.get_int(keys::last_targets))
       seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
     if (!seen.last_targets[child].empty()) with_undo_record_.add(child);
@@ -256,10 +258,22 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   // A brick that is down may have the write, so no other write may reach the same version.
   has_written_ = false;
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
-  if (send_roll_back(done, version) == done) return Void{};
+  const ChildSet rolled_back = send_roll_back(done, version);
+  if (rolled_back == done) return Void{};
   leave_in_doubt(ChangeType::data);
+  exclude(done - rolled_back);
   return group_.raise(
       Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
+}
+
+void HeldLock::exclude_torn(ChildSet children, const Error& error) {
+  if (children.empty()) return;
+  exclude(children);
+  // The next lock holder rolls the file back to its last sync, and fsync must report that.
+  if (!group_.is_enough(members())) sync_error_ = error;
+  // These bricks may have been unable to mark their fragments, so the others move ahead of them.
+  // The write fails whether or not that succeeds.
+  if (group_.is_quorum(members())) (void)confirm(members(), ChangeType::data);
 }
 
 // --- Versions and dirty counters -----------------------------------------------------------------

@@ -3,6 +3,7 @@
 
 #include <list>
 #include <memory>
+#include <vector>
 
 #include "xlators/cluster/common/lock/eager_lock_table.h"
 #include "xlators/cluster/common/lock/setattr_with_lock.h"
@@ -11,6 +12,8 @@
 #include "xlators/cluster/disperse/group.h"
 
 namespace ashlar::disperse {
+
+struct QueuedWrite;
 
 /// This client's exclusive lock on an inode, from lock to unlock. It tracks the members: the bricks
 /// that hold the lock and have every change.
@@ -118,14 +121,20 @@ class HeldLock : public SharedLock {
   /// Rolls back an atomic write that only `done`, too few bricks, have.
   /// cost  1 round trip. Suspends. errors  io: a brick could not roll back
   Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
+  /// Excludes bricks on which a failed write has left some of its data.
+  /// cost  0 or 1 round trip. Suspends.
+  void exclude_torn(ChildSet children, const Error& error);
   /// A cache of the stripes that were last written in part, the latest first.
   struct Stripe {
     std::uint64_t offset;
     IoBuf data;
   };
   std::list<Stripe> stripes;
-  /// Held during a write. Writes run one at a time, so that a brick that misses one is behind.
+  /// Held during a change of the data. Changes run one at a time, so that a brick that misses one
+  /// is behind.
   Mutex writing;
+  /// The writes that GroupCommit is sending or has yet to send, the oldest first.
+  std::vector<QueuedWrite*> queued_writes;
 
   // --- Durability (sync.cc); the caller holds `writing` ------------------------------------------
 
@@ -134,8 +143,10 @@ class HeldLock : public SharedLock {
   /// cost  1 round trip; 2 after writes on older bricks, 3 when a member fails. Suspends.
   /// errors  the bricks', when fewer than are needed succeed; unsynced writes are then rolled back
   Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
-  /// Returns the state to which the bricks must be able to roll back after a write at fragment
-  /// offset `offset`.
+  /// As sync(), but fails with notconn if the remaining members are no quorum.
+  Result<Fsync::Reply> sync_on_quorum(Call& call, const FdPtr& fd);
+  /// Returns the state to which the bricks must be able to roll back after a write whose lowest
+  /// fragment offset is `offset`.
   /// cost  0, or that of sync() when there is no such state or it is old. Suspends.
   Result<std::optional<SyncPoint>> base_for_write(std::uint64_t offset, std::uint64_t bytes,
                                                   std::uint64_t new_size);

@@ -115,6 +115,12 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   return std::move(**answers[done.front()]);
 }
 
+Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {
+  TRY(Fsync::Reply reply, sync(call, fd));
+  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  return reply;
+}
+
 /// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
 void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);

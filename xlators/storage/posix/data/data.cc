@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "core/file_read.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
@@ -150,14 +151,14 @@ IoBuf aligned_copy(const Payload& data) {
 
 /// Writes to a file that is open with O_DIRECT. Returns as DataFile::write.
 ssize_t write_direct(const Brick& brick, const Target& target, const Write& op,
-                     std::vector<iovec> parts) {
-  const ssize_t put = target.data().write(parts, op.offset);
+                     std::vector<iovec> parts, std::uint64_t offset) {
+  const ssize_t put = target.data().write(parts, offset);
   if (!needs_page_cache(put, target, op.flag)) return put;
   const Descriptor buffered = reopen_buffered(target);
   if (!buffered) return -errno;
   const bool appends = (target.open_flags() & O_APPEND) != 0;
   return DataFile(brick, target.gfid(), Node::of_fd(buffered.get()), 0, appends)
-      .write(std::move(parts), op.offset);
+      .write(std::move(parts), offset);
 }
 
 /// GlusterFS's clients repeat an append on the destination of a migration, where the migrator may
@@ -177,6 +178,37 @@ ssize_t repeat_append(const Brick& brick, const Target& target, const Write& op,
                                                 : target.data().write(std::move(parts), op.offset);
 }
 
+/// Serves an atomic write of cluster/disperse. The caller holds the object's update lock.
+Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
+                            const VersionedWrite& wanted, bool is_direct) {
+  const auto write = [&](std::uint64_t offset, const Payload& data) {
+    const Payload source = is_direct ? Payload(aligned_copy(data)) : data;
+    std::vector<iovec> parts;
+    source.append_iovecs(parts);
+    return is_direct ? write_direct(brick, target, op, std::move(parts), offset)
+                     : target.data().write(std::move(parts), offset);
+  };
+  std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
+  ++sequence;
+  Result<Void> done = write_versioned(brick, target.gfid(), target.node(), target.before(), wanted,
+                                      write_ranges::of(op), op.data, write);
+  ++sequence;
+  target.object().xattr_changes.record_change();
+  return done;
+}
+
+/// The end of the last range that the write changes.
+/// errors  inval: it has a list of ranges that the brick cannot apply
+Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op, bool is_versioned) {
+  if (!write_ranges::has_list(op)) return op.offset + op.data.size();
+  const std::vector<write_ranges::Range> ranges = write_ranges::of(op);
+  if (ranges.empty() || !is_versioned || (op.fd->flags() & O_APPEND) != 0)
+    return brick.fail(Errno::inval,
+                      "ashlar.write-ranges must list the payload's ranges in ascending order, and "
+                      "needs an atomic write to a descriptor without O_APPEND");
+  return ranges.back().end();
+}
+
 }  // namespace
 
 /// cost  3 syscalls (fstat, pwritev, fstat; see also write_versioned). They run on the lane's
@@ -190,6 +222,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   const bool lacks_space = !check_space(call, op.xdata);
   const bool wants_append = op.xdata.contains(keys::write_is_append);
   const std::optional<VersionedWrite> counted = VersionedWrite::of(op.xdata);
+  TRY(const std::uint64_t end, end_of_write(*brick_, op, counted.has_value()));
   const std::int32_t open_flags = target.open_flags();
   const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
   // Direct writes wait for the disk, so they must not take turns merely to tell whether they
@@ -198,7 +231,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       (wants_append && !is_direct) || counted || op.xdata.contains(keys::write_update_atomic);
   std::vector<iovec> parts;
   op.data.append_iovecs(parts);
-  const bool needs_copy = is_direct && !is_aligned(parts);
+  const bool needs_copy = is_direct && !counted && !is_aligned(parts);
   const IoBuf copy = needs_copy ? aligned_copy(op.data) : IoBuf();
   if (needs_copy) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
   Write::Reply reply;
@@ -206,7 +239,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     std::unique_lock<std::mutex> lock;
     if (is_atomic) lock = std::unique_lock(target.object().update);
     TRY_VOID(target.resolve_open());
-    if (lacks_space && !is_within_allocated(target.before(), op.offset, op.data.size()))
+    if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset))
       return fail(Errno::nospc, name());
     reply.prestat = target.iatt();
     const Errno allowed = check_overwrite(target.node(), op.xdata);
@@ -214,18 +247,11 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     const auto put_data = [&] {
       if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
         return repeat_append(*brick_, target, op, std::move(parts));
-      if (is_direct) return write_direct(*brick_, target, op, std::move(parts));
+      if (is_direct) return write_direct(*brick_, target, op, std::move(parts), op.offset);
       return target.data().write(std::move(parts), op.offset);
     };
     if (counted) {
-      std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
-      ++sequence;
-      const Result<Void> done =
-          write_versioned(*brick_, target.gfid(), target.node(), target.before(), *counted,
-                          op.offset, op.data.size(), put_data);
-      ++sequence;
-      target.object().xattr_changes.record_change();
-      if (!done) return done;
+      TRY_VOID(write_fragment(*brick_, target, op, *counted, is_direct));
       reply.written = static_cast<std::uint32_t>(op.data.size());
     } else {
       const ssize_t put = put_data();

@@ -34,9 +34,8 @@ std::uint64_t seed_of(const Gfid& gfid) { return XXH64(gfid.bytes.data(), gfid.b
 
 /// Earlier versions wrote their records with the seed 0.
 bool is_intact(const Gfid& gfid, const ChangeRecord& record, std::span<const std::byte> saved) {
-  return record.magic == ChangeRecord::format &&
-         (record.hash == hash_of(record, saved, seed_of(gfid)) ||
-          record.hash == hash_of(record, saved, 0));
+  return record.has_known_format() && (record.hash == hash_of(record, saved, seed_of(gfid)) ||
+                                       record.hash == hash_of(record, saved, 0));
 }
 
 }  // namespace
@@ -218,7 +217,7 @@ Result<std::optional<ChangeRecord>> ChangeRecords::read_file(const Gfid& gfid,
   const ssize_t got =
       read_fully(file.get(), reinterpret_cast<std::byte*>(&record), sizeof record, 0);
   if (got < 0) return fail(static_cast<Errno>(-got));
-  if (got != sizeof record || record.magic != ChangeRecord::format) return std::nullopt;
+  if (got != sizeof record || !record.has_known_format()) return std::nullopt;
   struct stat st;
   if (::fstat(file.get(), &st) != 0) return fail(last_errno());
   if (record.saved_bytes > static_cast<std::uint64_t>(st.st_size) - sizeof record)

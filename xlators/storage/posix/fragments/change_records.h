@@ -18,8 +18,15 @@ namespace ashlar::posix {
 
 /// Describes how to roll back one change. On disk, the bytes that the change replaced follow it.
 struct ChangeRecord {
-  using Version = std::array<char, 16>;                      ///< As in trusted.ec.version.
-  static constexpr std::uint64_t format = 0x3143'4c48'5341;  ///< Other formats are ignored.
+  using Version = std::array<char, 16>;  ///< As in trusted.ec.version.
+  /// The saved bytes are those of one range, which begins at `offset`.
+  static constexpr std::uint64_t format = 0x3143'4c48'5341;
+  /// The first `offset` saved bytes are a list of write_ranges::encode(), and the bytes of those
+  /// ranges follow.
+  static constexpr std::uint64_t format_with_ranges = 0x3243'4c48'5341;
+
+  /// Records of other formats are ignored.
+  bool has_known_format() const { return magic == format || magic == format_with_ranges; }
 
   std::uint64_t magic = format;
   Version before{}, after{};

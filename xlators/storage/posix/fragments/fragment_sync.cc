@@ -73,8 +73,8 @@ Result<std::optional<SyncMark>> read_sync_mark(const Node& file) {
 }
 
 Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
-                                    const UnsyncedWrite& write, std::uint64_t offset,
-                                    std::uint64_t bytes) {
+                                    const UnsyncedWrite& write,
+                                    std::span<const write_ranges::Range> ranges) {
   TRY(const std::optional<SyncMark> old, read_sync_mark(file));
   SyncMark mark = old.value_or(SyncMark{});
   // Unsynced writes from before a power loss keep their token, whatever is written after them.
@@ -90,7 +90,14 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
     TRY_VOID(store_mark(file, mark));
   }
   if (!write.base) return Void{};
-  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, offset, bytes);
+  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges);
+}
+
+Result<Void> mark_fragment_failed(const Node& file) {
+  TRY(const std::optional<SyncMark> old, read_sync_mark(file));
+  SyncMark mark = old.value_or(SyncMark{});
+  mark.has_failed = true;
+  return store_mark(file, mark);
 }
 
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,

@@ -3,7 +3,10 @@
 // requests. See docs/internals/erasure-coding.md.
 #pragma once
 
+#include <span>
+
 #include "core/dict.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend/backend.h"
 
@@ -23,8 +26,11 @@ Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 /// replaced.
 /// cost  1 syscall, 2 for the first write and every few seconds; see also UndoLogs::save
 Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
-                                    const UnsyncedWrite& write, std::uint64_t offset,
-                                    std::uint64_t bytes);
+                                    const UnsyncedWrite& write,
+                                    std::span<const write_ranges::Range> ranges);
+/// After such a write has left the fragment with other bytes than its version says: keeps clients
+/// from using the fragment until heal or a rollback has repaired it.
+Result<Void> mark_fragment_failed(const Node& file);
 
 /// Adds the fragment's state to the reply to an xattrop. cost  1 syscall
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "core/lane.h"
 #include "protocol/disperse_keys.h"
@@ -53,16 +54,77 @@ Result<std::uint64_t> read_size(const Node& node) {
   return size;
 }
 
-/// A fragment that has lost its end in a power loss is never extended, because that would hide the
-/// loss.
+/// Reads the bytes that `ranges` replace, and describes them in `record`, which has the fragment's
+/// length. Earlier releases can read the record unless several ranges replace bytes.
+Result<std::vector<std::byte>> save_old_data(const DataFile& file,
+                                             std::span<const write_ranges::Range> ranges,
+                                             ChangeRecord& record) {
+  std::vector<write_ranges::Range> old;
+  for (const auto& [offset, size] : ranges)
+    if (offset < record.length) old.push_back({offset, std::min(size, record.length - offset)});
+  const std::string list = old.size() > 1 ? write_ranges::encode(old) : std::string();
+  record.magic = list.empty() ? ChangeRecord::format : ChangeRecord::format_with_ranges;
+  record.offset = list.empty() ? ranges.front().offset : list.size();
+  record.saved_bytes = list.size() + write_ranges::total_size(old);
+  std::vector<std::byte> saved(record.saved_bytes);
+  std::ranges::copy(std::as_bytes(std::span(list)), saved.begin());
+  std::span<std::byte> rest = std::span(saved).subspan(list.size());
+  for (const auto& [offset, size] : old) {
+    const ssize_t got = size == 0 ? 0 : file.read(rest.first(size), offset);
+    if (got < 0) return fail(static_cast<Errno>(-got));
+    if (std::cmp_not_equal(got, size)) return fail(Errno::io);
+    rest = rest.subspan(size);
+  }
+  return saved;
+}
+
+/// Writes only if the file has other bytes there: a full disk refuses to write zeros into a hole
+/// that the failed write has not filled either.
+Errno restore_range(const DataFile& file, std::uint64_t offset, std::span<const std::byte> old) {
+  std::vector<std::byte> now(old.size());
+  const auto is_restored = [&] {
+    return file.read(now, offset) == std::ssize(now) && std::ranges::equal(now, old);
+  };
+  if (old.empty() || is_restored()) return Errno::ok;
+  const Errno put = file.write_all(old, offset);
+  return put == Errno::ok || is_restored() ? Errno::ok : put;
+}
+
+/// Restores as much as possible, and returns the first error. A fragment that has lost its end in a
+/// power loss is never extended, because that would hide the loss.
 Errno restore_data(const DataFile& file, const ChangeRecord& record,
                    std::span<const std::byte> saved) {
+  std::vector<write_ranges::Range> ranges = {{.offset = record.offset, .size = saved.size()}};
+  if (record.magic == ChangeRecord::format_with_ranges) {
+    if (record.offset > saved.size()) return Errno::io;
+    ranges = write_ranges::decode({reinterpret_cast<const char*>(saved.data()), record.offset});
+    saved = saved.subspan(record.offset);
+    if (ranges.empty() || write_ranges::total_size(ranges) != saved.size()) return Errno::io;
+  }
   struct stat st;
   if (::fstat(file.fd(), &st) != 0) return last_errno();
   const auto length = static_cast<std::uint64_t>(st.st_size);
-  if (length < record.offset) saved = {};
-  if (const Errno put = file.write_all(saved, record.offset); put != Errno::ok) return put;
-  return length <= record.length ? Errno::ok : file.truncate(record.length);
+  Errno outcome = Errno::ok;
+  for (const auto& [offset, size] : ranges) {
+    if (length < offset) break;
+    const Errno put = restore_range(file, offset, saved.first(size));
+    if (outcome == Errno::ok) outcome = put;
+    saved = saved.subspan(size);
+  }
+  const Errno cut = length <= record.length ? Errno::ok : file.truncate(record.length);
+  return outcome == Errno::ok ? cut : outcome;
+}
+
+Errno write_each_range(std::span<const write_ranges::Range> ranges, const Payload& data,
+                       const RangeWriter& write) {
+  std::uint64_t position = 0;
+  for (const auto& [offset, size] : ranges) {
+    const ssize_t put = size == 0 ? 0 : write(offset, data.slice(position, size));
+    if (put < 0) return static_cast<Errno>(-put);
+    if (std::cmp_not_equal(put, size)) return Errno::nospc;
+    position += size;
+  }
+  return Errno::ok;
 }
 
 /// Opens the object's file for reading and writing.
@@ -90,44 +152,40 @@ std::optional<VersionedWrite> VersionedWrite::of(const Dict& xdata) {
 
 Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
                              const struct stat& st, const VersionedWrite& wanted,
-                             std::uint64_t offset, std::uint64_t bytes,
-                             const std::function<ssize_t()>& write) {
-  const auto length = static_cast<std::uint64_t>(st.st_size);
+                             std::span<const write_ranges::Range> ranges, const Payload& data,
+                             const RangeWriter& write) {
   TRY(const Version version, read_version(file));
   TRY(const std::uint64_t size, read_size(file));
-  TRY_VOID(prepare_unsynced_write(brick, gfid, file, wanted.unsynced, offset, bytes));
+  TRY_VOID(prepare_unsynced_write(brick, gfid, file, wanted.unsynced, ranges));
   ChangeRecord record{.before = version,
                       .size_before = size,
                       .size_after = wanted.size,
-                      .offset = offset,
-                      .length = length,
+                      .length = static_cast<std::uint64_t>(st.st_size),
                       .has_data = 1,
                       .targets = wanted.targets};
   record.after = advanced_version(record.before, big_endian(wanted.step) + std::string(8, '\0'));
-  if (offset < length) record.saved_bytes = std::min(bytes, length - offset);
-  const DataFile data(brick, gfid, file, st.st_ino);
-  std::vector<std::byte> saved(record.saved_bytes);
-  if (!saved.empty()) {
-    const ssize_t got = data.read(saved, offset);
-    if (got < 0) return brick.fail(static_cast<Errno>(-got));
-    saved.resize(static_cast<std::size_t>(got));
-    record.saved_bytes = saved.size();
-  }
-  if (const Errno recorded = brick.changes().write(gfid, record, saved); recorded != Errno::ok)
+  const DataFile fragment(brick, gfid, file, st.st_ino);
+  const Result<std::vector<std::byte>> saved = save_old_data(fragment, ranges, record);
+  if (!saved) return brick.fail(saved.error().code);
+  if (const Errno recorded = brick.changes().write(gfid, record, *saved); recorded != Errno::ok)
     return brick.fail(recorded, "cannot save the old data of a write in .glusterfs/last-changes");
-  const ssize_t put = bytes > 0 ? write() : 0;
-  Errno outcome = put < 0 ? static_cast<Errno>(-put) : Errno::ok;
-  if (put >= 0 && static_cast<std::uint64_t>(put) != bytes) outcome = Errno::nospc;
+  Errno outcome = write_each_range(ranges, data, write);
   if (outcome == Errno::ok) outcome = file.set_xattr(version_xattr, text_of(record.after), 0);
+  const bool has_new_version = outcome == Errno::ok;
   if (outcome == Errno::ok && record.size_before != record.size_after)
     outcome = file.set_xattr(size_xattr, big_endian(record.size_after), 0);
   if (outcome == Errno::ok) return Void{};
-  const Errno restored = restore_data(data, record, saved);
-  const Errno counted = file.set_xattr(version_xattr, text_of(record.before), 0);
-  if (restored != Errno::ok || counted != Errno::ok)
-    return brick.fail(Errno::io,
-                      "a write failed, and the data that it replaced cannot be restored");
-  return brick.fail(outcome);
+  // The version comes first, so that the next start finishes this if the brick is killed now.
+  const Errno counted =
+      has_new_version ? file.set_xattr(version_xattr, text_of(record.before), 0) : Errno::ok;
+  if (restore_data(fragment, record, *saved) == Errno::ok && counted == Errno::ok)
+    return brick.fail(outcome);
+  Error torn =
+      brick.fail(Errno::io, "a write failed, and the data that it replaced cannot be restored")
+          .error();
+  if (!mark_fragment_failed(file)) torn.detail += "; the fragment cannot be marked for heal";
+  torn.xdata.set_int(write_ranges::not_restored, 1);
+  return std::unexpected(std::move(torn));
 }
 
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size) {

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 
 #include "core/dict.h"
 #include "core/log.h"
@@ -21,16 +22,20 @@ struct VersionedWrite {
   static std::optional<VersionedWrite> of(const Dict& xdata);
 };
 
-/// Saves the old bytes, calls `write` to write `bytes` at `offset`, advances the version and sets
-/// the size. On failure it changes nothing. `file` is open for reading and writing, and `st` has
-/// its attributes before the write.
-/// cost  4 syscalls beyond the write (version and size, read and written), 1 more if it replaces
-///       data, and those of ChangeRecords::write and prepare_unsynced_write
-/// errors  those of the write; nospc after a short write
+/// Writes `data` at `offset`, and returns as DataFile::write.
+using RangeWriter = std::function<ssize_t(std::uint64_t offset, const Payload& data)>;
+
+/// Saves the old bytes, calls `write` for each of `ranges` with its part of `data`, advances the
+/// version and sets the size. `file` is open for reading and writing, and `st` has its attributes
+/// before the write. On failure it restores the old bytes. If that fails too, it marks the fragment
+/// as failed, and the error has write_ranges::not_restored.
+/// cost  4 syscalls beyond the writes (version and size, read and written), 1 more for each range
+///       that replaces data, and those of ChangeRecords::write and prepare_unsynced_write
+/// errors  those of the writes; nospc after a short write
 Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
                              const struct stat& st, const VersionedWrite& wanted,
-                             std::uint64_t offset, std::uint64_t bytes,
-                             const std::function<ssize_t()>& write);
+                             std::span<const write_ranges::Range> ranges, const Payload& data,
+                             const RangeWriter& write);
 
 /// Sets the file's size and its data version; the version of its attributes stays.
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <span>
+#include <vector>
 
 #include "core/file_read.h"
 #include "xlators/storage/posix/backend/backend.h"
@@ -117,6 +118,53 @@ Result<UndoRecord> read_record(const DataFile& file, std::uint64_t offset, std::
   return record;
 }
 
+/// The range to save before `write`, in whole units. It is empty if `saved` covers the write.
+write_ranges::Range range_to_save(const Ranges& saved, const write_ranges::Range& write,
+                                  std::uint64_t base_length) {
+  if (write.size == 0 || write.offset >= base_length) return {};
+  const std::uint64_t begin = write.offset - write.offset % undo_unit_bytes;
+  std::uint64_t end = std::min(write.end(), base_length);
+  if (const auto next = saved.upper_bound(begin);
+      next != saved.begin() && std::prev(next)->second >= begin) {
+    const auto [saved_begin, saved_end] = *std::prev(next);
+    if (saved_end >= end) return {};
+    end += std::min(saved_end - saved_begin, undo_ahead_bytes_max);
+  }
+  end = std::min((end + undo_unit_bytes - 1) / undo_unit_bytes * undo_unit_bytes, base_length);
+  return {.offset = begin, .size = end - begin};
+}
+
+/// Appends records to a log, without syncing it.
+struct UndoAppender {
+  int log;
+  const DataFile& file;
+  const SyncPoint& base;
+  const Ranges& saved;       ///< The ranges that the log holds already.
+  std::uint64_t file_bytes;  ///< The end of the log.
+  std::vector<std::byte> buffer = {};
+
+  /// Saves the missing parts from `at` up to `end`. Returns how far the log then reaches, which can
+  /// be beyond `end`.
+  Result<std::uint64_t> append(std::uint64_t at, std::uint64_t end) {
+    while (at < end) {
+      const auto next = saved.upper_bound(at);
+      if (next != saved.begin() && std::prev(next)->second > at) {
+        at = std::prev(next)->second;  // the fragment has newer bytes there
+        continue;
+      }
+      const std::uint64_t limit = next == saved.end() ? base.length : next->first;
+      TRY(UndoRecord record, read_record(file, at, std::min(end, limit), limit, buffer));
+      record.base = base;
+      record.hash = record.hash_with(buffer);
+      TRY_VOID(put_all(log, std::as_bytes(std::span(&record, 1)), file_bytes));
+      TRY_VOID(put_all(log, buffer, file_bytes + sizeof record));
+      file_bytes += sizeof record + buffer.size();
+      at += record.bytes;
+    }
+    return at;
+  }
+};
+
 }  // namespace
 
 Errno UndoLogs::open(int private_dir) {
@@ -175,8 +223,8 @@ Result<int> UndoLogs::open_for_writing(const Gfid& gfid, Index& index) const {
 }
 
 Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
-                            std::uint64_t offset, std::uint64_t bytes) {
-  if (bytes == 0 || offset >= base.length) return Void{};
+                            std::span<const write_ranges::Range> ranges) {
+  if (write_ranges::total_size(ranges) == 0 || ranges.front().offset >= base.length) return Void{};
   TRY(std::shared_ptr<Index> index, find(gfid));
   if (!index) {
     index = std::make_shared<Index>(Index{.is_loaded = true, .base = {}, .saved = {}});
@@ -188,40 +236,25 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
     index->saved.clear();
     index->file_bytes = 0;
   }
-  std::uint64_t at = offset - offset % undo_unit_bytes;
-  std::uint64_t end = std::min(offset + bytes, base.length);
-  if (const auto next = index->saved.upper_bound(at);
-      next != index->saved.begin() && std::prev(next)->second >= at) {
-    const auto [saved_begin, saved_end] = *std::prev(next);
-    if (saved_end >= end) return Void{};
-    end += std::min(saved_end - saved_begin, undo_ahead_bytes_max);
-  }
-  end = std::min((end + undo_unit_bytes - 1) / undo_unit_bytes * undo_unit_bytes, base.length);
+  std::vector<write_ranges::Range> missing;
+  for (const write_ranges::Range& range : ranges)
+    if (const auto needed = range_to_save(index->saved, range, base.length); needed.size > 0)
+      missing.push_back(needed);
+  if (missing.empty()) return Void{};
 
   TRY(const int opened, open_for_writing(gfid, *index));
   const Descriptor log(opened);
-  const std::uint64_t begin = at;
-  std::uint64_t file_bytes = index->file_bytes;
-  std::vector<std::byte> saved;
-  while (at < end) {
-    const auto next = index->saved.upper_bound(at);
-    if (next != index->saved.begin() && std::prev(next)->second > at) {
-      at = std::prev(next)->second;  // the fragment has newer bytes there
-      continue;
-    }
-    const std::uint64_t limit = next == index->saved.end() ? base.length : next->first;
-    TRY(UndoRecord record, read_record(file, at, std::min(end, limit), limit, saved));
-    record.base = base;
-    record.hash = record.hash_with(saved);
-    TRY_VOID(put_all(log.get(), std::as_bytes(std::span(&record, 1)), file_bytes));
-    TRY_VOID(put_all(log.get(), saved, file_bytes + sizeof record));
-    file_bytes += sizeof record + saved.size();
-    at += record.bytes;
+  UndoAppender appender{log.get(), file, base, index->saved, index->file_bytes};
+  std::uint64_t reached = 0;
+  for (write_ranges::Range& range : missing) {
+    TRY(reached, appender.append(std::max(range.offset, reached), range.end()));
+    range.size = reached - range.offset;
   }
   if (::fdatasync(log.get()) != 0) return fail(last_errno());
   index->base = base;
-  index->file_bytes = file_bytes;
-  add_range(index->saved, begin, at);
+  index->file_bytes = appender.file_bytes;
+  for (const write_ranges::Range& range : missing)
+    add_range(index->saved, range.offset, range.end());
   return Void{};
 }
 

@@ -5,10 +5,12 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <unordered_map>
 
 #include "core/gfid.h"
 #include "core/result.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/sync_mark.h"
 
 namespace ashlar::posix {
@@ -29,11 +31,11 @@ class UndoLogs {
   /// The state to which the file's log leads back; empty if it has none.
   /// cost  none, except at the first use of a log of the last process. errors  those of reading it
   Result<std::optional<SyncPoint>> base_of(const Gfid& gfid);
-  /// Makes sure that the log holds what `file` had at `base` in this range. A log for another base
-  /// is replaced.
-  /// cost  none for a range that is saved already or lies behind `base`, else 1 sync
+  /// Makes sure that the log holds what `file` had at `base` in these ranges, which are in
+  /// ascending order. A log for another base is replaced.
+  /// cost  none if all ranges are saved already or lie behind `base`, else 1 sync
   Result<Void> save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
-                    std::uint64_t offset, std::uint64_t bytes);
+                    std::span<const write_ranges::Range> ranges);
   /// Writes the saved bytes back to `file`, if the log leads to `base`. The log stays.
   Result<Void> restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base);
   /// Removes the file's log, if it has one.

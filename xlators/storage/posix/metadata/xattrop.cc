@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/last_change.h"
@@ -88,6 +89,7 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
 Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
                                   Dict& reply) {
   reply.set_int(disperse_keys::atomic_writes, 1);
+  reply.set_int(write_ranges::supported, 1);
   std::lock_guard lock(target.object().update);
   if (const auto targets = last_targets(brick, target.gfid(), target.node()))
     reply.set_uint(disperse_keys::last_targets, *targets);

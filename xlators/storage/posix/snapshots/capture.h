@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "core/fops.h"
+#include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/snapshots/copier.h"
@@ -115,10 +116,14 @@ Result<Void> Capture::copy_before(const F& op) {
     return created && !created->is_null() ? copier_.preserve_absence(*created) : Void{};
   } else if constexpr (std::same_as<F, CopyFileRange>) {
     return op.to ? copier_.preserve(op.to->gfid(), op.off_out, op.size) : Void{};
+  } else if constexpr (std::same_as<F, Write>) {
+    if (!op.fd) return Void{};
+    for (const write_ranges::Range& range : write_ranges::of(op))
+      TRY_VOID(copier_.preserve(op.fd->gfid(), range.offset, range.size));
+    return Void{};
   } else {
     std::uint64_t offset = 0, size = 0;
-    if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Discard, Zerofill>) offset = op.offset;
-    if constexpr (std::same_as<F, Write>) size = op.data.size();
+    if constexpr (AnyOf<F, Truncate, Ftruncate, Discard, Zerofill>) offset = op.offset;
     if constexpr (AnyOf<F, Discard, Zerofill>) size = op.size;
     if constexpr (AnyOf<F, Truncate, Ftruncate, Open>) size = Copier::to_end;
     // These two roll a fragment of a dispersed file back.

@@ -23,6 +23,12 @@ class Gate final : public EveryFopXlator<Gate> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    Result<typename F::Reply> reply = answer(call, op);
+    if (on_reply) on_reply(reply ? reply->xdata : reply.error().xdata);
+    return reply;
+  }
+  template <class F>
+  Result<typename F::Reply> answer(Call& call, F& op) {
     ++count;
     seen.emplace_back(F::name);
     if (on_xdata) on_xdata(op.xdata);
@@ -50,6 +56,8 @@ class Gate final : public EveryFopXlator<Gate> {
   std::function<Errno(std::string_view, std::uint64_t, std::uint64_t)> on_bytes;
   /// May change the xdata of a request.
   std::function<void(Dict&)> on_xdata;
+  /// May change the xdata of a reply or an error.
+  std::function<void(Dict&)> on_reply;
   /// May change the reply of a read.
   std::function<void(const Read&, Read::Reply&)> on_read;
 

@@ -6,6 +6,7 @@
 
 #include "core/io_profile.h"
 #include "core/traffic.h"
+#include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/io-stats/tally.h"
 
@@ -97,6 +98,16 @@ TEST_F(IoStatsTest, MetersTheRequestsOfClientsWithoutProfiling) {
     EXPECT_EQ(source->traffic().clients, 1u);
     call.client = {};
     EXPECT_EQ(source->traffic().clients, 0u);
+  });
+}
+
+TEST_F(IoStatsTest, CountsEachRangeOfAGroupedWriteForItsFile) {
+  with_stats(counting, [&] {
+    const FdPtr fd = open(9);
+    Call call;
+    EXPECT_TRUE(send(call, grouped_write(fd, {{0, "a"}, {10, "b"}, {20, "c"}})));
+    EXPECT_EQ(find(stats->cumulative_profile(), "WRITE").hits, 1u);
+    EXPECT_EQ(stats->top_files(TopKind::write, 1).at(0).value, 3);
   });
 }
 

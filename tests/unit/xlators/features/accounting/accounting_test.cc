@@ -24,6 +24,7 @@
 #include "protocol/quota_charge.h"
 #include "protocol/quota_keys.h"
 #include "tests/lib/places.h"
+#include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/temporary_brick.h"
 
 namespace ashlar::quota {
@@ -421,6 +422,21 @@ TEST_F(AccountingTest, HolesAreFreeUntilTheyAreFilledAndOverwritesAlwaysFit) {
     EXPECT_EQ(bytes_in(Gfid::root()), 8192);
     EXPECT_EQ(resize(file, 8193), Errno::dquot);
     EXPECT_EQ(resize(file, 8192), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, AGroupedWriteNeedsRoomForEachOfItsRanges) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    await_count();
+    update({{Account::directory(Gfid::root()), {.bytes = 8192}}});
+    ASSERT_EQ(truncate(file, 1 << 30), Errno::ok);
+    const FdPtr fd = Fd::anonymous(inode(file), O_RDWR);
+    EXPECT_EQ(outcome(grouped_write(fd, {{0, "a"}, {1 << 20, "b"}, {2 << 20, "c"}})), Errno::dquot);
+    EXPECT_EQ(outcome(grouped_write(fd, {{0, "a"}, {1 << 20, "b"}})), Errno::ok);
+    EXPECT_EQ(outcome(grouped_write(fd, {{0, "c"}, {1 << 20, "d"}})), Errno::ok);
+    EXPECT_EQ(outcome(grouped_write(fd, {{0, "a"}, {1 << 19, "b"}})), Errno::dquot);
     expect_exact();
   });
 }

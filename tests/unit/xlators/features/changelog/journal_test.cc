@@ -1,4 +1,5 @@
 // The change journal's records, cursors and gaps, on a real directory and with virtual time.
+#include <fcntl.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -14,7 +15,11 @@
 #include "core/sim_lane.h"
 #include "protocol/journal/codec.h"
 #include "protocol/journal/reader.h"
+#include "tests/unit/xlators/grouped_write.h"
+#include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/changelog/writer.h"
+
+extern "C" const ashlar::XlatorModule ashlar_xlator;
 
 namespace ashlar::journal {
 namespace {
@@ -197,6 +202,31 @@ TEST_F(JournalTest, MergesTheWritesOfAFileIntoRegions) {
     EXPECT_EQ(change.data.ends(), (Ends{{0, 8 * mib}, {20 * mib, Ranges::infinity}}));
     EXPECT_FALSE(change.is_migration);
   });
+}
+
+class ChangelogTest : public XlatorTest {};
+
+TEST_F(ChangelogTest, RecordsEachRangeOfAGroupedWrite) {
+  std::string brick = fs::temp_directory_path() / "journal-XXXXXX";
+  ASSERT_NE(::mkdtemp(brick.data()), nullptr);
+  fs::create_directory(brick + "/.glusterfs");
+  with(ashlar_xlator, {{"changelog", "on"}, {"changelog-brick", brick}}, [&] {
+    constexpr std::uint64_t mib = 1 << 20;
+    child->on<Write>([](Call&, Write&) { return Write::Reply{}; });
+    Call call;
+    const auto read_from = [&](const Cursor& cursor) {
+      Ipc op{.op = read_ipc};
+      op.xdata.set_bytes(message_key, encode(ReadRequest{.cursor = cursor}));
+      return decode<ReadReply>(*send(call, op).value().xdata.get_bytes(message_key)).value();
+    };
+    const Cursor end = read_from({.time_s = Cursor::latest_s}).cursor;
+    const FdPtr fd = Fd::anonymous(inode(9), O_RDWR);
+    ASSERT_TRUE(send(call, grouped_write(fd, {{5, "a"}, {21 * mib, "b"}})));
+    const Records records = decode_records(read_from(end).records).value();
+    EXPECT_EQ(records.objects.at(fd->gfid()).data.ends(),
+              (Ends{{0, 4 * mib}, {20 * mib, 24 * mib}}));
+  });
+  fs::remove_all(brick);
 }
 
 }  // namespace

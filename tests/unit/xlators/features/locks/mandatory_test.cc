@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "tests/unit/xlators/features/locks/locks_test.h"
+#include "tests/unit/xlators/grouped_write.h"
 
 namespace ashlar {
 namespace {
@@ -74,6 +75,14 @@ TEST_F(MandatoryTest, LocksDoNotBindIoWhenOff) {
       EXPECT_EQ(write(call_of(bob), impatient, 0), Errno::ok);
       EXPECT_EQ(send_code(call_of(bob), Truncate{.loc = Loc::of(file)}), Errno::ok);
     });
+}
+
+TEST_F(MandatoryTest, EachRangeOfAGroupedWriteIsCheckedAndNoneWaits) {
+  with_mode("forced", [&] {
+    ASSERT_EQ(lock(call_of(alice), Flock::write, {3, 10}), Errno::ok);
+    EXPECT_EQ(send_code(call_of(bob), grouped_write(fd, {{0, "ab"}, {13, "cdef"}})), Errno::ok);
+    EXPECT_EQ(send_code(call_of(bob), grouped_write(fd, {{0, "a"}, {12, "b"}})), Errno::again);
+  });
 }
 
 TEST_F(MandatoryTest, AWriteLockForbidsOthersToReadAndWrite) {

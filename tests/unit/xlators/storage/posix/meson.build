@@ -11,3 +11,7 @@ posix_fault_test = executable('posix_fault_test', 'fault_test.cc',
   link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr'],
   dependencies: [posix_deps, gtest_main_dep])
 test('posix_fault', posix_fault_test, timeout: 120)
+
+test('posix_grouped_write', executable('posix_grouped_write_test', 'grouped_write_test.cc',
+  link_whole: posix_lib, link_args: ['-Wl,--wrap=pwritev64,--wrap=ftruncate64,--wrap=fsetxattr,--wrap=fdatasync'],
+  dependencies: [posix_deps, gtest_main_dep]), timeout: 120)

@@ -1,0 +1,102 @@
+// Group commit of cluster/disperse: one atomic WRITE that changes several ranges of a fragment.
+// See docs/internals/erasure-coding.md.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/fops.h"
+#include "core/keys.h"
+
+namespace ashlar::write_ranges {
+
+/// In the reply to disperse_keys::atomic_writes, with the value 1: the brick accepts `list`.
+inline constexpr KeyName supported{"ashlar.has-write-ranges"};
+/// In an atomic write: the encoded ranges. The payload has their bytes one after another, and the
+/// offset of the request is that of the first range.
+inline constexpr KeyName list{"ashlar.write-ranges"};
+/// In the error of an atomic write, with the value 1: the brick has written some of the data and
+/// could not restore the old bytes, so the fragment does not match its version.
+inline constexpr KeyName not_restored{"ashlar.not-restored"};
+
+inline constexpr std::size_t count_max = 256;
+/// An encoded range is an offset of 8 bytes and a size of 4 bytes, both big-endian.
+inline constexpr std::size_t offset_bytes = 8, size_bytes = 4;
+inline constexpr std::size_t entry_bytes = offset_bytes + size_bytes;
+
+struct Range {
+  std::uint64_t offset = 0, size = 0;
+
+  std::uint64_t end() const { return offset + size; }
+  friend bool operator==(const Range&, const Range&) = default;
+};
+
+inline std::uint64_t total_size(std::span<const Range> ranges) {
+  std::uint64_t total = 0;
+  for (const Range& range : ranges) total += range.size;
+  return total;
+}
+
+/// Each size must fit in 32 bits.
+inline std::string encode(std::span<const Range> ranges) {
+  std::string bytes;
+  bytes.reserve(ranges.size() * entry_bytes);
+  const auto append = [&](std::uint64_t number, std::size_t width) {
+    for (; width > 0; --width) bytes += static_cast<char>(number >> (8 * (width - 1)));
+  };
+  for (const Range& range : ranges) {
+    append(range.offset, offset_bytes);
+    append(range.size, size_bytes);
+  }
+  return bytes;
+}
+
+/// A valid list has 1 to count_max ranges in ascending order. They are not empty, do not overlap,
+/// and end at a valid file offset. Returns no ranges for any other input.
+inline std::vector<Range> decode(std::string_view bytes) {
+  constexpr std::uint64_t end_max = std::numeric_limits<std::int64_t>::max();
+  if (bytes.size() % entry_bytes != 0 || bytes.size() > count_max * entry_bytes) return {};
+  const auto take = [&](std::size_t width) {
+    std::uint64_t number = 0;
+    for (const char byte : bytes.substr(0, width))
+      number = number << 8 | static_cast<unsigned char>(byte);
+    bytes.remove_prefix(width);
+    return number;
+  };
+  std::vector<Range> ranges;
+  ranges.reserve(bytes.size() / entry_bytes);
+  while (!bytes.empty()) {
+    const std::uint64_t offset = take(offset_bytes);
+    const std::uint64_t size = take(size_bytes);
+    if (size == 0 || offset > end_max - size) return {};
+    if (!ranges.empty() && offset < ranges.back().end()) return {};
+    ranges.push_back({.offset = offset, .size = size});
+  }
+  return ranges;
+}
+
+inline bool has_list(const Write& op) { return op.xdata.contains(list); }
+
+/// The ranges that a write changes: one for an ordinary write. Returns none if the list is invalid
+/// or does not match the request. storage/posix rejects such a write, so it changes nothing.
+inline std::vector<Range> of(const Write& op) {
+  if (!has_list(op)) return {Range{.offset = op.offset, .size = op.data.size()}};
+  std::vector<Range> ranges = decode(op.xdata.get_bytes(list).value_or(""));
+  if (ranges.empty() || ranges.front().offset != op.offset || total_size(ranges) != op.data.size())
+    return {};
+  return ranges;
+}
+
+/// The number of writes that the request stands for, at least 1. Does not validate the list.
+inline std::size_t count(const Write& op) {
+  const std::size_t entries = op.xdata.get_bytes(list).value_or("").size() / entry_bytes;
+  return std::clamp<std::size_t>(entries, 1, count_max);
+}
+
+}  // namespace ashlar::write_ranges
