@@ -9,7 +9,8 @@ foreach width, flags : disperse_kernel_flags
     cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width],
     override_options: ['optimization=3'])
 endforeach
-disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', link_with: disperse_kernels,
+disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', 'coding/payloads.cc',
+  link_with: disperse_kernels,
   dependencies: core_dep, cpp_args: xlator_cpp_args)
 
 disperse_sources = files(

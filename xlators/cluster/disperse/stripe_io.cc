@@ -7,23 +7,10 @@
 
 #include "core/check.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/cluster/disperse/coding/payloads.h"
 
 namespace ashlar::disperse {
 namespace {
-
-void copy_payload(const Payload& data, std::byte* to) {
-  for (const IoBuf& part : data.buffers())
-    to = std::copy(part.data(), part.data() + part.size(), to);
-}
-
-/// Returns the payload as one buffer, without copying if possible.
-IoBuf flatten(const Payload& data) {
-  if (data.empty()) return {};
-  if (data.buffers().size() == 1) return data.buffers().front();
-  const IoBuf flat = IoBuf::allocate(data.size());
-  copy_payload(data, flat.data());
-  return flat;
-}
 
 /// The bricks that have failed a write and could not restore what it had replaced.
 ChildSet with_torn_fragment(const Answers<Write>& answers) {
@@ -63,7 +50,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
   const Gfid& gfid = held.inode()->gfid();
   const Read op{
       .fd = fd, .offset = group_.in_fragment(begin), .size = static_cast<std::uint32_t>(bytes)};
-  std::vector<IoBuf> fragments(group_.size());
+  std::vector<Payload> fragments(group_.size());
   ChildSet tried, good;
   ReadResult got;
   Error last(Errno::notconn);
@@ -92,14 +79,11 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       }
       if (group_.is_enough(good)) continue;
       if (good.empty()) got.stat = reply.stat;
-      fragments[child] = flatten(reply.data);
+      fragments[child] = reply.data;
       good.add(child);
     }
   }
-  std::vector<const std::byte*> in(group_.size());
-  for (const std::size_t child : good) in[child] = fragments[child].data();
-  got.data = IoBuf::allocate(end - begin);
-  group_.codec().decode(good, in, bytes / chunk_bytes, got.data.data());
+  got.data = decode_payloads(group_.codec(), fragments, good, call.priority);
   return got;
 }
 
@@ -148,7 +132,7 @@ Result<Payload> StripeIo::whole_stripes(Call& call, HeldLock& held, const FdPtr&
   for (std::uint64_t at = offset; at < end;) {
     const std::uint64_t stripe_begin = group_.align_down(at);
     if (at == stripe_begin && at < whole_end) {
-      stripes.append(flatten(data.slice(at - offset, whole_end - at)));
+      stripes.append(data.slice(at - offset, whole_end - at));
       at = whole_end;
       continue;
     }
@@ -171,17 +155,7 @@ Result<StripeIo::Encoded> StripeIo::encode(Call& call, HeldLock& held, const FdP
   encoded.in_fragment = {.offset = group_.in_fragment(group_.align_down(offset)), .size = bytes};
   // A lock only loses bricks, so these include all to which send() writes later.
   const ChildSet targets = held.members() | held.healing();
-  encoded.fragments.resize(group_.size());
-  std::array<std::byte*, children_max> out{};
-  for (const std::size_t child : targets) {
-    encoded.fragments[child] = IoBuf::allocate(bytes);
-    out[child] = encoded.fragments[child].data();
-  }
-  for (const IoBuf& run : stripes.buffers()) {
-    const std::size_t count = run.size() / group_.stripe_bytes();
-    group_.codec().encode(run.data(), count, targets, out);
-    for (const std::size_t child : targets) out[child] += count * chunk_bytes;
-  }
+  encoded.fragments = encode_payload(group_.codec(), stripes, targets, call.priority);
   return encoded;
 }
 

@@ -1,6 +1,7 @@
 // Rebuilds the fragments of a file, one window at a time.
 #include <fcntl.h>
 
+#include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -110,16 +111,11 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const std::uint64_t offset = group_.in_fragment(begin);
   const bool is_hole = is_all_zeros(got.data);
-  std::vector<IoBuf> fragments(group_.size());
-  std::vector<std::byte*> out(group_.size());
   ChildSet targets;
-  for (const std::size_t sink : plan.sinks) {
-    if (is_hole && offset >= plan.lengths[sink]) continue;
-    targets.add(sink);
-    fragments[sink] = IoBuf::allocate(bytes);
-    out[sink] = fragments[sink].data();
-  }
-  group_.codec().encode(got.data.data(), bytes / chunk_bytes, targets, out);
+  for (const std::size_t sink : plan.sinks)
+    if (!is_hole || offset < plan.lengths[sink]) targets.add(sink);
+  const std::vector<IoBuf> fragments =
+      encode_payload(group_.codec(), Payload(got.data), targets, call.priority);
   const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t sink) {
     return group_.wind(sink, call,
                        Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});

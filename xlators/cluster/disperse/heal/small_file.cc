@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -70,14 +71,8 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
 /// cost  1 round trip; 1 more if the fragment was longer. Suspends.
 ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there, ChildSet sinks) {
   const FdPtr fd = Fd::anonymous(inode, O_RDWR);
-  std::vector<IoBuf> fragments(group_.size());
-  std::vector<std::byte*> out(group_.size());
-  for (const std::size_t sink : sinks) {
-    if (there.bytes > 0) fragments[sink] = IoBuf::allocate(there.bytes);
-    out[sink] = fragments[sink].data();
-  }
-  if (there.bytes > 0)
-    group_.codec().encode(there.data.data(), there.bytes / chunk_bytes, sinks, out);
+  const std::vector<IoBuf> fragments =
+      encode_payload(group_.codec(), Payload(there.data), sinks, call.priority);
   // Only zeros in the file's data make a hole: a fragment can be all zeros where the file is not.
   const bool is_empty = is_all_zeros(there.data);
   const Answers<Write> answers =

@@ -269,6 +269,35 @@ TEST_F(GroupCommitTest, OldBytesFromABrickWhoseSyncFailsAreNotWrittenBack) {
   });
 }
 
+TEST_F(GroupCommitTest, ABrickThatIsBeingHealedGetsTheGroups) {
+  SimGroup::Plan plan = four_and_two;
+  plan.options = {{"ashlar.heal-at-once", "off"}};
+  REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(0);
+    scene.write({{0, noise(file_bytes)}});
+    group.start(0);
+    settle();
+    auto daemon = start_daemon(group);
+    SimGroup::gate(*daemon, 0).before = [](std::string_view name) {
+      return name == "write" ? Errno::io : Errno::ok;  // the heal begins, but does not finish
+    };
+    settle();
+    daemon->stop();
+    int groups = 0;
+    scene.gate(0).on_xdata = [&](Dict& xdata) {
+      groups += xdata.contains(write_ranges::list) && !xdata.contains(disperse_keys::write_base);
+    };
+    scene.write(scattered(8));
+    EXPECT_EQ(groups, 1);
+    settle();
+    heal_all(group);
+    group.stop(4);
+    group.stop(5);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
 TEST_F(GroupCommitTest, AWriteThatTheBricksRefuseDoesNotFailTheOthers) {
   with_scene([](Scene& scene) {
     WriteParts parts = scattered(4);
