@@ -9,11 +9,13 @@ foreach width, flags : disperse_kernel_flags
     cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width],
     override_options: ['optimization=3'])
 endforeach
-disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', link_with: disperse_kernels,
+disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', 'coding/payloads.cc',
+  link_with: disperse_kernels,
   dependencies: core_dep, cpp_args: xlator_cpp_args)
 
 disperse_sources = files(
   'attributes.cc', 'compare.cc', 'data.cc', 'disperse.cc', 'ec_xattrs.cc', 'files.cc', 'fragment.cc', 'group.cc',
+  'group_commit.cc',
   'locks.cc', 'lookup.cc', 'lookup_subset.cc', 'names.cc', 'space.cc', 'stripe_io.cc', 'xattrs.cc',
   'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
   'heal/small_file.cc', 'heal/verify.cc',
