@@ -64,11 +64,15 @@ Result<Object> Session::read(const FdPtr& fd) {
 
 Result<Write::Reply> Session::write(const FdPtr& fd, std::size_t block, std::uint64_t number,
                                     std::size_t blocks) {
+  return send(write_request(fd, block, number, blocks));
+}
+
+Write Session::write_request(const FdPtr& fd, std::size_t block, std::uint64_t number,
+                             std::size_t blocks) const {
   std::string bytes(blocks * block_bytes_, '\0');
   for (std::size_t at = 0; at < bytes.size(); at += sizeof number)
     std::memcpy(bytes.data() + at, &number, sizeof number);
-  return send(
-      Write{.fd = fd, .offset = block * block_bytes_, .data = Payload(IoBuf::copy_of(bytes))});
+  return {.fd = fd, .offset = block * block_bytes_, .data = Payload(IoBuf::copy_of(bytes))};
 }
 
 Result<Void> Session::look_at(const std::string& path, State& state) {

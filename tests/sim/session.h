@@ -41,6 +41,8 @@ class Session {
   /// Of a directory, dots left out; a name is there as often as it was listed.
   Result<std::vector<DirEntry>> list(const InodePtr& directory);
   Result<Open::Reply> open(const Place& place, std::int32_t flags);
+  Write write_request(const FdPtr& fd, std::size_t block, std::uint64_t number,
+                      std::size_t blocks = 1) const;
   /// Reads the whole file with one request.
   Result<std::string> read_bytes(const FdPtr& fd);
   /// A file's blocks. proto: it is torn.

@@ -115,6 +115,17 @@ const std::vector<Shape>& shapes() {
         if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
         kinds.push_back(with_disk_faults(kind, Guarantee::durability));
       }
+    for (Shape kind : kinds_of_volumes())
+      for (const char* name : {"distribute", "replica2", "replica3", "arbiter", "replica3-disks",
+                               "rebalance", "rebalance2x3", "shard"}) {
+        if (kind.name != name) continue;
+        kind.name += "-stream";
+        kind.has_streams = true;
+        kinds.push_back(kind);
+        if (kind.replica != 3 || kind.has_bad_disks) continue;
+        kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
+        kinds.push_back(with_disk_faults(kind, Guarantee::durability));
+      }
     return kinds;
   }();
   return all;

@@ -58,6 +58,10 @@ class Worker {
   void lock(const Opened& file);
   void keep_lock(Opened& file);
   void close_all();
+  // worker_streams.cc
+  void stream(const Opened& file);
+  std::size_t blocks_at_most(const Gfid& gfid) const;
+  bool has_no_new_hole(const Opened& file, std::size_t old_blocks);
   // worker_delegations.cc
   void acquire_directories();
   void compare_with_bricks();

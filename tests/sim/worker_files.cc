@@ -75,6 +75,7 @@ void Worker::set_xattr() {
 
 void Worker::use(Opened& file) {
   if (file.appends() && draw(2) == 0) return append(file);
+  if (cluster_.shape().has_streams && !file.appends() && draw(2) == 0) return stream(file);
   if (does_more() && draw(3) == 0) {
     switch (draw(3)) {
       case 0:

@@ -32,7 +32,7 @@ Replicate::Replicate(Setup setup, Options options)
       group_(*this, children()),
       replicas_(group_),
       locks_(group_, replicas_, nursery_),
-      engine_{group_, locks_, replicas_, pending_heal_, clean_},
+      engine_{group_, locks_, replicas_, pending_heal_, clean_, writes_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),

@@ -202,6 +202,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Group group_;
   GoodReplicas replicas_;
   EagerLocks locks_;
+  WriteSender writes_{group_};
   Engine engine_;
   Healer healer_;
   HealDaemon daemon_;

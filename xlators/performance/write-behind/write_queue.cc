@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "protocol/monitoring/trace.h"
+#include "protocol/streams/keys.h"
 
 namespace ashlar::write_behind {
 namespace {
@@ -143,6 +144,32 @@ bool WriteQueue::must_wait(Chunks::const_iterator chunk) const {
   return std::ranges::any_of(in_flight_, is_met) || std::any_of(waiting_.begin(), chunk, is_met);
 }
 
+/// Whether a waiting chunk extends a file that is written as a stream.
+bool WriteQueue::is_stream(const Chunk& chunk) const {
+  return !policy_.keeps_order && !is_append(chunk.op) && chunk.range.end > known_size_ &&
+         sent_bytes_ >= pause_ends_ && sent_bytes_ + chunk.data.size() >= policy_.stream_bytes;
+}
+
+/// Whether the chunk begins where the stream writes in flight end, and waits for nothing else.
+bool WriteQueue::may_follow(Chunks::const_iterator chunk) const {
+  constexpr std::size_t stream_writes_max = 8;
+  if (!is_order_kept_ || !is_stream(*chunk)) return false;
+  // A small chunk can still grow, which saves requests.
+  if (urgent_waiters_ == 0 &&
+      chunk->data.size() < std::min(policy_.stream_bytes, policy_.aggregate_size))
+    return false;
+  const auto is_met = [&](const Chunk& older) { return older.range.overlaps(chunk->range); };
+  if (std::any_of(waiting_.begin(), chunk, is_met)) return false;
+  std::size_t count = 0;
+  std::uint64_t end = 0;
+  for (const Chunk& older : in_flight_) {
+    if (!is_met(older)) continue;
+    if (!older.is_stream || older.failure || ++count == stream_writes_max) return false;
+    end = std::max(end, older.range.end);
+  }
+  return end == chunk->op.offset;
+}
+
 /// The last chunk is held back, so that it can grow, as long as no fop waits for it. It grows as
 /// large as all that is in flight, because disperse takes a round trip for each write to a file.
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
@@ -169,9 +196,12 @@ void WriteQueue::dispatch() {
     if (is_held_back(chunk)) return;
     if (must_wait(chunk)) {
       if (policy_.keeps_order) return;
-      continue;
+      if (!may_follow(chunk)) continue;
+      chunk->follows = true;
     }
+    chunk->is_stream = is_stream(*chunk);
     chunk->op.data = chunk->data.take();
+    sent_bytes_ += chunk->op.data.size();
     in_flight_bytes_ += chunk->op.data.size();
     in_flight_.splice(in_flight_.end(), waiting_, chunk);
     outlet_.spawn([this, chunk] { send(chunk); });
@@ -184,6 +214,10 @@ void WriteQueue::send(Chunks::iterator chunk) {
   for (;;) {
     Result<Void> outcome = write_out(*chunk);
     if (outcome) break;
+    if (chunk->follows) {
+      if (stop_following(*chunk) == Wake::canceled) break;
+      continue;
+    }
     if (!chunk->failure) ++failures_;
     chunk->failure = outcome.error();
     changed_.notify_all();
@@ -194,6 +228,19 @@ void WriteQueue::send(Chunks::iterator chunk) {
   finish(chunk);
 }
 
+/// Called when a write that followed another has failed, which may only mean that it came too
+/// early. Waits for the older writes, after which it is an ordinary write. Suspends.
+Wake WriteQueue::stop_following(Chunk& chunk) {
+  constexpr std::uint64_t pause_factor_min = 8, pause_factor_max = 1024;
+  chunk.follows = chunk.is_stream = false;
+  if (sent_bytes_ >= pause_ends_) {
+    pause_bytes_ = std::clamp(2 * pause_bytes_, pause_factor_min * policy_.stream_bytes,
+                              pause_factor_max * policy_.stream_bytes);
+    pause_ends_ = sent_bytes_ + pause_bytes_;
+  }
+  return changed_.wait_until([&] { return !conflict(chunk.range, chunk.number); });
+}
+
 Result<Void> WriteQueue::write_out(Chunk& chunk) {
   while (chunk.written < chunk.op.data.size()) {
     Write op = chunk.op;
@@ -201,12 +248,23 @@ Result<Void> WriteQueue::write_out(Chunk& chunk) {
       op.offset += chunk.written;
       op.data = op.data.slice(chunk.written, op.data.size() - chunk.written);
     }
+    if (chunk.is_stream) op.xdata.set_int(stream_keys::stream, 1);
+    if (chunk.follows) op.xdata.set_int(stream_keys::follows, 1);
     TRY(const Write::Reply reply, outlet_.write_through(chunk.call, op));
     if (reply.written == 0) return fail(Errno::io, {}, "a brick wrote 0 bytes without an error");
     chunk.written += reply.written;
-    if (reply.poststat.is_valid()) known_size_ = std::max(known_size_, reply.poststat.size);
+    if (chunk.is_stream) is_order_kept_ = reply.xdata.contains(stream_keys::stream);
+    if (reply.poststat.is_valid()) learn_size(chunk, reply.poststat.size);
   }
   return Void{};
+}
+
+/// The size in the reply to `chunk` may include other writes that only some replicas have so far.
+void WriteQueue::learn_size(const Chunk& chunk, std::uint64_t size) {
+  if (size <= known_size_) return;
+  for (const Chunk& other : in_flight_)
+    if (&other != &chunk && other.range.end > known_size_) size = std::min(size, other.op.offset);
+  known_size_ = std::max(known_size_, size);
 }
 
 void WriteQueue::finish(Chunks::iterator chunk) {

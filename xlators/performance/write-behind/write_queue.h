@@ -28,6 +28,9 @@ struct Policy {
   std::uint64_t aggregate_size = 0;  ///< Adjacent writes are merged up to this size.
   bool trickles = true;              ///< A small write is sent at once if no write is in flight.
   bool keeps_order = false;          ///< No write passes another one.
+  /// A file is a stream once so much was written to it. A write of this size may then be sent while
+  /// the one before it is in flight.
+  std::uint64_t stream_bytes = 1 << 20;
 };
 
 class WriteQueue;
@@ -59,8 +62,9 @@ class Outlet {
 ///
 /// A write is sent when it overlaps no older one. Writes that extend the file are thus sent one at
 /// a time, so that no client sees a hole where data is still on its way. Those that wait meanwhile
-/// are merged into one chunk. A failed write stays in the queue and is retried every second. It
-/// fails every wait that includes it, until drain() discards it.
+/// are merged into one chunk. The exception is a stream whose order the bricks keep
+/// (docs/internals/stream-writes.md). A failed write stays in the queue and is retried every
+/// second. It fails every wait that includes it, until drain() discards it.
 /// cost  one fiber, and a copy of at most 32 KiB, for each write that is sent; waits are linear in
 ///       the number of queued writes
 class WriteQueue final : public Slot {
@@ -128,6 +132,8 @@ class WriteQueue final : public Slot {
     std::uint64_t written = 0;
     std::optional<Error> failure = {};
     bool is_given_up = false;
+    bool is_stream = false;  ///< It is sent with stream_keys::stream, and a write may follow it.
+    bool follows = false;    ///< It is sent with stream_keys::follows.
     bool has_failed() const { return failure && !is_given_up; }
   };
   using Chunks = std::list<Chunk>;
@@ -137,11 +143,15 @@ class WriteQueue final : public Slot {
   bool may_merge(const Chunk& last, const Call& call, const Write& op) const;
   const Chunk* conflict(const Range& range, std::uint64_t before) const;
   bool must_wait(Chunks::const_iterator chunk) const;
+  bool is_stream(const Chunk& chunk) const;
+  bool may_follow(Chunks::const_iterator chunk) const;
   bool is_held_back(Chunks::const_iterator chunk) const;
   bool is_collecting() const;
   void dispatch();
   void send(Chunks::iterator chunk);
+  Wake stop_following(Chunk& chunk);
   Result<Void> write_out(Chunk& chunk);
+  void learn_size(const Chunk& chunk, std::uint64_t size);
   void finish(Chunks::iterator chunk);
   void give_up_failed();
 
@@ -155,6 +165,10 @@ class WriteQueue final : public Slot {
   std::uint64_t last_end_ = 0;  // Outlet::count_ended at the end of the latest write
   std::uint64_t next_number_ = 0;
   std::uint64_t known_size_ = 0;  // the file has at least this size
+  std::uint64_t sent_bytes_ = 0;
+  std::uint64_t pause_ends_ = 0;   // after a refusal, no write follows before so much is sent
+  std::uint64_t pause_bytes_ = 0;  // the length of the last such pause
+  bool is_order_kept_ = false;     // according to the reply to the last stream write
   int urgent_waiters_ = 0;  // fibers in wait_written(); nothing is held back while there are any
   int failures_ = 0;        // chunks that has_failed()
   int flushes_ = 0;

@@ -7,6 +7,7 @@
 #include "protocol/journal.h"
 #include "protocol/local_file.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/streams/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/server.h"
@@ -17,6 +18,8 @@ namespace {
 
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42, proc_compound = 49;
 constexpr std::uint32_t procedures_max = 57;
+/// So many delayed calls of a session leave room for others on their connection.
+constexpr std::size_t uncounted_max = 512;
 constexpr std::string_view clear_locks_prefix = "glusterfs.clrlk";
 /// From this version on, clients always name the owner of a lock.
 constexpr std::int64_t op_version_with_owners = 70000;
@@ -176,7 +179,6 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
 /// As run(), but the read or write first waits until its limits allow it.
 template <class F>
 Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
-  constexpr std::size_t uncounted_max = 512;
   constexpr bool is_write = std::same_as<F, Write>;
   Throttle::Request request{session, call.caller(), *op.fd->inode(), 0, is_write};
   if constexpr (is_write)
@@ -204,6 +206,22 @@ Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& 
   return run(server, session, call.caller(), op);
 }
 
+/// As admit(), but a write that follows others first waits for them, before any limit or gate could
+/// change their order.
+Result<Write::Reply> admit_in_order(Server& server, Session& session, IncomingCall& call,
+                                    Write& op) {
+  if (!op.fd || !op.xdata.contains(stream_keys::stream)) return admit(server, session, call, op);
+  WriteOrder::Place place(session.stream_writes, op);
+  if (!op.xdata.contains(stream_keys::follows) || place.is_first())
+    return admit(server, session, call, op);
+  if (++session.throttled <= uncounted_max) call.do_not_count();
+  const bool may_run = place.wait_until_first() == Wake::signaled && !session.is_lost;
+  Result<Write::Reply> outcome =
+      may_run ? admit(server, session, call, op) : fail(Errno::notconn, "server");
+  --session.throttled;
+  return outcome;
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -215,7 +233,11 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
-  if (fd_error == Errno::ok) outcome = admit(server, session, call, *op);
+  if constexpr (std::same_as<F, Write>) {
+    if (fd_error == Errno::ok) outcome = admit_in_order(server, session, call, *op);
+  } else if (fd_error == Errno::ok) {
+    outcome = admit(server, session, call, *op);
+  }
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
     // A disconnected client has no fd table. Its file is closed when the reply is destroyed.

@@ -8,6 +8,7 @@
 #include "core/inode.h"
 #include "core/slots.h"
 #include "rpc/codec/glfs4.h"
+#include "xlators/protocol/server/write_order.h"
 
 namespace ashlar {
 class Xlator;
@@ -73,8 +74,9 @@ struct Session final : Slot {
   bool is_trusted = false;
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool is_lost = false;
-  /// Calls that a limit has delayed, and the connection does not count.
+  /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;
+  WriteOrder stream_writes;
   CallInProgress* calls = nullptr;  ///< Newest first.
 };
 

@@ -11,6 +11,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/compound_steps.h"
 #include "protocol/inode_keys.h"
+#include "protocol/streams/keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/client_mirror.h"
@@ -81,6 +82,15 @@ bool is_sync(const F& op) {
 inline Write::Reply appended_before(const Write& op, Iatt now) {
   hide_migration(now);
   return {.written = static_cast<std::uint32_t>(op.data.size()), .prestat = now, .poststat = now};
+}
+
+/// Writes reach the target of a migration in any order, so a stream must go one write at a time.
+/// errors  refused: `op` follows a write that the target may still lack
+inline Result<Void> end_stream_if_migrating(const Write& op, Write::Reply& reply) {
+  if (phase_of(reply.poststat) != Phase::migrating) return Void{};
+  if (op.xdata.contains(stream_keys::follows)) return fail(stream_keys::refused);
+  reply.xdata.erase(stream_keys::stream);
+  return Void{};
 }
 
 /// The reply has no attributes that would show that the file has moved.
@@ -234,6 +244,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
       if (reply && may_have_moved) done_before = *reply;
     Extent written;
     if constexpr (std::same_as<F, Write>) {
+      if (reply) TRY_VOID(end_stream_if_migrating(copy, *reply));
       if (reply) written = extent_of(copy, *reply);
       if (reply && (copy.fd->flags() & O_APPEND))
         appends.push_back({child, written, !may_have_moved});

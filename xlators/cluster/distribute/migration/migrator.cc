@@ -348,6 +348,8 @@ Result<Void> Migrator::copy(Job& job) {
     if (found) offset = std::max(offset, found->offset);
     const bool is_done = offset >= now.stat.size || (!found && found.error() == Errno::nxio);
     if (!is_done) TRY_VOID(steps_.copy_range(call, job.ends, offset, offset + burst_bytes));
+    if (!job.copied_size && (is_done || offset + burst_bytes >= now.stat.size))
+      job.copied_size = now.stat.size;
     TRY_VOID(check_lock(job));
     job.copy_lock.release();
     if (is_done) break;
@@ -375,6 +377,9 @@ Result<Migrator::Outcome> Migrator::switch_over(Job& job) {
   if (Result<Void> locked = block_posix_locks(job); !locked)
     return skip_if_locked(job, locked.error());
   TRY(const MigrationState seen, steps_.read_state(call, job.inode, job.source));
+  // A client that has extended the file may not have copied its write yet. The target gets the
+  // source's size, so readers would see a hole there.
+  TRY_VOID(steps_.copy_range(call, job.ends, job.copied_size.value_or(0), seen.stat.size));
   TRY_VOID(complete_target(job, seen));
   return swap_ends(job, seen);
 }

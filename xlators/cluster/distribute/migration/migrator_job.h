@@ -23,6 +23,8 @@ struct Migrator::Job {
   Call lock_call;                   ///< For the POSIX lock, which a reconnect restores.
   bool blocks_posix_locks = false;  ///< That lock is held on the source.
   bool has_begun = false;
+  /// The size of the source when the copy first reached its end.
+  std::optional<std::uint64_t> copied_size;
   /// The owner and group of a target that this job created.
   std::optional<std::pair<std::uint32_t, std::uint32_t>> made_for;
   /// The sticky and set-group-id bits of a mode that a client set on the source at the last moment.

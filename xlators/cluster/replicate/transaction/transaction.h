@@ -12,6 +12,7 @@
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/transaction/removal.h"
 #include "xlators/cluster/replicate/transaction/verdict.h"
+#include "xlators/cluster/replicate/transaction/write_sender.h"
 
 namespace ashlar::replicate {
 
@@ -22,6 +23,7 @@ struct Engine {
   GoodReplicas& replicas;
   ChildSet& pending_heal;  ///< The children that are known to have pending heals.
   const ChildSet& clean;   ///< The children that have reported an empty heal index.
+  WriteSender& writes;
 };
 
 /// One change on all children. Once it is acknowledged, it survives every failure that the quorum
@@ -43,6 +45,7 @@ class Transaction {
         replicas_(engine.replicas),
         pending_heal_(engine.pending_heal),
         clean_(engine.clean),
+        writes_(engine.writes),
         call_(call),
         op_(op) {}
 
@@ -283,9 +286,10 @@ class Transaction {
       is_sent_ = is_quorum(members());
       if (!is_sent_) return removal.refused_by(targets, group_.raise(Errno::notconn).error());
       return removal.send_keeping_file(op, targets, found);
+    } else if constexpr (std::same_as<F, Write>) {
+      if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
+      return writes_.send(call_, op, targets, *refs_.front().held);
     } else {
-      if constexpr (std::same_as<F, Write>)
-        if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
       std::optional<Answers<F>> sent;
       if constexpr (AnyOf<F, Setattr, Fsetattr>)
         if (with_lock_) sent = with_lock_->take_answers(targets);
@@ -651,6 +655,7 @@ class Transaction {
   GoodReplicas& replicas_;
   ChildSet& pending_heal_;
   const ChildSet& clean_;
+  WriteSender& writes_;
   Call& call_;
   F& op_;
   std::vector<EagerLocks::LockRef> refs_;

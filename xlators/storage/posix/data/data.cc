@@ -14,6 +14,7 @@
 
 #include "core/file_read.h"
 #include "protocol/heal.h"
+#include "protocol/streams/keys.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -83,7 +84,7 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   IoBuf buffer = IoBuf::allocate(size);
   Read::Reply reply;
   std::size_t done = 0;
-  struct stat st{};
+  struct stat st {};
   auto verify = [&]() -> Result<Void> {
     const ssize_t good = target.data().verify(buffer.bytes(), done, op.offset);
     if (good < 0) return fail(static_cast<Errno>(-good), name());
@@ -209,6 +210,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     if (lacks_space && !is_within_allocated(target.before(), op.offset, op.data.size()))
       return fail(Errno::nospc, name());
     reply.prestat = target.iatt();
+    if (op.offset > reply.prestat.size && op.xdata.contains(stream_keys::follows))
+      return fail(stream_keys::refused, name());
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
     const auto put_data = [&] {
@@ -247,6 +250,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   else
     TRY_VOID(offload_brief(write));
   add_fd_counts(op.xdata, op.fd->inode().get(), reply.xdata);
+  if (op.xdata.contains(stream_keys::stream)) reply.xdata.set_int(stream_keys::stream, 1);
   return reply;
 }
 

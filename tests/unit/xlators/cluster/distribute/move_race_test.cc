@@ -102,6 +102,28 @@ TEST_F(MoveRace, WriteBeyondTheEnd) {
   });
 }
 
+TEST_F(MoveRace, ReadersSeeNoHoleWhileTheFileGrows) {
+  at_every_moment([this](PathClient& user, File& file, const FdPtr& fd) {
+    PathClient reader = second();
+    const FdPtr own = open(reader, file.name);
+    const std::size_t end = file.content.size();
+    bool is_writing = true;
+    Nursery nursery;
+    nursery.spawn([&] {
+      while (is_writing) {
+        const auto seen = reader.read(own, end, 100);
+        ASSERT_TRUE(is_ok(seen));
+        ASSERT_EQ(seen->find('\0'), std::string::npos);
+      }
+    });
+    const auto written = user.write(fd, end, "more");
+    is_writing = false;
+    nursery.join();
+    ASSERT_TRUE(is_ok(written));
+    file.content += "more";
+  });
+}
+
 /// What a brick puts at the end must not come twice.
 TEST_F(MoveRace, Append) {
   at_every_moment([](PathClient& user, File& file, const FdPtr& fd) {

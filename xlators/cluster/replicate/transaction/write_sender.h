@@ -1,0 +1,40 @@
+// Sends the write of a transaction to the children (docs/internals/stream-writes.md).
+#pragma once
+
+#include <cstdint>
+#include <list>
+
+#include "xlators/cluster/replicate/transaction/held_lock.h"
+
+namespace ashlar::replicate {
+
+/// A brick refuses a stream write that arrives before the write that it follows. That is no failure
+/// of the brick, so the write is repeated before the transaction evaluates the answers.
+class WriteSender {
+ public:
+  explicit WriteSender(Group& group) : group_(group) {}
+
+  /// Sends `op` under the lock `held`, and returns an answer for each of `targets`. Suspends.
+  /// cost  1 round trip; 2 after a refusal
+  Answers<Write> send(Call& call, const Write& op, ChildSet targets, const HeldLock& held);
+
+ private:
+  /// A write within send().
+  struct Sending {
+    const Inode* file;
+    std::uint64_t offset;
+    bool is_repeated = false;
+  };
+  enum class Earlier : std::uint8_t { all, repeated };
+
+  void await_earlier(const Sending& own, Earlier which);
+  Write request_for(std::size_t child, const Write& op) const;
+  void repeat(Call& call, const Write& op, ChildSet children, Answers<Write>& answers);
+  void reconcile(const HeldLock& held, ChildSet targets, Answers<Write>& answers) const;
+
+  Group& group_;
+  std::list<Sending> sending_;
+  Condition sent_;
+};
+
+}  // namespace ashlar::replicate
