@@ -1,5 +1,8 @@
 // Generates the volfile of a brick, from storage/posix up to protocol/server.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 #include "volfiles/generate.h"
 #include "volfiles/graph_builder.h"
@@ -148,6 +151,28 @@ class BrickGraph {
     graph_.copy_if_set(server, "auth.ssl-allow", "auth.login." + brick_.path + ".ssl-allow");
     server.set("auth.addr." + brick_.path + ".allow", graph_.value("auth.allow"));
     graph_.copy_if_set(server, "auth.reject", "auth.addr." + brick_.path + ".reject");
+    if (const std::string peers = relay_peers(); !peers.empty())
+      server.set("ashlar.relay-peers", peers);
+  }
+
+  // The other data bricks of this brick's replica set, which it reaches over TCP. A name with a
+  // comma cannot be listed, so such a set does not relay.
+  std::string relay_peers() const {
+    if (volume_.type != VolumeType::replicate || volume_.transport == VolumeTransport::rdma ||
+        volume_.is_snapshot() || is_arbiter(volume_, brick_) ||
+        graph_.value("cluster.relay-writes") == "off")
+      return {};
+    std::vector<std::string> peers;
+    for (const std::span<const Brick> set : brick_sets(volume_)) {
+      if (std::ranges::count(set, brick_.id, &Brick::id) == 0) continue;
+      for (std::size_t position = 0; position < set.size() - volume_.arbiter; ++position) {
+        const Brick& peer = set[position];
+        if (peer.path.contains(',')) return {};
+        if (peer.id != brick_.id)
+          peers.push_back(fmt::format("{}={}:{}", position, peer.host, peer.path));
+      }
+    }
+    return fmt::format("{}", fmt::join(peers, ","));
   }
 
   GraphBuilder graph_;

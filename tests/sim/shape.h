@@ -45,7 +45,8 @@ struct Shape {
   /// The clients' performance.delegations. Empty: the graphs lack these translators.
   std::string delegations = {};
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
-  bool has_streams = false;  ///< Writes that extend a file are pipelined.
+  bool has_streams =
+      false;  ///< Writes that extend a file are pipelined, and all writes are relayed.
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

@@ -162,6 +162,8 @@ void Volume::draw_replicate_options() {
   // In half of the histories heal takes the way of large files, though all are small.
   group_options_["ashlar.heal-at-once"] = group_options_["read-hash-mode"] == "1" ? "on" : "off";
   if (shape_.has_arbiter) group_options_["arbiter-count"] = "1";
+  if (shape_.has_streams)
+    group_options_.insert({{"ashlar.relay-writes", "always"}, {"ashlar.relay-min-size", "1"}});
 }
 
 void Volume::draw_disperse_options() {
@@ -243,10 +245,21 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                    {"transport.sim.name", host(brick)},
                    {"auth.addr./brick.allow", "*"}},
                   {"/brick"}});
-  if (shape_.has_journal)
+  if (shape_.has_streams) spec.back().options["ashlar.relay-peers"] = relay_peers(brick);
+  if (shape_.has_journal || shape_.has_streams)
     spec.back().options.insert(
         {{"auth.login./brick.allow", "user"}, {"auth.login.user.password", "secret"}});
   return spec;
+}
+
+std::string Volume::relay_peers(std::size_t brick) const {
+  std::string peers;
+  for (std::size_t position = 0; position < shape_.replica; ++position) {
+    const std::size_t peer = brick - brick % shape_.replica + position;
+    if (peer == brick || shape_.is_arbiter(peer)) continue;
+    peers += (peers.empty() ? "" : ",") + std::to_string(position) + "=" + host(peer) + ":/brick";
+  }
+  return peers;
 }
 
 /// Without its children. Groups are named by their place, so they change their names when one before

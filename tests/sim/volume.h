@@ -47,6 +47,7 @@ class Volume {
  private:
   void draw_replicate_options();
   void draw_disperse_options();
+  std::string relay_peers(std::size_t brick) const;
   XlatorSpec group_spec(std::size_t place, User user) const;
   OptionMap distribute_options(User user, const std::vector<std::string>& subvolumes);
   std::size_t place_of(std::size_t group) const;

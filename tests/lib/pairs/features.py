@@ -132,6 +132,10 @@ class WriteDelegations(Feature):
     options = (("performance.delegations", "write"),)
 
 
+class RelayedWrites(Feature):
+    options = (("cluster.relay-writes", "always"),)
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -141,5 +145,6 @@ FEATURES = {
     "snapshots": (Snapshots,),
     "georep": (GeoReplication,),
     "write-delegations": (WriteDelegations,),
+    "relay": (RelayedWrites,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

@@ -148,7 +148,9 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   std::optional<Volfile> generated = generate(volume, GetParam().file);
   ASSERT_TRUE(generated) << "no generator for " << GetParam().file;
   for (VolumeBlock& block : generated->volumes)
-    std::erase_if(block.options, [](const auto& option) { return option.key == "ashlar.bitrot"; });
+    std::erase_if(block.options, [](const auto& option) {
+      return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers";
+    });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);
   // GlusterFS's quota needs an xattr on every file that ours does not.
@@ -166,6 +168,24 @@ INSTANTIATE_TEST_SUITE_P(Volume, GeneratedVolfile, testing::ValuesIn(cases()),
                            for (char& c : name) c = std::isalnum(c) != 0 ? c : '_';
                            return name;
                          });
+
+TEST(GeneratedVolfile, OfAReplicaListsTheOtherDataBricksOfItsSet) {
+  Volume volume{.name = "v", .type = VolumeType::replicate, .replica = 3};
+  for (std::uint32_t i = 0; i < 6; ++i)
+    volume.bricks.push_back({.host = "h" + std::to_string(i), .path = "/b", .id = i});
+  const auto peers_of = [&](std::size_t brick) {
+    const Volfile volfile = brick_volfile(volume, volume.bricks[brick], 1);
+    for (const VolfileOption& option : volfile.volumes.back().options)
+      if (option.key == "ashlar.relay-peers") return option.value;
+    return std::string();
+  };
+  EXPECT_EQ(peers_of(4), "0=h3:/b,2=h5:/b");
+  volume.arbiter = 1;
+  EXPECT_EQ(peers_of(4), "0=h3:/b");
+  EXPECT_EQ(peers_of(5), "");
+  volume.options["cluster.relay-writes"] = "off";
+  EXPECT_EQ(peers_of(4), "");
+}
 
 TEST(GeneratedVolfile, OfASnapshotKeepsTheOriginsLeafNamesAndIsReadOnly) {
   const std::string name = "570dbf2e37b64160abda305b11a9fb9c";

@@ -6,7 +6,7 @@ replicate_sources = files(
   'heal/in_doubt.cc', 'heal/info.cc', 'heal/metadata.cc', 'heal/name.cc', 'heal/paths.cc', 'heal/small_file.cc',
   'heal/split_brain.cc', 'heal/unreadable.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
-  'transaction/write_sender.cc',
+  'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
   'heal/events.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',

@@ -14,6 +14,8 @@ struct Options {
   std::int64_t read_hash_mode = 1;
   bool choose_local = true;
   bool hedges_reads = true;
+  std::string relay_writes = "auto";
+  Size relay_size_min{.bytes = 256 << 10};
   std::uint32_t background_heals_max = 8;
   std::uint32_t waiting_heals_max = 128;
   std::string data_heal = "off";
@@ -73,6 +75,11 @@ struct Options {
       key("choose-local", &Options::choose_local, "Read from a brick on this host, if it is good"),
       key("ashlar.hedged-reads", &Options::hedges_reads,
           "Ask another brick as well if one answers a read late"),
+      key("ashlar.relay-writes", &Options::relay_writes,
+          "When bricks pass large writes on to each other; auto: while that is faster")
+          .one_of("auto|always|off"),
+      key("ashlar.relay-min-size", &Options::relay_size_min, "Smaller writes are not relayed")
+          .range(1, 1 << 30),
       key("background-self-heal-count", &Options::background_heals_max,
           "Heals that a client runs at a time")
           .range(0, 256),

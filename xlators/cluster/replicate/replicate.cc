@@ -148,6 +148,7 @@ void Replicate::dump(StateDump& out) const {
   out.value("event_generation", group_.generation());
   out.value("eager_locks", locks_.size());
   hedges_.dump(out);
+  writes_.dump(out);
   out.value("heal_crawls", daemon_.counts().crawls);
   out.value("healed", daemon_.counts().healed);
   out.value("heal_failed", daemon_.counts().failed);

@@ -8,6 +8,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/keys.h"
+#include "protocol/streams/relay.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -300,6 +301,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
+  accepts_relay_ = dict.get_int(relay::is_known) == 1;
   knows_translator_pid_ = dict.get_int(handshake_keys::translator_pid) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;

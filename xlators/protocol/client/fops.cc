@@ -8,6 +8,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/streams/keys.h"
+#include "protocol/streams/relay.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/lost_reply.h"
 #include "xlators/protocol/client/replay.h"
@@ -187,9 +188,11 @@ template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
   // The caller may have learned about the brick on an earlier connection, or from another brick.
-  if constexpr (std::same_as<F, Write>)
+  if constexpr (std::same_as<F, Write>) {
+    if (!accepts_relay_ && op.xdata.contains(relay::token)) return raise(relay::failed);
     if (!accepts_follows_ && op.xdata.contains(stream_keys::follows))
       return raise(stream_keys::refused);
+  }
   XdrWriter out;
   // A brick that does not know the translator pid would squash the request.
   const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;

@@ -206,19 +206,33 @@ Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& 
   return run(server, session, call.caller(), op);
 }
 
-/// As admit(), but a write that follows others first waits for them, before any limit or gate could
-/// change their order.
-Result<Write::Reply> admit_in_order(Server& server, Session& session, IncomingCall& call,
-                                    Write& op) {
-  if (!op.fd || !op.xdata.contains(stream_keys::stream)) return admit(server, session, call, op);
-  WriteOrder::Place place(session.stream_writes, op);
-  if (!op.xdata.contains(stream_keys::follows) || place.is_first())
-    return admit(server, session, call, op);
+/// As admit(), but the write first waits for the earlier writes of its stream, before any limit or
+/// gate could change their order.
+Result<Write::Reply> admit_after(WriteOrder::Place& place, Server& server, Session& session,
+                                 IncomingCall& call, Write& op) {
   if (++session.throttled <= uncounted_max) call.do_not_count();
   const bool may_run = place.wait_until_first() == Wake::signaled && !session.is_lost;
   Result<Write::Reply> outcome =
       may_run ? admit(server, session, call, op) : fail(Errno::notconn, "server");
   --session.throttled;
+  return outcome;
+}
+
+/// As admit(), with the steps for relayed writes and stream writes.
+Result<Write::Reply> admit_write(Server& server, Session& session, IncomingCall& call, Write& op) {
+  if (!op.fd) return fail(Errno::badf, "server");
+  std::optional<WriteOrder::Place> place;
+  if (op.xdata.contains(stream_keys::stream)) place.emplace(session.stream_writes, op);
+  const bool asks_for_offer = op.xdata.erase(relay::offer);
+  if (op.xdata.contains(relay::token)) {
+    TRY_VOID(server.relay().complete(op));
+    if (session.is_lost) return fail(Errno::notconn, "server");
+  }
+  const bool must_wait = place && op.xdata.contains(stream_keys::follows) && !place->is_first();
+  Result<Write::Reply> outcome =
+      must_wait ? admit_after(*place, server, session, call, op) : admit(server, session, call, op);
+  if (outcome && asks_for_offer && server.relay().is_offered_to(call.connection()))
+    outcome->xdata.set_int(relay::offer, 1);
   return outcome;
 }
 
@@ -234,7 +248,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
   if constexpr (std::same_as<F, Write>) {
-    if (fd_error == Errno::ok) outcome = admit_in_order(server, session, call, *op);
+    if (fd_error == Errno::ok) outcome = admit_write(server, session, call, *op);
   } else if (fd_error == Errno::ok) {
     outcome = admit(server, session, call, *op);
   }

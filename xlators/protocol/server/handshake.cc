@@ -139,6 +139,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(handshake_keys::translator_pid, 1);
   answer.set_int(trace::accepts_context, 1);
   answer.set_int(stream_keys::accepts_follows, 1);
+  answer.set_int(relay::is_known, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();
@@ -179,6 +180,15 @@ bool Server::authorize(const Connection& connection, Session& session,
   const Verdict certificate = judge_certificate(raw_options_, brick, applicant);
   session.is_trusted = login == Verdict::accept;
   return is_let_in({address, login, certificate});
+}
+
+/// Unlike a client, a brick must have the volume's credentials. May suspend.
+bool Server::is_brick_of_volume(const Applicant& applicant) const {
+  const std::string brick = auth_name(*children().front());
+  return judge_login(raw_options_, brick, applicant, true) == Verdict::accept &&
+         judge_certificate(raw_options_, brick, applicant) != Verdict::reject &&
+         judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
+             Verdict::reject;
 }
 
 /// Walks down to the directory that the client wants as its root. Suspends.

@@ -37,6 +37,7 @@ struct Options {
   Seconds gid_timeout{300};
   std::uint32_t inode_lru_limit = 16384;
   std::string qos_rules;
+  std::string relay_peers;
 
   static constexpr auto keys = std::tuple{
       key("transport-type", &Options::transport_type, "tcp, rdma, tcp,rdma or unix"),
@@ -84,6 +85,8 @@ struct Options {
       key("inode-lru-limit", &Options::inode_lru_limit, "Unreferenced inodes that are kept")
           .range(0, 1048576),
       key("ashlar.qos-rules", &Options::qos_rules, "Limits for clients and users"),
+      key("ashlar.relay-peers", &Options::relay_peers,
+          "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
   };
 };
 

@@ -77,6 +77,7 @@ Result<Void> Server::init() {
   inodes().set_lru_max(options_.inode_lru_limit);
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
   throttle_.configure(rules);
+  TRY(PeerBricks peers, parse_peer_bricks(options_.relay_peers));
   TRY(const Endpoint wanted, endpoint_from_options());
   const ConnectionOptions connection_options{
       .outstanding_max = options_.outstanding_limit,
@@ -89,6 +90,8 @@ Result<Void> Server::init() {
   rpc_->add(fops_);
   rpc_->add(handshake_);
   rpc_->add(local_links_);
+  rpc_->add(relay_);
+  configure_relay(std::move(peers));
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
     rpc_->limit_pending({.count_max = 2048, .timeout = std::chrono::minutes(1)});
   return listen(wanted);
@@ -98,12 +101,33 @@ void Server::fini() {
   is_stopping_ = true;
   if (rpc_) rpc_->stop();
   rpc_.reset();
+  relay_.stop();
+}
+
+/// The brick logs in to its peers with the credentials that it expects from them.
+void Server::configure_relay(PeerBricks peers) {
+  const auto option = [&](const std::string& key) {
+    const auto found = raw_options_.find(key);
+    return found == raw_options_.end() ? std::string() : found->second;
+  };
+  PeerLink::Settings links;
+  links.username = option("auth.login." + auth_name(*children().front()) + ".allow");
+  links.password = option("auth.login." + links.username + ".password");
+  links.transport = transport_options(options_);
+  links.transport.connect_timeout = std::chrono::seconds(5);
+  links.transport.tls = rpc_->transport_options().tls;
+  if (!options_.allow_insecure)
+    links.transport.local_port = TransportOptions::LocalPort::privileged;
+  if (options_.transport_type == "sim") links.sim_name = options_.sim_name;
+  const bool is_arbiter = std::ranges::count(graph().spec(), "features/arbiter", &XlatorSpec::type);
+  relay_.configure({std::move(peers), std::move(links), is_arbiter});
 }
 
 Result<Void> Server::reconfigure(const OptionMap& options) {
   TRY(Options changed, load_options<Options>(options, name()));
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(changed.qos_rules));
+  TRY(PeerBricks peers, parse_peer_bricks(changed.relay_peers));
   throttle_.configure(rules);
   if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
   if (tls.is_enabled && !tls_.is_enabled) refuse_plain_connections();
@@ -112,6 +136,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   raw_options_ = options;
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
+  configure_relay(std::move(peers));
   rpc_->connection_options().outstanding_max = options_.outstanding_limit;
   rpc_->connection_options().needs_privileged_port = !options_.allow_insecure;
   rpc_->for_each(
@@ -142,6 +167,7 @@ void Server::check_sessions_again() {
     post_client_event("CLIENT_AUTH_REJECT", *connection, *session);
     connection->close(Error(Errno::acces, name(), "the auth options changed"));
   }
+  relay_.check_bricks_again();
 }
 
 void Server::map_identity(Session& session, Call& call) {
@@ -268,6 +294,7 @@ Result<Getxattr::Reply> Server::fop(Call& call, Getxattr& op) {
 void Server::dump(StateDump& out) const {
   out.section("xlator.protocol.server." + name());
   out.value("listening-at", describe(endpoint_));
+  relay_.dump(out);
   if (!rpc_) return;
   out.value("connections", rpc_->connection_count());
   int number = 0;

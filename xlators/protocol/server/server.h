@@ -1,6 +1,7 @@
 // The translator protocol/server, which serves a brick's graph to clients.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "xlators/protocol/server/auth.h"
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/options.h"
+#include "xlators/protocol/server/relay/relay.h"
 #include "xlators/protocol/server/session.h"
 #include "xlators/protocol/server/throttle.h"
 
@@ -80,6 +82,7 @@ class Server final : public Xlator, public ClientSource {
   void lost(Connection& connection);
   void ended(Connection& connection);
   Throttle& throttle() { return throttle_; }
+  Relay& relay() { return relay_; }
   std::uint64_t new_call_id() { return ++last_call_id_; }
 
  private:
@@ -90,6 +93,8 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   bool authorize(const Connection& connection, Session& session, std::string_view brick) const;
+  bool is_brick_of_volume(const Applicant& applicant) const;
+  void configure_relay(PeerBricks peers);
   void post_client_event(const char* event, const Connection& connection,
                          const Session& session) const;
   void check_sessions_again();
@@ -108,6 +113,7 @@ class Server final : public Xlator, public ClientSource {
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
   Throttle throttle_{*this};
+  Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
   std::string volume_id_;
   std::string boot_id_;
   /// The number of sessions for each Session::identity. A session counts until its last call ends.

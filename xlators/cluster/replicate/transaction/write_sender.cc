@@ -9,14 +9,16 @@ namespace ashlar::replicate {
 
 Answers<Write> WriteSender::send(Call& call, const Write& op, ChildSet targets,
                                  const HeldLock& held) {
-  if (!op.xdata.contains(stream_keys::stream)) return group_.wind_all(targets, call, op);
+  if (!op.xdata.contains(stream_keys::stream) && !relays_.applies_to(op))
+    return group_.wind_all(targets, call, op);
   const bool follows = op.xdata.contains(stream_keys::follows);
   const auto own = sending_.insert(sending_.end(), {op.fd->inode().get(), op.offset});
   // Otherwise this write would be refused too, and so would each later one.
   if (follows) await_earlier(*own, Earlier::repeated);
-  Answers<Write> answers = group_.wind_each<Write>(
-      targets & held.members(), call, [&](std::size_t child) { return request_for(child, op); });
-  if (const ChildSet refused = failed_with(answers, stream_keys::refused); !refused.empty()) {
+  Answers<Write> answers = send_first(call, op, targets & held.members());
+  const ChildSet refused =
+      failed_with(answers, stream_keys::refused) | failed_with(answers, relay::failed);
+  if (!refused.empty()) {
     own->is_repeated = true;
     if (follows) await_earlier(*own, Earlier::all);
     for (const std::size_t child : refused) answers[child].reset();
@@ -45,6 +47,21 @@ Write WriteSender::request_for(std::size_t child, const Write& op) const {
   return request;
 }
 
+/// Suspends.
+Answers<Write> WriteSender::send_first(Call& call, const Write& op, ChildSet targets) {
+  std::optional<RelayPlanner::Attempt> attempt;
+  if (relays_.applies_to(op)) attempt = relays_.begin(op, targets);
+  ChildSet asked;  // a child that is asked again, because of a quota, needs the whole payload
+  Answers<Write> answers = group_.wind_each<Write>(targets, call, [&](std::size_t child) {
+    Write request = request_for(child, op);
+    if (attempt && !asked.contains(child)) attempt->apply_to(child, request);
+    asked.add(child);
+    return request;
+  });
+  if (attempt) relays_.end(*attempt, answers);
+  return answers;
+}
+
 /// The second attempt keeps the condition: a child that refuses again lacks earlier data, and is
 /// blamed like any child that fails. Suspends.
 void WriteSender::repeat(Call& call, const Write& op, ChildSet children, Answers<Write>& answers) {
@@ -69,7 +86,8 @@ void WriteSender::reconcile(const HeldLock& held, ChildSet targets, Answers<Writ
     for (const std::size_t arbiter : succeeded(answers))
       answers[arbiter] = group_.raise(stream_keys::refused);
   // Separate locks are granted in any order, and a stale replica may be too short.
-  bool keeps_order = held.is_eager() && held.good().value_or(written).contains(written);
+  bool keeps_order =
+      !written.empty() && held.is_eager() && held.good().value_or(written).contains(written);
   for (const std::size_t child : written)
     keeps_order = keeps_order && (*answers[child])->xdata.contains(stream_keys::stream);
   for (const std::size_t child : succeeded(answers)) {

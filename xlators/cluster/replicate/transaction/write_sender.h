@@ -5,18 +5,21 @@
 #include <list>
 
 #include "xlators/cluster/replicate/transaction/held_lock.h"
+#include "xlators/cluster/replicate/transaction/relay_planner.h"
 
 namespace ashlar::replicate {
 
-/// A brick refuses a stream write that arrives before the write that it follows. That is no failure
-/// of the brick, so the write is repeated before the transaction evaluates the answers.
+/// A brick refuses a stream write that arrives before the one that it follows, and a relayed write
+/// of which a part is missing. Neither is a failure of the brick, so the write is repeated with its
+/// whole payload before the transaction evaluates the answers.
 class WriteSender {
  public:
-  explicit WriteSender(Group& group) : group_(group) {}
+  explicit WriteSender(Group& group) : group_(group), relays_(group) {}
 
   /// Sends `op` under the lock `held`, and returns an answer for each of `targets`. Suspends.
   /// cost  1 round trip; 2 after a refusal
   Answers<Write> send(Call& call, const Write& op, ChildSet targets, const HeldLock& held);
+  void dump(StateDump& out) const { relays_.dump(out); }
 
  private:
   /// A write within send().
@@ -29,10 +32,12 @@ class WriteSender {
 
   void await_earlier(const Sending& own, Earlier which);
   Write request_for(std::size_t child, const Write& op) const;
+  Answers<Write> send_first(Call& call, const Write& op, ChildSet targets);
   void repeat(Call& call, const Write& op, ChildSet children, Answers<Write>& answers);
   void reconcile(const HeldLock& held, ChildSet targets, Answers<Write>& answers) const;
 
   Group& group_;
+  RelayPlanner relays_;
   std::list<Sending> sending_;
   Condition sent_;
 };

@@ -84,7 +84,7 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   IoBuf buffer = IoBuf::allocate(size);
   Read::Reply reply;
   std::size_t done = 0;
-  struct stat st {};
+  struct stat st{};
   auto verify = [&]() -> Result<Void> {
     const ssize_t good = target.data().verify(buffer.bytes(), done, op.offset);
     if (good < 0) return fail(static_cast<Errno>(-good), name());

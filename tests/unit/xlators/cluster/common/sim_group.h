@@ -71,6 +71,8 @@ class SimGroup {
     bool has_times = false;      ///< Clients stamp their changes.
     std::size_t subvolumes = 1;  ///< More than one: the bricks form groups below distribute.
     std::vector<std::string> above = {};  ///< Types of translators above utime, lowest first.
+    /// Returns further options of a brick's protocol/server.
+    std::function<OptionMap(std::size_t)> server_options = {};
   };
 
   static constexpr const char* volume_id = "11111111-2222-4333-8444-555555555555";
@@ -121,6 +123,7 @@ class SimGroup {
                      {"transport.sim.name", host(brick)},
                      {"auth.addr./brick.allow", "*"}},
                     {"/brick"}});
+    if (plan_.server_options) spec.back().options.merge(plan_.server_options(brick));
     one.graph = ashlar::start_graph(lane_, loader_, spec);
     one.directory.forget_times();
   }
@@ -183,6 +186,7 @@ class SimGroup {
     return static_cast<Gate&>(*client.find(child(brick)));
   }
 
+  Xlator& server(std::size_t brick) { return *bricks_[brick]->graph->find("server"); }
   std::size_t locks(std::size_t brick) { return locks_of(*bricks_[brick]->graph->find("locks")); }
 
   SimNetwork network;

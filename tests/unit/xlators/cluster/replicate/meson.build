@@ -7,7 +7,8 @@ test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
 test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('streams', executable('streams_test', 'pipeline_test.cc',
+test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test.cc', 'relay_test.cc',
+  '../../../../../xlators/cluster/replicate/transaction/relay_gauge.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('round-trips', executable('round_trips_test', '../common/round_trips_test.cc', '../common/compound_steps_test.cc',
   '../common/anonymous_inodes_test.cc', '../common/heal_order_test.cc', '../common/hedged_reads_test.cc', link_with: cluster_common_lib,
