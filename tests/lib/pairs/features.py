@@ -154,6 +154,10 @@ class S3Gateway(Feature):
         assert (site.writer / "objects/before/the event").read_bytes() == data
 
 
+class RelayedWrites(Feature):
+    options = (("cluster.relay-writes", "always"),)
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -164,5 +168,6 @@ FEATURES = {
     "georep": (GeoReplication,),
     "write-delegations": (WriteDelegations,),
     "s3": (S3Gateway,),
+    "relay": (RelayedWrites,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

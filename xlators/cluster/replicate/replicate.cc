@@ -32,7 +32,7 @@ Replicate::Replicate(Setup setup, Options options)
       group_(*this, children()),
       replicas_(group_),
       locks_(group_, replicas_, nursery_),
-      engine_{group_, locks_, replicas_, pending_heal_, clean_},
+      engine_{group_, locks_, replicas_, pending_heal_, clean_, writes_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
@@ -148,6 +148,7 @@ void Replicate::dump(StateDump& out) const {
   out.value("event_generation", group_.generation());
   out.value("eager_locks", locks_.size());
   hedges_.dump(out);
+  writes_.dump(out);
   out.value("heal_crawls", daemon_.counts().crawls);
   out.value("healed", daemon_.counts().healed);
   out.value("heal_failed", daemon_.counts().failed);

@@ -15,6 +15,7 @@
 #include "core/file_read.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"
+#include "protocol/streams/keys.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -242,6 +243,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset))
       return fail(Errno::nospc, name());
     reply.prestat = target.iatt();
+    if (op.offset > reply.prestat.size && op.xdata.contains(stream_keys::follows))
+      return fail(stream_keys::refused, name());
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
     const auto put_data = [&] {
@@ -273,6 +276,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   else
     TRY_VOID(offload_brief(write));
   add_fd_counts(op.xdata, op.fd->inode().get(), reply.xdata);
+  if (op.xdata.contains(stream_keys::stream)) reply.xdata.set_int(stream_keys::stream, 1);
   return reply;
 }
 
