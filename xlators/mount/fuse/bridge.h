@@ -14,6 +14,7 @@
 #include "core/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/sync_errors.h"
+#include "xlators/mount/fuse/cache/direct_writes.h"
 #include "xlators/mount/fuse/cache/invalidator.h"
 #include "xlators/mount/fuse/cache/kernel_cache.h"
 #include "xlators/mount/fuse/cache/path_retries.h"
@@ -36,7 +37,9 @@ struct Handle {
   std::uint64_t node = 0;
   FdPtr fd;
   bool is_dir = false;
+  bool is_readable = false;
   bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
+  bool writes_directly = false;      ///< It is write-only, and the kernel bypasses its pages.
   std::shared_ptr<Listing> listing;  ///< Null until the directory is read.
   /// The error that prevented a reopen after a graph switch; ok if there was none.
   Errno broken = Errno::ok;
@@ -97,6 +100,9 @@ class Bridge {
   // Returns when the kernel has given up all names, negative entries and attributes. Suspends.
   void lock_granted(std::uint64_t node);
   void drop_pages(std::uint64_t node, std::uint64_t content_serial = 0);
+  /// Drops the pages that a direct write has outdated, if a program could still read them. Without
+  /// a reader, the next open drops them. May suspend.
+  void drop_written_pages(std::uint64_t node, std::uint64_t offset, std::uint64_t bytes);
   /// Whether a lookup may be answered from a cache. That requires kernel timeouts of at least a
   /// second and no recent lock, because the holder of a lock must see the current state.
   bool allows_cached_lookup() const;
@@ -123,6 +129,7 @@ class Bridge {
   KernelCache cache_{options_, lane_};
   PathRetries retries_{*this};
   RecentParents parents_;
+  DirectWrites direct_writes_;
   CredentialCache credentials_;
   Invalidator invalidator_;
   /// The buffer passed to fuse_session_process_buf. Valid until the operation first suspends.
@@ -132,6 +139,7 @@ class Bridge {
   /// the next one once a switch has begun to move them.
   InodeTable* inodes_ = nullptr;
   bool switching_ = false;
+  std::uint64_t request_count_ = 0;  ///< Of the requests that get a reply.
   Condition switched_;
   front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;

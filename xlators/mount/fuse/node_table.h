@@ -41,9 +41,10 @@ struct Node {
   EntryName cached_name;   ///< The name that the kernel was last allowed to cache, see KernelCache.
   std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
   std::uint32_t open_handles = 0;
+  std::uint32_t readable_handles = 0;  ///< Those of them that are not write-only.
   Kind kind = Kind::ordinary;
   bool has_setid = false;       ///< The kernel was given a mode with a set-ID bit.
-  bool may_have_pages = false;  ///< It was read or written through this mount.
+  bool may_have_pages = false;  ///< It was read, or written through the page cache.
   bool was_locked = false;      ///< A process of this mount has requested a lock on it.
   bool has_new_size = false;    ///< The kernel may not have applied it yet, see KernelCache.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.

@@ -35,6 +35,7 @@ Request::Request(fuse_req_t request)
   call_.pid = bridge_.options_.client_pid.value_or(context.pid);
   call_.lk_owner = LkOwner::from_number(static_cast<std::uint32_t>(context.pid));
   umask_ = context.umask;
+  ++bridge_.request_count_;
   caller_.identify(context.pid);
   join_graph();
 }
@@ -195,6 +196,7 @@ Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_v
                               fuse_file_info& info) {
   TRY(const fuse_entry_param entry, enter(stat, parent, name));
   info.fh = bridge_.add_handle(entry.ino, std::move(fd), false, graph()).id;
+  choose_caching(bridge_, info);
   replied_ = true;
   if (fuse_reply_create(request_, &entry, &info) != 0) {
     bridge_.drop_handle(info.fh);
@@ -315,8 +317,12 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
   }
   handles_[id - 1] = std::make_unique<Handle>(
       Handle{.id = id, .node = node, .fd = std::move(fd), .is_dir = is_dir});
-  if (Node* opened = nodes_.find(node)) ++opened->open_handles;
   Handle& handle = *handles_[id - 1];
+  handle.is_readable = (handle.fd->flags() & O_ACCMODE) != O_WRONLY;
+  if (Node* opened = nodes_.find(node)) {
+    ++opened->open_handles;
+    if (handle.is_readable) ++opened->readable_handles;
+  }
   // A file that was opened during a graph switch moves to the new graph at once.
   if (&handle.fd->inode()->table() != inodes_) move_handle(graph, handle);
   return handle;
@@ -334,7 +340,10 @@ const Handle* Bridge::find_handle_of(std::uint64_t id, std::optional<int> flags)
 void Bridge::drop_handle(std::uint64_t id) {
   Handle* handle = find_handle(id);
   if (!handle) return;
-  if (Node* opened = nodes_.find(handle->node)) --opened->open_handles;
+  if (Node* opened = nodes_.find(handle->node)) {
+    --opened->open_handles;
+    if (handle->is_readable) --opened->readable_handles;
+  }
   // Remove it from the table first, because destroying the fd's slots runs translator code.
   std::unique_ptr<Handle> gone = std::move(handles_[id - 1]);
   free_handles_.push_back(id);

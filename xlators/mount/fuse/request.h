@@ -211,8 +211,8 @@ inline constexpr auto operation = &detail::Operation<handler, decltype(handler)>
 
 /// The flags with which the bricks open a file that a program opens with `flags`.
 int flags_for_bricks(const MountOptions& options, int flags);
-/// Whether the reads and writes of a file that is opened with `flags` bypass the page cache.
-bool bypasses_page_cache(const MountOptions& options, int flags);
+/// Decides whether the reads and writes of the new handle `info.fh` bypass the page cache.
+void choose_caching(Bridge& bridge, fuse_file_info& info);
 
 /// These functions fill the table of operations, one for each file in ops/.
 void add_open_operation(fuse_lowlevel_ops& ops);

@@ -1,4 +1,5 @@
-// The invalidations that an open and a granted lock cause (docs/reference/consistency.md).
+// The invalidations that an open, a direct write and a granted lock cause
+// (docs/reference/consistency.md).
 #include <mutex>
 
 #include "xlators/mount/fuse/bridge.h"
@@ -20,6 +21,17 @@ void Bridge::drop_pages(std::uint64_t id, std::uint64_t content_serial) {
   Node* node = nodes_.find(id);
   if (node && is_stable) node->pages.pages_dropped(version);
   if (node) node->pages.pages_dropped_for(version, content_serial);
+}
+
+/// Linux drops these pages before the write from version 6.6 on, but a reader can load them again
+/// until the write has reached the graph.
+void Bridge::drop_written_pages(std::uint64_t id, std::uint64_t offset, std::uint64_t bytes) {
+  const Node* node = nodes_.find(id);
+  if (!node || !node->may_have_pages || bytes == 0) return;
+  if (node->readable_handles == 0 && options_.fopen_keep_cache != MountOptions::KeepCache::on)
+    return;
+  invalidator_.at_once(
+      {{.node = id, .what = Invalidator::What::data, .offset = offset, .bytes = bytes}});
 }
 
 bool Bridge::prepare_caches_for_open(std::uint64_t id, std::uint64_t content_serial) {

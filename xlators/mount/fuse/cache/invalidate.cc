@@ -61,6 +61,7 @@ void Bridge::dump(StateDump& out) const {
   out.value("nodes", nodes_.size());
   out.value("open_handles", handles_.size() - free_handles_.size());
   out.value("requests", requests_.size());
+  out.value("requests_received", request_count_);
   out.value("waiting_locks", waiting_locks_.size());
   out.value("invalidations_pending", invalidator_.pending());
   out.value("use_readdirp", options_.use_readdirp ? 1 : 0);

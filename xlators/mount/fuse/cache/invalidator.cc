@@ -80,7 +80,8 @@ void Invalidator::notify_kernel(fuse_session* session, bool can_expire,
         fuse_lowlevel_notify_inval_inode(session, item.node, -1, 0);
         break;
       case What::data:
-        fuse_lowlevel_notify_inval_inode(session, item.node, 0, 0);
+        fuse_lowlevel_notify_inval_inode(session, item.node, static_cast<off_t>(item.offset),
+                                         static_cast<off_t>(item.bytes));
         break;
       case What::directory_timeout:
         if (can_expire) notify_expire_entry(session, item.node, item.name);

@@ -25,6 +25,7 @@ class Invalidator {
     std::uint64_t node = 0;  ///< For a name, its directory.
     What what = What::attributes;
     std::string name = {};
+    std::uint64_t offset = 0, bytes = 0;  ///< The range of the pages; 0 bytes: to the end.
   };
 
   Invalidator() = default;

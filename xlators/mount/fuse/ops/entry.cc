@@ -155,7 +155,6 @@ Result<Void> create(Request& request, fuse_ino_t parent, const char* name, mode_
             .umask = request.umask(),
             .xdata = request.new_gfid_xdata()};
   TRY(Create::Reply reply, create_or_open(request, op));
-  info->direct_io = bypasses_page_cache(request.options(), info->flags);
   info->keep_cache = request.options().fopen_keep_cache == MountOptions::KeepCache::on;
   return request.created(reply.stat, parent, name, std::move(reply.fd), *info);
 }

@@ -33,6 +33,33 @@ Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
   return Void{};
 }
 
+/// Suspends.
+Result<Void> sync_file(Request& request, const fuse_file_info* info, bool datasync) {
+  TRY(FdPtr fd, request.fd(info));
+  const Gfid file = fd->gfid();
+  Fsync op{.fd = std::move(fd), .datasync = datasync};
+  TRY_VOID(request.send(op));
+  return request.bridge().sync_errors_.take(file);
+}
+
+/// Sends a write that has bypassed the page cache, and does what the kernel would do after any
+/// other write: it keeps the pages current, and syncs the file for O_SYNC and O_DSYNC. Suspends.
+Result<Write::Reply> write_directly(Request& request, fuse_ino_t id, Write& op, const IoBuf& data,
+                                    const fuse_file_info& info) {
+  const std::uint64_t offset = op.offset;
+  Result<Write::Reply> reply = Write::Reply{};
+  {
+    const DirectWrites::Entry in_progress(request.bridge().direct_writes_, id, offset,
+                                          data.bytes());
+    reply = request.send(op);
+    request.bridge().drop_written_pages(id, offset, data.size());
+  }
+  // The translators make an append durable by its flags alone.
+  if (reply && (info.flags & (O_DSYNC | O_APPEND)) == O_DSYNC)
+    TRY_VOID(sync_file(request, &info, (info.flags & O_SYNC) != O_SYNC));
+  return reply;
+}
+
 /// The payload refers to the buffer into which the request was read, so the data is not copied.
 Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const char* data,
                    std::size_t size, off_t offset, fuse_file_info* info) {
@@ -41,12 +68,18 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
   TRY_VOID(request.drop_setid(id));
   const auto start =
       static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());
+  const IoBuf bytes = received.slice(start, size);
   Write op{.fd = std::move(fd),
            .offset = static_cast<std::uint64_t>(offset),
            .flag = static_cast<std::uint32_t>(info->flags),
-           .data = Payload(received.slice(start, size))};
-  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
-  TRY(Write::Reply reply, request.send(op));
+           .data = Payload(bytes)};
+  if (info->writepage) request.bridge().direct_writes_.copy_into(id, op.offset, bytes.bytes());
+  const Handle* handle = request.bridge().find_handle(info->fh);
+  const bool is_direct = handle && handle->writes_directly;
+  if (Node* node = request.bridge().nodes_.find(id); node && !is_direct)
+    node->may_have_pages = true;
+  TRY(Write::Reply reply,
+      is_direct ? write_directly(request, id, op, bytes, *info) : request.send(op));
   if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
   if (Node* node = request.bridge().nodes_.find(id))
     node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);
@@ -117,11 +150,7 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
 }
 
 Result<Void> fsync(Request& request, fuse_ino_t, int datasync, fuse_file_info* info) {
-  TRY(FdPtr fd, request.fd(info));
-  const Gfid file = fd->gfid();
-  Fsync op{.fd = std::move(fd), .datasync = datasync != 0};
-  TRY_VOID(request.send(op));
-  TRY_VOID(request.bridge().sync_errors_.take(file));
+  TRY_VOID(sync_file(request, info, datasync != 0));
   request.done();
   return Void{};
 }

@@ -112,7 +112,7 @@ Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
     if (!fd) return std::unexpected(std::move(fd).error());
     info->fh = bridge.add_handle(id, *std::move(fd), false, request.graph()).id;
   }
-  info->direct_io = bypasses_page_cache(request.options(), info->flags);
+  choose_caching(bridge, *info);
   info->keep_cache = bridge.prepare_caches_for_open(id, content_serial);
   request.opened(*info);
   return Void{};
@@ -128,13 +128,24 @@ int flags_for_bricks(const MountOptions& options, int flags) {
   return flags & ~O_APPEND;
 }
 
-/// The page cache splits a write at page boundaries, and another client's append could land
-/// between the parts. A write-only descriptor cannot be mapped, so it loses nothing by the bypass.
-bool bypasses_page_cache(const MountOptions& options, int flags) {
-  if (options.direct_io != MountOptions::DirectIo::automatic)
-    return options.direct_io == MountOptions::DirectIo::on;
-  return (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND) &&
-         !options.kernel_writeback_cache;
+/// The page cache copies each write into pages that the next open drops, and splits it at page
+/// boundaries. Another client's append could land between the parts, so appends always bypass it.
+/// Other write-only descriptors use it if someone will read the pages. They cannot be mapped.
+void choose_caching(Bridge& bridge, fuse_file_info& info) {
+  const MountOptions& options = bridge.options_;
+  info.direct_io = options.direct_io == MountOptions::DirectIo::on;
+  Handle* handle = bridge.find_handle(info.fh);
+  if (options.direct_io != MountOptions::DirectIo::automatic || !handle || handle->is_readable)
+    return;
+  const Node* node = bridge.nodes_.find(handle->node);
+  // Only a write through the pages makes the kernel remove the file's capabilities.
+  const bool needs_pages = (node && node->readable_handles > 0) || options.capability ||
+                           options.selinux ||
+                           options.fopen_keep_cache == MountOptions::KeepCache::on;
+  // For O_DIRECT the kernel bypasses the pages by itself, and keeps them coherent.
+  handle->writes_directly =
+      (info.flags & O_APPEND) != 0 || (!needs_pages && (info.flags & O_DIRECT) == 0);
+  info.direct_io = handle->writes_directly;
 }
 
 void add_open_operation(fuse_lowlevel_ops& ops) { ops.open = operation<&open_file>; }
