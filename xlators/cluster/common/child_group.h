@@ -20,6 +20,11 @@ using Sessions = std::array<std::uint32_t, children_max>;
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
 /// file is not open.
 struct OpenFd final : Slot {
+  ~OpenFd() override {
+    if (on_release) on_release();
+  }
+
+  std::function<void()> on_release;  ///< Must not suspend.
   std::array<FdPtr, children_max> fds;
   std::int32_t flags = 0;  ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.

@@ -99,7 +99,7 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   const FdPtr fd = op.fd;
   if (const HeldLockPtr current = locks_.current(*fd->inode())) {
     TRY_VOID(current->store_size());
-    current->close();
+    current->file_flushed(lane().now());
   }
   group_.release_on_down_children(call, op);
   return on_open_children(call, op);

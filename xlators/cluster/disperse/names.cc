@@ -264,7 +264,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
     for (const std::size_t child : done)
       if (child != replier) fds[child] = std::move((*answers[child])->fd);
     reply.fd = group_.make_fd(inode, op.flags, call.pid, std::move(fds));
-    if (created) created->remember_fd(reply.fd);
+    if (created) cluster::SharedLock::share_created_fd(created, group_, reply.fd);
   }
   return reply;
 }

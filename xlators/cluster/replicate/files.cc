@@ -90,7 +90,7 @@ Result<Opendir::Reply> Replicate::fop(Call& call, Opendir& op) {
 Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
-  locks_.close(*op.fd->inode(), ChangeType::data);
+  locks_.file_flushed(*op.fd->inode());
   group_.release_on_down_children(call, op);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);

@@ -156,6 +156,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.
   bool is_same_host_ = false;          ///< The brick is on this host.
   bool has_local_link_ = false;        ///< See rpc/shm/link.h.
+  std::uint64_t request_count_ = 0;    ///< Of fops and releases.
   Pace local_pace_;
   std::uint64_t local_read_count_ = 0;
   /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.

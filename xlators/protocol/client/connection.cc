@@ -390,6 +390,7 @@ void ProtocolClient::dump(StateDump& out) const {
     return fd && fd->number != glfs4::no_fd;
   });
   out.value("open-fds", open);
+  out.value("requests-sent", request_count_);
   out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();

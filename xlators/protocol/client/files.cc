@@ -93,6 +93,7 @@ void ProtocolClient::release(RemoteFd& fd) {
   out.i64(fd.number);
   xdr::write_dict(out, Dict{});
   fd.number = glfs4::no_fd;
+  ++request_count_;
   connection.post(std::move(out), FlushPolicy::deferred);
 }
 

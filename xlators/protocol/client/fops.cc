@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "protocol/all_groups.h"
+#include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
@@ -209,6 +210,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     options.is_deferrable = op.xdata.contains(compound_keys::deferrable);
+  ++request_count_;
   Result<Connection::Reply> raw = connection->call(std::move(out), payload_of(op), options);
   if (!raw) {
     if (!raw.error().detail.empty()) log_.debug("{}: {}", F::name, describe(raw.error()));
@@ -259,6 +261,10 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
       known->locks.record(call.lk_owner, call.pid, op.flock,
                           op.xdata.get_int(keys::lock_mode) == 1);
+  } else if constexpr (std::same_as<F, Fxattrop>) {
+    RemoteFd* known = remote(*op.fd);
+    if (known && connection == session_ && reply.xdata.contains(compound_keys::then_release))
+      known->number = glfs4::no_fd;
   } else if constexpr (std::same_as<F, Flush>) {
     drop_locks(op.fd->gfid(), call.lk_owner, whole_file_unlock);  // also those granted meanwhile
   }

@@ -1,5 +1,6 @@
-// The brick's side of protocol/compound_steps.h: a lock before a fop, and an FSETATTR after a
-// write. Each step is an ordinary fop of the client that enters the brick's graph at the top.
+// The brick's side of protocol/compound_steps.h: a lock before a fop, an FSETATTR after a write,
+// and the end of a new file. Each step is an ordinary fop of the client that enters the brick's
+// graph at the top.
 #pragma once
 
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "protocol/compound/file_end.h"
 #include "protocol/compound_steps.h"
 #include "protocol/inode_keys.h"
 #include "xlators/protocol/server/compound.h"
@@ -30,7 +32,7 @@ class LockBeforeFop {
   /// Returns the xdata of the reply. Suspends. errors  again: the lock is held by another owner
   Result<XdataReply> take(Dict xdata) { return send(true, std::move(xdata)); }
   /// Suspends. It fails only if the lock is gone already.
-  void release() { (void)send(false, {}); }
+  bool release() { return send(false, {}).has_value(); }
 
  private:
   Result<XdataReply> send(bool locks, Dict xdata) {
@@ -114,6 +116,19 @@ inline Result<Write::Reply> run_with_setattr(Xlator& brick, Call& call, Write& o
   if (changed && (changed->prestat.mode & S_ISVTX) == 0)
     reply.xdata.set_iatt(compound_keys::then_setattr, changed->poststat);
   return reply;
+}
+
+/// Runs the steps of protocol/compound/file_end.h after the FXATTROP and its unlock. If the reply
+/// then has compound_keys::then_release, the caller must close the descriptor. Suspends.
+inline void end_new_file(Xlator& brick, const Call& call, const Fxattrop& op, Dict& reply) {
+  if (!reply.contains(compound_keys::unlock)) return;
+  if (const auto encoded = op.xdata.get_bytes(compound_keys::unlock_second)) {
+    const auto lock = compound_keys::FirstLock::decode(*encoded);
+    if (!lock || !LockBeforeFop(brick, call, *lock, op.fd->inode()).release()) return;
+    reply.set_int(compound_keys::unlock_second, 1);
+  }
+  if (op.xdata.contains(compound_keys::then_release) && !op.fd->is_anonymous())
+    reply.set_int(compound_keys::then_release, 1);
 }
 
 /// Sends the fop to the brick, with the steps that its xdata asks for. Suspends.

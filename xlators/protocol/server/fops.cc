@@ -165,6 +165,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   }
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
+  if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
   if constexpr (requires { outcome->stat; } && (NewEntry<F> || std::same_as<F, Lookup>))
@@ -204,6 +205,14 @@ Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& 
   return run(server, session, call.caller(), op);
 }
 
+/// Closes `fd`, whose gfid and number begin the arguments, unless a RELEASE has done so meanwhile.
+void release_fd_of(Session& session, std::span<const std::byte> arguments, const FdPtr& fd) {
+  XdrReader in(arguments);
+  in.gfid();
+  if (const std::int64_t number = in.i64(); session.fds.find(number) == fd)
+    session.fds.remove(number);
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -227,6 +236,9 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
         outcome = std::unexpected(added.error());
     }
   }
+  if constexpr (std::same_as<F, Fxattrop>)
+    if (outcome && outcome->xdata.contains(compound_keys::then_release))
+      release_fd_of(session, call.arguments(), op->fd);
   // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 #include "protocol/caller_flags.h"
+#include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 
 namespace ashlar::cluster {
@@ -97,6 +98,14 @@ void unlock_parts(ChildGroup& group, std::size_t child, BrickLock& lock, std::si
     by_inode.fd = {};
     (void)send_part(group, child, by_inode, parts[i], LockAction::unlock);
   }
+}
+
+std::string encode_whole_lock(const BrickLock& lock) {
+  using Kind = compound_keys::FirstLock::Kind;
+  compound_keys::FirstLock first{.owner = lock.call.lk_owner, .domain = lock.domain};
+  if (lock.extent.type == ChangeType::metadata) first.kind = Kind::metadata;
+  if (lock.extent.type == ChangeType::entry) first.kind = Kind::entries;
+  return first.encode();
 }
 
 /// A random owner, so that no two locks of this process share one.
@@ -195,6 +204,7 @@ Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLoc
   if (is_last && lock.extent.type != ChangeType::entry && range.len == 0) {
     xdata.set_text(compound_keys::unlock, lock.domain);
     if (range.start != 0) xdata.set_int(compound_keys::unlock_start, range.start);
+    if (lock.is_last_fd_user) xdata.set_int(compound_keys::then_release, 1);
   }
   if (lock.fd)
     return group.wind(
@@ -212,12 +222,12 @@ bool is_unlocked(const Result<DictReply>& reply) {
 }
 
 void request_lock_first(Dict& xdata, const BrickLock& lock) {
-  using Kind = compound_keys::FirstLock::Kind;
-  compound_keys::FirstLock first{.owner = lock.call.lk_owner, .domain = lock.domain};
-  if (lock.extent.type == ChangeType::metadata) first.kind = Kind::metadata;
-  if (lock.extent.type == ChangeType::entry) first.kind = Kind::entries;
-  xdata.set_bytes(compound_keys::lock_first, first.encode());
+  xdata.set_bytes(compound_keys::lock_first, encode_whole_lock(lock));
   add_counters(xdata, lock);
+}
+
+void request_second_unlock(Dict& xdata, const BrickLock& lock) {
+  xdata.set_bytes(compound_keys::unlock_second, encode_whole_lock(lock));
 }
 
 std::optional<Result<DictReply>> counters_in(const Dict& reply_xdata) {

@@ -20,6 +20,8 @@ struct BrickLock {
   Dict counters = {}, undo = {};
   Dict counter_xdata = {};  ///< The xdata of that counter update.
   XattropFlags width = XattropFlags::add32;
+  /// Nothing else uses the bricks' descriptors behind `fd`, so the unlock may close them.
+  bool is_last_fd_user = false;
 
   static BrickLock make(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
   /// A lock in the self-heal domain, which excludes only other healers.
@@ -57,6 +59,8 @@ bool is_unlocked(const Result<DictReply>& reply);
 /// Makes a request take the lock, which covers the whole object, before it is carried out. All
 /// bricks must have ChildGroup::Child::supports_steps.
 void request_lock_first(Dict& xdata, const BrickLock& lock);
+/// Makes a last update_counters() also release this lock, which covers the same whole file.
+void request_second_unlock(Dict& xdata, const BrickLock& lock);
 /// The children that granted the lock of request_lock_first().
 template <class A>
 ChildSet with_first_lock(const A& answers) {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <chrono>
 #include <list>
 #include <memory>
 #include <utility>
@@ -29,6 +30,29 @@ class SharedLock {
   void remember_fd(const FdPtr& fd) {
     if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
   }
+  /// Called when a program closes the file, which closes the lock too. The lock from a CREATE waits
+  /// briefly for the release of the fd, so that its last message can close the file on the bricks.
+  void file_flushed(Nanos now) {
+    constexpr Nanos release_delay_max = std::chrono::milliseconds(10);
+    if (!shares_created_fd_ || lock_.is_last_fd_user) return close();
+    closes_at = std::min(closes_at, now + release_delay_max);
+    changed.notify_all();
+  }
+  /// As remember_fd(), for the fd that the lock's CREATE returned. The lock gets an fd of its own
+  /// on the same descriptors of the bricks, so that it learns when `fd` is released.
+  static void share_created_fd(const std::shared_ptr<SharedLock>& lock, const ChildGroup& group,
+                               const FdPtr& fd) {
+    OpenFd* open = fd ? group.open_fd(*fd) : nullptr;
+    if (!open || lock->lock_.fd) return;
+    lock->lock_.fd = group.make_fd(fd->inode(), open->flags, fd->pid(), open->fds);
+    lock->shares_created_fd_ = true;
+    open->on_release = [weak = std::weak_ptr(lock)] {
+      const std::shared_ptr<SharedLock> alive = weak.lock();
+      if (!alive) return;
+      alive->lock_.is_last_fd_user = true;
+      if (alive->closes_at != never) alive->close();
+    };
+  }
   /// Admits no more users. The lock is released as soon as it is idle.
   void close() {
     is_closing = true;
@@ -42,7 +66,8 @@ class SharedLock {
   bool is_from_creation = false;  ///< The bricks granted it before the object existed.
   KnownNames known_names;         ///< Used if a whole directory is locked.
   Nanos last_use{0};
-  Condition changed;  ///< Signaled when a user leaves and when the lock is closed.
+  Nanos closes_at = never;  ///< From then on the lock is closed as soon as it is idle.
+  Condition changed;        ///< Signaled when a user leaves and when the lock is closed.
 
  protected:
   explicit SharedLock(BrickLock lock) : lock_(std::move(lock)) {}
@@ -50,6 +75,9 @@ class SharedLock {
 
   BrickLock lock_;
   std::uint32_t generation_ = 0;
+
+ private:
+  bool shares_created_fd_ = false;
 };
 
 /// The place for one eager lock. It is stored with the inode, which the lock keeps alive.
@@ -186,7 +214,7 @@ class EagerLockTable {
   /// The body of a lock's fiber.
   void release_when_due(Entry& entry, const LockPtr& lock) {
     while (!lock->is_closing) {
-      const Nanos deadline = lock->users == 0 ? expiry(*lock) : never;
+      const Nanos deadline = lock->users == 0 ? std::min(expiry(*lock), lock->closes_at) : never;
       if (children_.lane().now() >= deadline) break;
       if (lock->changed.wait(deadline) == Wake::canceled) break;
     }

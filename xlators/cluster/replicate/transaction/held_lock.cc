@@ -1,6 +1,7 @@
 // The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
+#include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -310,6 +311,7 @@ void HeldLock::end() {
   Shield shield;
   if (is_unsynced_ && group_.options().ensure_durability && !dirty_on_.empty()) sync();
   if (!dirty_on_.empty() && !is_in_doubt_) post_op();
+  std::lock_guard turn(xattrop_mutex_);  // another lock's post-op may be releasing this one
   unlock(group_, lock_, locked_);
   locked_ = {};
 }
@@ -336,6 +338,23 @@ void HeldLock::sync() {
     record_failed_sync(group_, replicas_, inode(), losers, answers[losers.front()]->error());
 }
 
+/// Sends the post-op with the unlock. The second lock joins it if it has no post-op of its own, and
+/// then unlocks only the children that have not confirmed its release.
+Answers<Xattrop> HeldLock::send_last(ChildSet targets, const Dict& counters, Dict xdata) {
+  const HeldLockPtr second = second_.lock();
+  if (!second || second->is_closing || second->users > 0 || !second->dirty_on_.empty() ||
+      second->members() != targets || second->xattrop_mutex_.is_locked())
+    return xattrop(targets, counters, xdata, true);
+  std::lock_guard turn(second->xattrop_mutex_);
+  second->close();
+  request_second_unlock(xdata, second->lock_);
+  Answers<Xattrop> answers = xattrop(targets, counters, xdata, true);
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.contains(compound_keys::unlock_second))
+      second->locked_.remove(child);
+  return answers;
+}
+
 void HeldLock::post_op() {
   const ChildSet targets = members() & dirty_on_;
   // If no change took effect, the absent children have missed nothing.
@@ -355,7 +374,8 @@ void HeldLock::post_op() {
   }
   if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
   // A brick that fails stays dirty, so heal examines the object.
-  const auto answers = xattrop(targets, counters, xdata, names_.empty());
+  const auto answers =
+      names_.empty() ? send_last(targets, counters, xdata) : xattrop(targets, counters, xdata);
   for (const std::size_t child : targets)
     if (is_unlocked(*answers[child])) locked_.remove(child);
   while (drops_names && !names_.empty()) {

@@ -72,6 +72,8 @@ class HeldLock : public SharedLock {
   /// Leaves the object dirty, because it is unknown which children have a change.
   /// cost  0 or 1 round trip. Suspends.
   void leave_in_doubt();
+  /// Lets the post-op also release `other`, a lock on the same file, if that is idle by then.
+  void end_together_with(const std::shared_ptr<HeldLock>& other) { second_ = other; }
   /// Syncs, clears the dirty xattr, and unlocks.
   /// cost  1 to 3 round trips. Suspends.
   void end();
@@ -113,6 +115,7 @@ class HeldLock : public SharedLock {
   void sync();
   void record_refusals(const Answers<Xattrop>& answers);
   void post_op();
+  Answers<Xattrop> send_last(ChildSet targets, const Dict& counters, Dict xdata);
   void learn(const Answers<Xattrop>& answers, std::uint32_t own_dirty);
   void apply_new_blame(const Answers<Xattrop>& answers);
 
@@ -134,6 +137,7 @@ class HeldLock : public SharedLock {
   std::vector<std::string> names_;   // added to the bricks' index of changed names
   std::optional<ChildSet> good_;
   ChildSet distrusted_;
+  std::weak_ptr<HeldLock> second_;
   bool had_pending_ = false;  // the changelogs had blame when this lock first read them
   bool has_found_doubt_ = false;
   bool has_changes_ = false;

@@ -142,7 +142,7 @@ HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const 
 
 void EagerLocks::keep_created(const HeldLockPtr& held, const FdPtr& fd) {
   if (held->members().empty()) return;
-  held->remember_fd(fd);
+  SharedLock::share_created_fd(held, group_, fd);
   auto& state = held->inode()->slots().get_or_make<InodeState>(group_.index());
   LockState& lock_state = state.lock_state(ChangeType::data);
   const bool is_free = !lock_state.held && lock_state.single_count == 0;
@@ -257,6 +257,15 @@ void EagerLocks::close(Inode& inode, ChangeType type) {
   auto* state = inode.slots().get<InodeState>(group_.index());
   LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
   if (lock_state && lock_state->held && lock_state->held->is_ready) lock_state->held->close();
+}
+
+void EagerLocks::file_flushed(Inode& file) {
+  const HeldLockPtr data = find_open(file, ChangeType::data);
+  if (!data) return close(file, ChangeType::data);
+  if (const HeldLockPtr attributes = find_open(file, ChangeType::metadata);
+      attributes && attributes->is_from_creation)
+    data->end_together_with(attributes);
+  data->file_flushed(group_.lane().now());
 }
 
 bool EagerLocks::is_locked(Inode& inode, ChangeType type) const {

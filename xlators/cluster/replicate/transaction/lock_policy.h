@@ -74,6 +74,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// Called when a brick reports that another client waits for the lock.
   void on_contention(const Gfid& gfid, ChangeType type);
   void close(Inode& inode, ChangeType type);
+  /// Closes the file's data lock, and with it the lock on the attributes that came with its CREATE.
+  void file_flushed(Inode& file);
   /// Whether this client holds, or is acquiring, any lock of that type on the inode.
   bool is_locked(Inode& inode, ChangeType type) const;
 

@@ -2,3 +2,5 @@
 test('delegations', executable('delegations_test', 'read_test.cc', 'write_test.cc',
   'brick_changes_test.cc', override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)
+test('new-file-messages', executable('new_file_messages_test', 'new_file_messages_test.cc',
+  dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)

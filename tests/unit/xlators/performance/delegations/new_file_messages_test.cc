@@ -1,0 +1,108 @@
+// The messages that a new file costs, with the graphs that glusterd generates.
+#include <sys/xattr.h>
+
+#include <string>
+
+#include "volume_test.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+class NewFileMessagesTest : public VolumeTest, public testing::WithParamInterface<const char*> {
+ public:
+  static constexpr std::size_t files = 20;
+
+  /// A counter in the statedump, summed over the client's connections.
+  std::size_t of_connections(const App& app, const std::string& name) const {
+    std::size_t sum = 0;
+    for (std::size_t i = 0; i < volume.bricks.size(); ++i) {
+      StateDump dump;
+      app.graph().find("v-client-" + std::to_string(i))->dump(dump);
+      sum += std::stoull(dump.text().substr(dump.text().find(name + "=") + name.size() + 1));
+    }
+    return sum;
+  }
+  /// The requests for each file and each brick of its set, including those that follow later.
+  double messages_per_file(App& app, const std::function<void(const Loc&)>& create) {
+    const InodePtr directory = app.mkdir(app.name("d" + std::to_string(++directories_)));
+    for (const char* name : {"w1", "w2", "w3", "w4", "w5", "w6"}) create(Loc::of(directory, name));
+    const std::size_t before = of_connections(app, "requests-sent");
+    for (std::size_t i = 0; i < files; ++i) create(Loc::of(directory, std::to_string(i)));
+    this_fiber::sleep_for(3s);
+    const std::size_t set_size = std::string(GetParam()) == "2x3" ? 3 : volume.bricks.size();
+    return static_cast<double>(of_connections(app, "requests-sent") - before) /
+           static_cast<double>(files * set_size);
+  }
+  static FdPtr create_plain(App& app, const Loc& loc) {
+    const FdPtr fd = app.send(Create{.loc = loc, .flags = O_WRONLY | O_CREAT, .mode = 0644}).fd;
+    app.write(fd, "content");
+    app.send(Flush{.fd = fd});
+    return fd;
+  }
+  /// As App::create, without the lookup.
+  static void create_dated(App& app, const Loc& loc) {
+    const FdPtr fd = app.send(Create{.loc = loc, .flags = O_WRONLY | O_CREAT, .mode = 0600}).fd;
+    app.write(fd, "content");
+    app.send(Setattr{.loc = Loc::of(fd->inode()),
+                     .stbuf = {.mtime = {.sec = 1000}},
+                     .valid = setattr_valid::mtime});
+    app.send(Flush{.fd = fd});
+  }
+  void SetUp() override {
+    VolumeTest::SetUp();
+    network.faults.delay_min = network.faults.delay_max = 100us;
+  }
+
+ private:
+  int directories_ = 0;
+};
+
+using SetMessagesTest = NewFileMessagesTest;
+INSTANTIATE_TEST_SUITE_P(Layouts, SetMessagesTest, testing::Values("replica3", "4+2"));
+
+TEST_P(SetMessagesTest, AFileTakesACreateAWriteAndOneMessageThatEndsIt) {
+  run(GetParam(), [&] {
+    App app = mount("writer");
+    // The rest is the directory's lock and the lease.
+    EXPECT_LE(messages_per_file(app, [&](const Loc& loc) { create_plain(app, loc); }), 3.3);
+    EXPECT_LE(messages_per_file(app, [&](const Loc& loc) { create_dated(app, loc); }), 3.3);
+    EXPECT_EQ(of_connections(app, "open-fds"), 0U);
+    App other = mount("other", "off");
+    EXPECT_EQ(other.read("d1/7"), "content");
+    EXPECT_EQ(other.stat("d2/7").mtime.sec, 1000);
+    EXPECT_LT(time_of([&] { other.chmod(other.at("d2/7").inode, 0600); }), 10ms);
+  });
+}
+
+TEST_P(SetMessagesTest, ADescriptorThatOutlivesItsFlushStaysOpenOnTheBricks) {
+  run(GetParam(), [&] {
+    App app = mount("writer"), other = mount("other", "off");
+    for (const char* name : {"w1", "w2"}) create_plain(app, app.name(name));
+    FdPtr fd = app.send(Create{.loc = app.name("f"), .flags = O_RDWR | O_CREAT, .mode = 0644}).fd;
+    app.write(fd, "content");
+    app.send(Flush{.fd = fd});
+    this_fiber::sleep_for(50ms);
+    other.send(Unlink{.loc = other.name("f")});
+    EXPECT_EQ(app.read(fd), "content");
+    EXPECT_EQ(of_connections(app, "open-fds"), volume.bricks.size());
+    fd = {};
+    this_fiber::sleep_for(3s);
+    EXPECT_EQ(of_connections(app, "open-fds"), 0U);
+  });
+}
+
+TEST_P(SetMessagesTest, TheLastMessageClosesTheFileOnTheBricks) {
+  run(GetParam(), [&] {
+    App app = mount("writer");
+    for (const char* name : {"w1", "w2", "w3", "f"}) app.create(app.name(name), "content");
+    this_fiber::sleep_for(50ms);
+    const Gfid gfid = app.stat("f").gfid;
+    app.send(Unlink{.loc = app.name("f")});
+    // A brick keeps a removed file here for as long as it is open.
+    for (const Brick& brick : volume.bricks)
+      EXPECT_NE(::access((brick.path + "/.glusterfs/unlink/" + gfid.text()).c_str(), F_OK), 0);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
