@@ -126,7 +126,7 @@ Touched touched_by(const F& op) {
   }
   if constexpr (AnyOf<F, Readdir, Readdirp>)
     if (op.fd) touched.add(listing_key(op.fd->gfid()));
-  if constexpr (NewEntry<F>)
+  if constexpr (NewEntry<F> || std::same_as<F, Put>)
     if (const auto gfid = op.xdata.get_gfid(keys::gfid_req)) touched.add(object_key(*gfid));
   return touched;
 }

@@ -140,6 +140,8 @@ void Cluster::cut_power(std::size_t brick) {
   stop_graph(brick);
   one.file_system->restore_power();
   ++one.boot;
+  // Bricks honor the leases of an earlier process only within one boot. A reboot outlasts them.
+  if (!shape().delegations.empty()) this_fiber::sleep_for(delegation::lease_time);
   one.changing.unlock();
 }
 

@@ -28,6 +28,7 @@ foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 're
     suite: 'long', timeout: 1800)
 endforeach
 test('cluster-sim-delegations', cluster_sim, args: ['--volume', '2x3-[rw][er]*', '--seeds', '1-1'], timeout: 300)
+test('cluster-sim-puts', cluster_sim, args: ['--volume', 'disperse3-write+*', '--seeds', '1-1'], timeout: 300)
 test('cluster-sim-long-delegations', cluster_sim,
   args: ['--volume', '*-[rw][er][ai]*', '--seeds', is_sanitized ? '2-4' : '2-42'], suite: 'long', timeout: 1800)
 foreach volume : ['2x3-links-quota', 'distribute-journal', 'bin-replica3']

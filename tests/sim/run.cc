@@ -325,7 +325,9 @@ Outcome run(const Shape& shape, std::uint64_t seed, XlatorLoader& loader) {
     watch.close();
   });
   lane.run();
-  return {.hash = lane.trace_hash(), .report = trace.problems().empty() ? "" : trace.report()};
+  return {.hash = lane.trace_hash(),
+          .report = trace.problems().empty() ? "" : trace.report(),
+          .puts = trace.puts};
 }
 
 }  // namespace ashlar::sim

@@ -37,6 +37,8 @@ class Trace {
     if (problems_.size() < 20)
       problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
   }
+  /// The PUTs that bricks have carried out, which shows that histories reach them.
+  std::size_t puts = 0;
   const std::vector<std::string>& problems() const { return problems_; }
   std::string report() const {
     return fmt::format("{}{}\n", way_there_, fmt::join(problems_, "\n"));

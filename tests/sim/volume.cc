@@ -94,6 +94,17 @@ const std::vector<Shape>& shapes() {
       for (const char* name : {"replica3", "distribute", "2x3", "disperse3", "rebalance-user"})
         for (const char* mode : {"read", "write"})
           if (kind.name == name) kinds.push_back(with_delegations(kind, mode));
+    // A new file is replayed as one PUT, which bricks, clients and the power must not tear.
+    for (const Shape& kind : kinds_of_volumes()) {
+      if (kind.name == "arbiter") kinds.push_back(with_delegations(kind, "write"));
+      for (const char* name : {"replica3", "arbiter", "distribute", "disperse3"}) {
+        if (kind.name != name) continue;
+        const Shape logging = with_delegations(kind, "write");
+        if (kind.has_redundancy())
+          kinds.push_back(with_disk_faults(logging, Guarantee::redundancy));
+        kinds.push_back(with_disk_faults(logging, Guarantee::durability));
+      }
+    }
     for (Shape kind : std::vector(kinds))
       for (const char* name : {"replica3", "distribute", "2x3-links", "disperse3", "shard",
                                "rebalance2x3-user", "2x3-write", "replica3+redundancy"})

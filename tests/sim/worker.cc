@@ -35,6 +35,7 @@ void Worker::burst(Domain& domain, RandomStream random) {
   if (!delegations.empty()) {
     random_ = random.fork();
     acquire_directories();
+    if (delegations == "write" && draw(2) == 0) extract_files();
   }
   for (std::uint64_t left = 2 + random.below(5); left > 0 && !process->is_killed; --left) {
     random_ = random.fork();

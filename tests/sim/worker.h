@@ -60,6 +60,7 @@ class Worker {
   void close_all();
   // worker_delegations.cc
   void acquire_directories();
+  void extract_files();
   void compare_with_bricks();
   void sync_logged_changes();
 

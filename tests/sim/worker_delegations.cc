@@ -15,6 +15,24 @@ void Worker::acquire_directories() {
   }
 }
 
+/// Replaces files with new ones that are written and closed at once, as an archiver does. The client
+/// logs such a file, and sends it as one PUT.
+void Worker::extract_files() {
+  for (const char* name : {"d/a", "d/b", "e/a", "e/b"}) {
+    const std::string path = domain_->name + name;
+    const auto place = session_->find(path);
+    if (!place) continue;
+    cluster_.progress.count_operation();
+    if (place->stat && !place->stat->is_dir())
+      note(session_->send(Unlink{.loc = place->loc}), steps::unlink(path), "unlink " + path);
+    const std::size_t open_before = opened_.size();
+    make(path, false);
+    if (opened_.size() == open_before) continue;
+    write_all(opened_.back());
+    opened_.pop_back();
+  }
+}
+
 /// The model has no times, so the cached attributes are compared with those of the bricks.
 void Worker::compare_with_bricks() {
   for (const auto& [path, gfid] : domain_->states().begin()->names) {

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "core/keys.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "xlators/cluster/common/answers.h"
 
@@ -16,7 +17,7 @@ inline constexpr std::array errors_of_state = {Errno::noent,    Errno::stale,  E
                                                Errno::isdir,    Errno::busy};
 
 /// Whether `op` created the object, rather than finding an existing one.
-template <NewEntry F>
+template <NewEntryOrPut F>
 bool is_new_object(const F& op, const Iatt& stat) {
   return op.xdata.get_gfid(keys::gfid_req) == stat.gfid;
 }
@@ -39,7 +40,7 @@ ChildSet full_successes(const Answers<F>& answers) {
       if ((*answers[child])->xdata.contains(rename_keys::kept_both)) kept_both.add(child);
     if (kept_both != ok) ok -= kept_both;
     ok = most_alike(ok, gfid);
-  } else if constexpr (NewEntry<F>) {
+  } else if constexpr (NewEntryOrPut<F>) {
     ok = most_alike(ok, gfid);
   }
   return ok;

@@ -9,6 +9,7 @@
 
 #include "core/xlator.h"
 #include "protocol/cluster/file_lock.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
 
@@ -53,6 +54,7 @@ class ChildGroup {
     bool supports_compound = false;
     /// The brick has confirmed compound_keys::has_steps on this connection.
     bool supports_steps = false;
+    bool supports_put = false;  ///< It has confirmed atomic_put::key together with that.
     std::uint32_t session = 0;  ///< Grows on each connect and disconnect.
     std::uint32_t reading = 0;  ///< The number of reads in flight.
     Nanos latency{0};           ///< The smoothed latency of reads.
@@ -98,6 +100,10 @@ class ChildGroup {
   bool have_all_reported() const;
   /// Whether every child is up and has Child::supports_steps.
   bool all_support_steps() const;
+  /// A set sends an atomic PUT only to all of its bricks. Call this before the directory is locked,
+  /// and again with the children that hold the lock, whose replies show what they support.
+  /// errors  opnotsupp: the caller must create the file in steps
+  Result<Void> check_put(const Put& op, std::optional<ChildSet> locked = {}) const;
   Sessions sessions() const;
   /// The children of `set` that are still on the connection that `sessions` recorded.
   ChildSet same_session(ChildSet set, const Sessions& sessions) const;
@@ -163,7 +169,7 @@ class ChildGroup {
         });
         for (const std::size_t child : left) answers[child] = std::move(repeated[child]);
       }
-    if constexpr (InodeWrite<F> || EntryWrite<F>) {
+    if constexpr (InodeWrite<F> || EntryWriteOrPut<F>) {
       const ChildSet refused = failed_with(answers, Errno::dquot);
       is_accepted = !refused.empty() && !(succeeded(answers) & quota_deciders()).empty();
       if (!is_accepted) return answers;

@@ -43,7 +43,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
-    if constexpr (EntryWrite<F>)
+    if constexpr (EntryWriteOrPut<F>)
       return change_names(call, op);
     else if constexpr (AttributeChange<F>)
       return change_attributes(call, op);
@@ -95,11 +95,11 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
 
  private:
   // names.cc
-  template <EntryWrite F>
+  template <EntryWriteOrPut F>
   Result<typename F::Reply> change_names(Call& call, F& op);
-  template <EntryWrite F>
+  template <EntryWriteOrPut F>
   Result<typename F::Reply> lock_and_change(Call& call, F& op, bool& is_sent);
-  template <EntryWrite F>
+  template <EntryWriteOrPut F>
   Answers<F> send(ChildSet targets, Call& call, F& op);
   void index_recreated(const Call& call, const InodePtr& inode);
   // attributes.cc

@@ -11,6 +11,7 @@
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/disperse/disperse.h"
+#include "xlators/cluster/disperse/put.h"
 
 namespace ashlar::disperse {
 
@@ -24,7 +25,7 @@ struct LockedDirectory {
 namespace {
 
 /// The directories in the order in which GlusterFS locks them, which prevents deadlock.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 std::vector<LockedDirectory> directories_of(const F& op) {
   std::vector<LockedDirectory> directories;
   if constexpr (std::same_as<F, Rename>) {
@@ -48,7 +49,7 @@ std::vector<LockedDirectory> directories_of(const F& op) {
   return directories;
 }
 
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 bool names_objects(const F& op) {
   if constexpr (std::same_as<F, Rename>)
     return op.from.parent && op.to.parent;
@@ -60,22 +61,22 @@ bool names_objects(const F& op) {
 
 /// The gfid of a new object that may have existed here before: distribute recreates directories and
 /// linkto files.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 std::optional<Gfid> recreated_gfid(const F& op) {
-  if (!NewEntry<F> || !op.xdata.contains(ashlar::keys::internal_fop)) return std::nullopt;
+  if (!NewEntryOrPut<F> || !op.xdata.contains(ashlar::keys::internal_fop)) return std::nullopt;
   return op.xdata.get_gfid(ashlar::keys::gfid_req);
 }
 
 /// Adds the xattrs with which an object is created. Objects that heal creates have no version, and
 /// so are behind. A recreated object gets a random version, so that an old copy on a brick outside
 /// `targets` is behind too.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   Counters version = first_version;
   if (targets != group.all() && recreated_gfid(op))
     version = {.data = group.random_step() + 1, .metadata = group.random_step() + 1};
   Dict xdata;
-  bool is_file = std::same_as<F, Create>;
+  bool is_file = AnyOf<F, Create, Put>;
   if constexpr (std::same_as<F, Mknod>) is_file = S_ISREG(op.mode) || (op.mode & S_IFMT) == 0;
   if (is_file) {
     // These keys come first, because GlusterFS's bricks skip all keys after one that they do not
@@ -91,7 +92,7 @@ void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
 }
 
 /// The attributes of the created or renamed object in a reply; null if the fop returns none.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 Iatt* object_in(typename F::Reply& reply) {
   if constexpr (requires { reply.stat; })
     return &reply.stat;
@@ -100,12 +101,12 @@ Iatt* object_in(typename F::Reply& reply) {
 }
 
 /// Removes a new name that too few children created. Returns true if no child has the change now.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& answers) {
   const ChildSet made = succeeded(answers);
   // An unreachable child may have the name too.
   if (!failed_with(answers, Errno::notconn).empty()) return false;
-  if constexpr (NewEntry<F>) {
+  if constexpr (NewEntryOrPut<F>) {
     for (const std::size_t child : made)
       if (!is_new_object(op, (*answers[child])->stat)) return false;
     if constexpr (std::same_as<F, Mkdir>)
@@ -121,8 +122,9 @@ bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& an
 
 }  // namespace
 
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
+  if constexpr (std::same_as<F, Put>) return put_fragments(group_, targets, call, op);
   const auto to_all = [&] { return group_.wind_all(targets, call, op); };
   if constexpr (std::same_as<F, Mkdir>)
     if (const HeldLockPtr held = locks_.request_with_mkdir(op, targets, call)) {
@@ -169,15 +171,16 @@ void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
 }
 
 /// Distribute must know whether a rename that failed may have been carried out all the same.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
+  if constexpr (std::same_as<F, Put>) TRY_VOID(group_.check_put(op));
   bool is_sent = false;
   const std::optional<Gfid> again = recreated_gfid(op);
   // An existing lock describes the earlier object with this gfid.
   if (const InodePtr former = again ? inodes().find(*again) : InodePtr())
     locks_.close_and_wait(*former);
   Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
-  if constexpr (NewEntry<F>)
+  if constexpr (NewEntryOrPut<F>)
     if (reply && again) index_recreated(call, inodes().intern(reply->stat));
   if constexpr (std::same_as<F, Rename>)
     if (!reply && !is_sent) reply.error().xdata.set_int(rename_keys::not_sent, 1);
@@ -187,7 +190,7 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
 /// A CREATE includes the lock and the pre-op for the file's first write.
 /// cost  1 round trip under held locks; 1 more each for the first change while a brick is down, for
 ///       a removal while heals are pending, and for the attributes of an existing file. Suspends.
-template <EntryWrite F>
+template <EntryWriteOrPut F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op))
     return raise(Errno::inval, "the request has no inode, fd or parent directory");
@@ -245,12 +248,12 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
 
   const std::size_t replier = group_.choose_one(done, directories.front().directory->gfid());
   typename F::Reply reply = std::move(**answers[replier]);
-  if constexpr (NewEntry<F> || std::same_as<F, Link>) report_layout_refusals<F>(answers, reply);
+  if constexpr (!AnyOf<F, Unlink, Rmdir, Rename>) report_layout_refusals<F>(answers, reply);
   Iatt* object = object_in<F>(reply);
   if (!object) return reply;
   const InodePtr inode = inodes().intern(*object);
   bool is_new = false;
-  if constexpr (NewEntry<F>) is_new = is_new_object(op, *object);
+  if constexpr (NewEntryOrPut<F>) is_new = is_new_object(op, *object);
   if (is_new) {
     good_bricks_.learn(good_bricks_.state(*inode), done, asked_at);
   } else if (object->is_regular() && !op.xdata.contains(recycle::keep_key)) {
@@ -270,6 +273,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
 }
 
 template Result<Create::Reply> Disperse::change_names(Call&, Create&);
+template Result<Put::Reply> Disperse::change_names(Call&, Put&);
 template Result<Mknod::Reply> Disperse::change_names(Call&, Mknod&);
 template Result<Mkdir::Reply> Disperse::change_names(Call&, Mkdir&);
 template Result<Unlink::Reply> Disperse::change_names(Call&, Unlink&);

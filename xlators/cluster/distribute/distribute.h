@@ -37,6 +37,7 @@ class Distribute final : public EveryFopXlator<Distribute> {
   using EveryFopXlator<Distribute>::fop;
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Create::Reply> fop(Call& call, Create& op) override;
+  Result<Put::Reply> fop(Call& call, Put& op) override;
   Result<Mknod::Reply> fop(Call& call, Mknod& op) override;
   Result<Symlink::Reply> fop(Call& call, Symlink& op) override;
   Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;

@@ -1,5 +1,6 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/distribute/commands.h"
@@ -12,9 +13,9 @@
 namespace ashlar::distribute {
 namespace {
 
-/// Fops that create a file in other ways than create and mknod. No client sends them.
+/// Fops that create a file in other ways than create, put and mknod. No client sends them.
 template <class F>
-concept Unsupported = AnyOf<F, Put, Icreate, Namelink>;
+concept Unsupported = AnyOf<F, Icreate, Namelink>;
 
 }  // namespace
 
@@ -32,7 +33,7 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     return next(call, op);
   } else if constexpr (Unsupported<F>) {
     if (is_single()) return next(call, op);
-    return raise(Errno::opnotsupp, "distribute creates files only with create and mknod");
+    return raise(Errno::opnotsupp, "distribute creates files only with create, put and mknod");
   } else {
     const InodePtr inode = inode_of(op);
     if (!inode) return raise(FdFop<F> ? Errno::badf : Errno::inval);
@@ -68,6 +69,12 @@ Result<Lookup::Reply> Distribute::fop(Call& call, Lookup& op) {
 }
 
 Result<Create::Reply> Distribute::fop(Call& call, Create& op) {
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+}
+
+Result<Put::Reply> Distribute::fop(Call& call, Put& op) {
+  if (!atomic_put::is_requested(op))
+    return is_single() ? next(call, op) : raise(Errno::opnotsupp, "a put must be atomic");
   return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
 }
 

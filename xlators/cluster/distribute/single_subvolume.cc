@@ -56,6 +56,7 @@ Result<typename F::Reply> SingleSubvolume::make_single(Call& call, F& op) {
 }
 
 template Result<Create::Reply> SingleSubvolume::make_single(Call&, Create&);
+template Result<Put::Reply> SingleSubvolume::make_single(Call&, Put&);
 template Result<Mknod::Reply> SingleSubvolume::make_single(Call&, Mknod&);
 template Result<Symlink::Reply> SingleSubvolume::make_single(Call&, Symlink&);
 template Result<Link::Reply> SingleSubvolume::make_single(Call&, Link&);

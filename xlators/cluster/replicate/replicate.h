@@ -19,7 +19,7 @@ template <class F>
 concept ReadsData = AnyOf<F, Read, Seek, Rchecksum>;
 /// Not offered here, and not by GlusterFS either.
 template <class F>
-concept Unsupported = AnyOf<F, Put, Icreate, Namelink, Getactivelk, Setactivelk, CopyFileRange>;
+concept Unsupported = AnyOf<F, Icreate, Namelink, Getactivelk, Setactivelk, CopyFileRange>;
 
 /// cluster/replicate: every child has a replica of every object.
 ///

@@ -62,6 +62,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, publ
     std::size_t bytes = 0;
     if constexpr (AnyOf<F, Read>) bytes = reply ? reply->data.size() : 0;
     if constexpr (AnyOf<F, Write>) bytes = reply ? reply->written : 0;
+    if constexpr (AnyOf<F, Put>) bytes = reply ? reply->stat.size : 0;
     meter_.count(call, request_kind_of<F>(), bytes, start, lane().now());
     if (!reply) meter_.count_error(reply.error().code);
     return reply;
@@ -85,6 +86,7 @@ class IoStats final : public EveryFopXlator<IoStats>, public ProfileSource, publ
       count_for_top(op, *reply);
       if constexpr (AnyOf<F, Read>) transferred(op.fd, TopKind::read, reply->data.size(), took);
       if constexpr (AnyOf<F, Write>) transferred(op.fd, TopKind::write, reply->written, took);
+      if constexpr (AnyOf<F, Put>) transferred({}, TopKind::write, reply->stat.size, took);
     }
     return reply;
   }

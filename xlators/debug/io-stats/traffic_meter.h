@@ -16,7 +16,7 @@ namespace ashlar {
 template <class F>
 constexpr RequestKind request_kind_of() {
   if (AnyOf<F, Read>) return RequestKind::read;
-  if (AnyOf<F, Write>) return RequestKind::write;
+  if (AnyOf<F, Write, Put>) return RequestKind::write;
   if (AnyOf<F, Fsync, Fsyncdir>) return RequestKind::sync;
   if (AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk, Lk, Lease>) return RequestKind::lock;
   return RequestKind::metadata;

@@ -18,6 +18,7 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "rules.h"
@@ -102,6 +103,7 @@ class AccessControl final : public Xlator {
   }
   Result<Put::Reply> fop(Call& call, Put& op) override {
     TRY_VOID(prepare_new(call, op));
+    if (atomic_put::is_requested(op)) return next_if(check_new_owner(call, op), call, op);
     if ((op.flag & O_EXCL) == 0) TRY_VOID(check_existing(call, op.loc, O_RDWR, op.xdata));
     return next(call, op);
   }
@@ -209,6 +211,9 @@ class AccessControl final : public Xlator {
   /// Checks the creation of an object, and gives it the mode and ACLs that the kernel would.
   template <class F>
   Result<Void> prepare_new(const Call& call, F& op);
+  /// Admits the owners that the caller could give its own new file. Any other change of owner needs
+  /// an FSETATTR, whose caller is checked.
+  Result<Void> check_new_owner(const Call& call, const Put& op);
   Result<Void> clear_setgid_after_acl(Call& call, const InodePtr& inode, Dict& reply);
 
   template <class F>
@@ -362,6 +367,17 @@ Result<Create::Reply> AccessControl::fop(Call& call, Create& op) {
   op.flags = flags;
   if (created || created.error() != Errno::exist) return created;
   return next_if(check_existing(call, op.loc, flags, op.xdata), call, op);
+}
+
+Result<Void> AccessControl::check_new_owner(const Call& call, const Put& op) {
+  const auto attributes = atomic_put::Attributes::of(op);
+  return check(call, op.loc.parent, [&](const Permissions& parent) {
+    const std::uint32_t usual_gid = (parent.mode & S_ISGID) != 0 ? parent.gid : call.gid;
+    const std::uint32_t gid = attributes.gid_or(usual_gid);
+    const bool is_own = attributes.uid_or(call.uid) == call.uid &&
+                        (gid == usual_gid || acl::is_in_group(call, gid));
+    return is_own ? Errno::ok : Errno::opnotsupp;
+  });
 }
 
 Result<Mknod::Reply> AccessControl::fop(Call& call, Mknod& op) {

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
@@ -22,7 +23,8 @@ bool is_follow_up(const Call& call, const Dict& xdata) {
 template <class F>
 bool may_affect_existing(const F& op) {
   if constexpr (std::same_as<F, Create>) return (op.flags & (O_TRUNC | O_EXCL)) == O_TRUNC;
-  return std::same_as<F, Put> || op.xdata.contains("force-replace");
+  if constexpr (std::same_as<F, Put>) return !atomic_put::is_requested(op);
+  return op.xdata.contains("force-replace");
 }
 
 template <MakesObject F>
@@ -35,8 +37,13 @@ Charge charge_of_new(const Call& call, const F& op, const Charge& parent) {
     charge.mode = S_IFLNK;
   else
     charge.mode = (std::same_as<F, Mkdir> ? S_IFDIR : S_IFREG) | (op.mode & 07777);
-  if constexpr (std::same_as<F, Put>) charge.length = op.offset + op.data.size();
-  if constexpr (std::same_as<F, Put>) charge.allocated = op.data.size();
+  if constexpr (std::same_as<F, Put>) {
+    const auto attributes = atomic_put::Attributes::of(op);
+    charge.uid = attributes.uid_or(charge.uid);
+    charge.gid = attributes.gid_or(charge.gid);
+    charge.length = op.offset + op.data.size();
+    charge.allocated = op.data.size();
+  }
   charge.set_xattrs(op.xdata);
   return charge;
 }

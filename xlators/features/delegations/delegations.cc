@@ -219,9 +219,9 @@ Result<typename F::Reply> BrickDelegations::pass(Call& call, F& op, HolderId sen
     Result<typename F::Reply> reply = next(call, op);
     if (inode) inspector_.record_lock_request(*inode, sender);
     return reply;
-  } else if constexpr (NewEntry<F> || AnyOf<F, Link, Rename>) {
+  } else if constexpr (NewEntry<F> || AnyOf<F, Put, Link, Rename>) {
     Gfid directory;
-    if constexpr (NewEntry<F>) {
+    if constexpr (LocFop<F>) {
       directory = op.loc.pargfid();
       if (const auto gfid = op.xdata.get_gfid(keys::gfid_req))
         table_.cover_entry(sender, directory, *gfid);

@@ -380,6 +380,12 @@ Result<Write::Reply> Index::fop(Call& call, Write& op) {
   return next(call, op);
 }
 
+Result<Put::Reply> Index::fop(Call& call, Put& op) {
+  if (recovery_.unverified_since() && op.xdata.contains(disperse_keys::write_base))
+    op.xdata.set_int(recovery_keys::token, recovery_.token());
+  return next(call, op);
+}
+
 Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
   if (!recovery_.is_started() || !Recovery::is_command(op.dict)) return next(call, op);
   TRY_VOID(recovery_.run_command(call, op.dict));

@@ -69,6 +69,7 @@ class Index final : public Xlator {
   using Xlator::fop;
   Result<Xattrop::Reply> fop(Call& call, Xattrop& op) override;
   Result<Create::Reply> fop(Call& call, Create& op) override;
+  Result<Put::Reply> fop(Call& call, Put& op) override;
   Result<Fxattrop::Reply> fop(Call& call, Fxattrop& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;

@@ -82,7 +82,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Rename, Link>) record_name_change(call, op.to);
     if constexpr (AnyOf<F, Rename>) record_name_change(call, op.from);
-    if constexpr (AnyOf<F, Create, Mknod, Mkdir, Symlink, Unlink, Rmdir>)
+    if constexpr (AnyOf<F, Create, Put, Mknod, Mkdir, Symlink, Unlink, Rmdir>)
       record_name_change(call, op.loc);
     if (op.xdata.empty()) return next(call, op);
     const CountRequest asked = CountRequest::in(op.xdata);

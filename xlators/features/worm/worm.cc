@@ -11,6 +11,7 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/features/worm/retention.h"
@@ -73,6 +74,10 @@ class Worm final : public EveryFopXlator<Worm> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if (call.is_internal()) return next(call, op);
+    // The rules for a new file and for a change of its attributes apply to the separate steps.
+    if constexpr (AnyOf<F, Put>)
+      if ((options_.worm || options_.file_level) && atomic_put::is_requested(op))
+        return raise(Errno::opnotsupp, "with WORM, a file is created before it is written");
     if (options_.worm) {
       if (is_refused(op)) return raise(Errno::rofs);
       if constexpr (AnyOf<F, Create>) {

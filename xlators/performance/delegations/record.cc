@@ -1,4 +1,4 @@
-// Replays logged changes as ordinary fops.
+// Replays logged changes as ordinary fops, and a new file as one atomic PUT where that is possible.
 #include "record.h"
 
 #include <fcntl.h>
@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -43,6 +44,20 @@ Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd) 
   return Void{};
 }
 
+/// errors  opnotsupp: the file must be created in steps
+Result<Void> put_new_file(Xlator& self, const Record& record, const Create& create) {
+  Put put{.loc = create.loc, .mode = create.mode, .umask = create.umask, .flag = O_EXCL};
+  put.xdata.set_gfid(keys::gfid_req, record.object);
+  put.xdata.set_int(atomic_put::key, 1);
+  if (!record.data.empty()) put.data = Payload(IoBuf::copy_of(record.data));
+  if (!record.data.empty() || record.valid != 0)
+    compound_keys::add_setattr(put.xdata, record.attributes,
+                               record.valid | setattr_valid::mtime | setattr_valid::ctime);
+  Call call = record.call;
+  TRY_VOID(self.next(call, put));
+  return Void{};
+}
+
 template <class F>
 Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
   bool is_done = false;
@@ -58,6 +73,10 @@ Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeat
       TRY(const Open::Reply opened, self.next(call, open));
       return fill_new_file(self, record, opened.fd);
     }
+    // An earlier attempt may have left an incomplete file that only the separate steps can finish.
+    if (!is_repeated)
+      if (Result<Void> put = put_new_file(self, record, op); put || put.error() != Errno::opnotsupp)
+        return put;
     op.flags = O_WRONLY | O_CREAT | O_EXCL;
     TRY(const Create::Reply created, self.next(call, op));
     return fill_new_file(self, record, created.fd);

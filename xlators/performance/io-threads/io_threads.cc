@@ -157,7 +157,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   static std::uint64_t cost_of(const F& op) {
     constexpr std::uint64_t bytes_per_unit = 64 << 10;
     if constexpr (std::same_as<F, Read>) return 1 + op.size / bytes_per_unit;
-    if constexpr (std::same_as<F, Write>) return 1 + op.data.size() / bytes_per_unit;
+    if constexpr (AnyOf<F, Write, Put>) return 1 + op.data.size() / bytes_per_unit;
     return 1;
   }
 

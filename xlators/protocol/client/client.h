@@ -152,6 +152,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string boot_id_;  ///< Of the brick's host; empty if the brick sends none.
   bool is_fenced_ = false;
   bool accepts_groups_ = false;  ///< The brick reads groups from xdata, see protocol/all_groups.h.
+  bool has_atomic_put_ = false;  ///< See protocol/compound/atomic_put.h.
   bool accepts_traces_ = false;  ///< See protocol/monitoring/trace.h.
   bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.
   bool is_same_host_ = false;          ///< The brick is on this host.

@@ -4,6 +4,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/record_checksum_keys.h"
@@ -297,6 +298,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
+  has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   knows_translator_pid_ = dict.get_int(handshake_keys::translator_pid) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));

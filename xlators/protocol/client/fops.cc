@@ -148,7 +148,7 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
         // The first attempt has removed the xattr.
         if (attempt > 0 && !outcome && outcome.error() == Errno::nodata) return typename F::Reply{};
       }
-      if constexpr (NewEntry<F> || std::same_as<F, Link>) {
+      if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>) {
         // The first attempt was still in progress during the lookup above: check again.
         if (attempt > 0 && !outcome && outcome.error() == Errno::exist) {
           if (auto outcome_found = find_lost_outcome(connection, call, op))
@@ -186,6 +186,9 @@ Result<std::string> ProtocolClient::ask_cache_epoch(const ConnectionPtr& connect
 template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
+  if constexpr (std::same_as<F, Put>)
+    if (atomic_put::is_requested(op) && !has_atomic_put_)
+      return raise(Errno::opnotsupp, "the brick has no atomic put");
   XdrWriter out;
   // A brick that does not know the translator pid would squash the request.
   const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;
@@ -233,7 +236,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
 template <class F>
 Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call, F& op,
                                     typename F::Reply& reply, std::int64_t number) {
-  if constexpr (NewEntry<F> || std::same_as<F, Lookup>) {
+  if constexpr (NewEntryOrPut<F> || std::same_as<F, Lookup>) {
     const bool may_lack_gfid = op.xdata.get_int(keys::gfidless_lookup).value_or(0) != 0;
     if (!reply.stat.is_valid() && !(may_lack_gfid && reply.stat.type() != 0))
       return raise(Errno::inval, "the brick's reply has no valid attributes");
@@ -261,6 +264,11 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
       known->locks.record(call.lk_owner, call.pid, op.flock,
                           op.xdata.get_int(keys::lock_mode) == 1);
+  } else if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk>) {
+    if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
+      reply.xdata.set_int(atomic_put::key, 1);
+  } else if constexpr (std::same_as<F, Put>) {
+    if (!op.data.empty()) record_unsynced(inodes().intern(reply.stat));
   } else if constexpr (std::same_as<F, Fxattrop>) {
     RemoteFd* known = remote(*op.fd);
     if (known && connection == session_ && reply.xdata.contains(compound_keys::then_release))
@@ -284,7 +292,7 @@ void ProtocolClient::count_unsynced_change(const F& op) {
   } else if constexpr (AnyOf<F, Rename, Link>) {
     if constexpr (std::same_as<F, Rename>) record_unsynced(op.from.parent);
     record_unsynced(op.to.parent);
-  } else if constexpr (EntryWrite<F>) {
+  } else if constexpr (EntryWriteOrPut<F>) {
     record_unsynced(op.loc.parent);
   }
 }

@@ -14,7 +14,7 @@ inline bool is_unknown(const Result<Lookup::Reply>& seen) {
 }
 
 /// The S_IFMT bits of the object that the request creates.
-template <NewEntry F>
+template <NewEntryOrPut F>
 std::uint32_t type_made_by(const F& op) {
   if constexpr (std::same_as<F, Mkdir>) return S_IFDIR;
   if constexpr (std::same_as<F, Symlink>) return S_IFLNK;
@@ -40,7 +40,7 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
   const Result<Lookup::Reply> seen = lookup_name(connection, call, *place);
   if (is_unknown(seen)) return std::nullopt;  // a resend will get the same error
   const Gfid found = gfid_of(seen);
-  if constexpr (NewEntry<F>) {
+  if constexpr (NewEntryOrPut<F>) {
     const auto wanted = op.xdata.get_gfid(keys::gfid_req);
     if (!wanted || found != *wanted) return std::nullopt;
     // Another client has made a linkto file of that gfid since.

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "core/fops.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::client {
@@ -23,7 +24,7 @@ concept SameWhenRepeated =
 
 /// Resent only if a lookup of the names shows that the first attempt was not carried out.
 template <class F>
-concept VerifiedBeforeResend = EntryWrite<F>;
+concept VerifiedBeforeResend = EntryWriteOrPut<F>;
 
 /// Exceptions within the kinds above.
 template <class F>
@@ -36,6 +37,8 @@ bool is_repeatable(const F& op) {
     return op.from->gfid() != op.to->gfid();  // a range may overlap its copy
   else if constexpr (AnyOf<F, Create, Mknod, Mkdir, Symlink>)
     return op.xdata.contains(keys::gfid_req);
+  else if constexpr (std::same_as<F, Put>)
+    return atomic_put::is_requested(op);  // otherwise the name does not prove the data
   else if constexpr (std::same_as<F, Rename>)
     return op.from.inode || op.xdata.contains(recycle::keep_key);
   else

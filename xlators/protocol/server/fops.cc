@@ -168,7 +168,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
-  if constexpr (requires { outcome->stat; } && (NewEntry<F> || std::same_as<F, Lookup>))
+  if constexpr (requires { outcome->stat; } && (NewEntry<F> || AnyOf<F, Put, Lookup>))
     if (outcome->stat.is_valid()) server.inodes().intern(outcome->stat);
   if (session.subdir) hide_subdir(*outcome, session.subdir->gfid());
   return outcome;
@@ -178,8 +178,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
 template <class F>
 Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
   constexpr std::size_t uncounted_max = 512;
-  constexpr bool is_write = std::same_as<F, Write>;
-  Throttle::Request request{session, call.caller(), *op.fd->inode(), 0, is_write};
+  constexpr bool is_write = AnyOf<F, Write, Put>;
+  Throttle::Request request{session, call.caller(), *target_inode(op), 0, is_write};
   if constexpr (is_write)
     request.bytes = op.data.size();
   else
@@ -197,8 +197,9 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
 
 template <class F>
 Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
-  if constexpr (AnyOf<F, Read, Write>)
-    if (server.throttle().has_rules() && op.fd) return run_limited(server, session, call, op);
+  if constexpr (AnyOf<F, Read, Write, Put>)
+    if (server.throttle().has_rules() && target_inode(op))
+      return run_limited(server, session, call, op);
   if constexpr (std::same_as<F, Lease>)
     if (op.xdata.contains(delegation::write_key))
       server.throttle().peer_of(*session.client).logs_changes = true;

@@ -5,6 +5,7 @@
 #include "core/process.h"
 #include "core/report.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/record_checksum_keys.h"
@@ -137,6 +138,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(caller_keys::accepts_groups, 1);
   answer.set_int(handshake_keys::translator_pid, 1);
   answer.set_int(trace::accepts_context, 1);
+  answer.set_int(atomic_put::key, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();

@@ -6,7 +6,7 @@ posix_sources = files(
   'checksums/requests.cc', 'checksums/scrub_pass.cc', 'checksums/scrubber.cc', 'data/data_file.cc',
   'data/data.cc', 'data/open.cc', 'data/space.cc', 'data/sync.cc', 'data/writeback_errors.cc',
   'entry/create.cc', 'entry/link.cc', 'entry/lookup.cc', 'entry/readdir.cc', 'entry/remove.cc', 'entry/rename.cc',
-  'entry/special.cc',
+  'entry/put.cc', 'entry/special.cc',
   'fragments/change_records.cc', 'fragments/fragment_sync.cc', 'fragments/last_change.cc', 'fragments/undo_logs.cc',
   'metadata/acl_text.cc', 'metadata/attributes.cc', 'metadata/getxattr.cc', 'metadata/mdata.cc', 'metadata/setxattr.cc',
   'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc',

@@ -273,9 +273,11 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Mkdir::Reply> serve(Call& call, Mkdir& op);
   Result<Symlink::Reply> serve(Call& call, Symlink& op);
   Result<Link::Reply> serve(Call& call, Link& op);
-  Result<Put::Reply> serve(Call& call, Put& op);
   Result<Icreate::Reply> serve(Call& call, Icreate& op);
   Result<Namelink::Reply> serve(Call& call, Namelink& op);
+  // put.cc
+  Result<Put::Reply> serve(Call& call, Put& op);
+  Result<Put::Reply> put_atomically(Call& call, Put& op);
   // remove.cc
   Result<Unlink::Reply> serve(Call& call, Unlink& op);
   Result<Rmdir::Reply> serve(Call& call, Rmdir& op);

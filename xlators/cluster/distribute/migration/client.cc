@@ -107,6 +107,10 @@ void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
   if (fd && !fd->is_anonymous()) fd->slots().get_or_make<FdState>(index()).first = child;
 }
 
+void MigrationClient::record_write(Inode& file, Child child) {
+  (void)unsynced_.record<Write>(file, child, lane().now());  // only an fsync can fail
+}
+
 Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {
   const Result<MigrationState> seen = steps_.read_state(call, inode, child);
   return seen ? seen->phase == Phase::linkto : is_gone(seen.error());

@@ -69,6 +69,8 @@ class MigrationClient : Component {
   Result<Void> flush_other_fds(Call& call, const FdPtr& fd);
   /// Records which subvolume created the fd.
   void record_first_fd(const FdPtr& fd, Child child);
+  /// Records data that reached `child` with the file's creation and is not synced yet.
+  void record_write(Inode& file, Child child);
   /// Repeats a link on the target if GlusterFS is migrating the file, so that the name survives.
   Result<Void> link_at_target(Call& call, const Link& op, Child source);
   /// Whether the subvolume has only a linkto file of the file, or nothing. Suspends; cost 1 round

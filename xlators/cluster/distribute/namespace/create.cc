@@ -1,4 +1,4 @@
-// Create, mknod, symlink and mkdir.
+// Create, put, mknod, symlink and mkdir.
 //
 // The hashed subvolume creates a file in one step without a lock; of two clients, one gets EEXIST
 // from the brick. The request carries the parent's range, so that the brick can refuse it if the
@@ -39,6 +39,9 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
       const Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
       TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, preferred));
     }
+    // The linkto file gets its owner from the separate steps.
+    if (std::same_as<F, Put> && target != hashed)
+      return raise(Errno::opnotsupp, "the file does not go to its hashed subvolume");
     F copy = op;
     Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
                                                       : make_elsewhere(call, copy, target);
@@ -60,6 +63,8 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
       hints_.record(op.loc,
                     target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
       if constexpr (std::same_as<F, Create>) migration_.record_first_fd(made->fd, target);
+      if constexpr (std::same_as<F, Put>)
+        if (!op.data.empty()) migration_.record_write(*inodes().intern(made->stat), target);
       normalise(made->preparent);
       normalise(made->postparent);
       return made;
@@ -105,9 +110,9 @@ void CreateFops::demand_range(Dict& xdata, const Range& range) const {
 template <class F>
 Result<typename F::Reply> CreateFops::make_at(Call& call, F& op, Child hashed,
                                               const Layout& layout) {
-  if constexpr (std::same_as<F, Create>) {
+  if constexpr (AnyOf<F, Create, Put>) {
     demand_range(op.xdata, layout[hashed].range);
-    Result<Create::Reply> reply = at(hashed, call, op);
+    Result<typename F::Reply> reply = at(hashed, call, op);
     if (reply && reply->xdata.contains(keys::preop_check_failed)) place_anew(call, op.loc);
     return reply;
   } else {
@@ -189,6 +194,7 @@ template Result<Link::Reply> CreateFops::at_checked(Child, Call&, Link&, const L
 template Result<Rename::Reply> CreateFops::at_checked(Child, Call&, Rename&, const Loc&,
                                                       const Range&);
 template Result<Create::Reply> CreateFops::make(Call&, Create&);
+template Result<Put::Reply> CreateFops::make(Call&, Put&);
 template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&);
 template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);
 

@@ -31,7 +31,8 @@ class CreateFops : Component {
         linkto_(linkto),
         migration_(migration) {}
 
-  /// Create, mknod or symlink. cost  1 round trip; 8 if the hashed subvolume is full
+  /// Create, mknod, symlink or an atomic put.
+  /// cost  1 round trip; 8 if the hashed subvolume is full, in which case a put is refused
   template <class F>
   Result<typename F::Reply> make(Call& call, F& op);
   /// Creates all copies under the namespace lock, each with its range. The hashed subvolume comes

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
@@ -14,7 +15,7 @@ template <class F>
 concept MetadataChange =
     AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr, Xattrop, Fxattrop>;
 template <class F>
-concept Change = DataChange<F> || MetadataChange<F> || EntryWrite<F>;
+concept Change = DataChange<F> || MetadataChange<F> || EntryWriteOrPut<F>;
 /// Changes whose outcome depends on the previous value.
 template <class F>
 concept Counts = AnyOf<F, Xattrop, Fxattrop>;
@@ -74,7 +75,7 @@ inline Lockee of_removed_directory(const InodePtr& directory) {
 template <Change F>
 std::vector<Lockee> lockees_of(const F& op) {
   std::vector<Lockee> lockees;
-  if constexpr (!EntryWrite<F>) {
+  if constexpr (!EntryWriteOrPut<F>) {
     Lockee one;
     if constexpr (FdFop<F>) {
       one.inode = op.fd->inode();
@@ -118,7 +119,7 @@ InodePtr changed_object(const F& op) {
     return op.fd->inode();
   else if constexpr (std::same_as<F, Link>)
     return op.to.parent;
-  else if constexpr (EntryWrite<F>)
+  else if constexpr (EntryWriteOrPut<F>)
     return op.loc.parent;
   else
     return op.loc.inode;
@@ -133,7 +134,7 @@ bool is_complete(const F& op) {
     return op.from.parent && op.to.parent;
   else if constexpr (std::same_as<F, Link>)
     return op.from.inode && op.to.parent;
-  else if constexpr (EntryWrite<F>)
+  else if constexpr (EntryWriteOrPut<F>)
     return static_cast<bool>(op.loc.parent);
   else
     return static_cast<bool>(op.loc.inode);

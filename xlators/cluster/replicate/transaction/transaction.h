@@ -97,8 +97,11 @@ class Transaction {
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (may_change_with_lock())
         if (Result<Reply> reply = change_with_lock(); reply || is_sent_) return reply;
+    if constexpr (std::same_as<F, Put>) TRY_VOID(group_.check_put(op_));
     TRY_VOID(may_begin());
     Result<Void> locked = lock();
+    if constexpr (std::same_as<F, Put>)
+      if (locked) locked = group_.check_put(op_, members());
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
     release_locks();
     return reply;
@@ -431,7 +434,7 @@ class Transaction {
           refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
       if (is_certain) return std::unexpected(error);
     }
-    if constexpr (EntryWrite<F> || AnyOf<F, Setxattr, Fsetxattr>)
+    if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
       if (const ChildSet refused = refused_by_most<F>(answers, group_.size());
           is_quorum(refused) && !((good() - behind_) & refused).empty() &&
           give_up(answers, (ok | behind) - refused, refused))
@@ -456,7 +459,7 @@ class Transaction {
         if (ref.held->type() != ChangeType::metadata)
           *group_.missed_changes(*ref.held->inode()) |= group_.all() - (ok - behind_);
     Result<Reply> reply = merge(answers, ok & members());
-    if constexpr (NewEntry<F> || std::same_as<F, Link>)
+    if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>)
       if (reply) report_layout_refusals<F>(answers, *reply);
     return reply;
   }
@@ -517,7 +520,7 @@ class Transaction {
   /// would be a split brain. If a child that may have it is unreachable, the object is left in
   /// doubt instead: other clients may be using it, and must not lose it.
   void roll_back(const Answers<F>& answers) {
-    if constexpr (NewEntry<F>) {
+    if constexpr (NewEntryOrPut<F>) {
       const ChildSet out_of_reach =
           failed_with(answers, Errno::notconn) | (succeeded(answers) - members());
       if (!out_of_reach.empty()) return;
@@ -578,7 +581,7 @@ class Transaction {
   /// Blames the children that lack a new object on the object too, for what it will need once heal
   /// has created it there.
   Result<Void> blame_on_new_entry(const Answers<F>& answers, ChildSet ok) {
-    if constexpr (AnyOf<F, Create, Mknod, Mkdir>) {
+    if constexpr (AnyOf<F, Create, Put, Mknod, Mkdir>) {
       const ChildSet having = ok & members();
       const ChildSet lacking = group_.all() - having;
       if (lacking.empty()) return Void{};
@@ -611,7 +614,7 @@ class Transaction {
       return {good, good};  // no application sees the attributes
     const Iatt* stat = attributes_in(std::as_const(**answers[good.front()]));
     if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
-    if constexpr (NewEntry<F>)
+    if constexpr (NewEntryOrPut<F>)
       if (is_new_object(op_, *stat)) return {good, good};
     const Result<Readable> readable = replicas_.readable(call_, group_.inodes().intern(*stat));
     if (!readable) return {good, good};
@@ -628,12 +631,17 @@ class Transaction {
     Reply reply = std::move(**answers[child]);
     if (!size.contains(child))
       take_sizes(reply, **answers[replicas_.choose(size, about.gfid(), about.is_dir())]);
-    if constexpr (NewEntry<F>) {
+    if constexpr (NewEntryOrPut<F>) {
       const InodePtr made = group_.inodes().intern(reply.stat);
       const ChildSet replicas = good - group_.arbiters();
       // An existing file may be stale on some of the children.
       if (is_new_object(op_, reply.stat))
         replicas_.learn(*made, {.data = replicas, .metadata = replicas}, replicas_.epoch());
+      if constexpr (std::same_as<F, Put>) {
+        if (!replicas.empty() && !replicas.contains(child))
+          reply.stat = (*answers[replicas.front()])->stat;  // an arbiter's file is empty
+        *group_.missed_changes(*made) |= group_.all() - good;
+      }
       if constexpr (std::same_as<F, Create>) {
         if (!reply.fd) return group_.raise(Errno::io, "the brick's reply has no fd");
         std::array<FdPtr, children_max> fds;

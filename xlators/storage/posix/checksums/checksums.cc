@@ -91,6 +91,22 @@ void Checksums::remove(const Gfid& gfid) {
     evict_locked(found->second, evicted);
 }
 
+Checksums::Reservation::Reservation(Checksums& checksums, const Gfid& gfid)
+    : checksums_(checksums), gfid_(gfid) {
+  const std::lock_guard lock(checksums_.mutex_);
+  checksums_.reserved_.push_back(gfid_);
+}
+
+Checksums::Reservation::~Reservation() {
+  const std::lock_guard lock(checksums_.mutex_);
+  checksums_.reserved_.erase(std::ranges::find(checksums_.reserved_, gfid_));
+}
+
+bool Checksums::is_reserved(const Gfid& gfid) {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::find(reserved_, gfid) != reserved_.end();
+}
+
 Errno Checksums::remove_all() {
   damage_.assign({});
   unprotected_files = 0;

@@ -48,6 +48,19 @@ class Checksums {
   void recheck_name(const Gfid& gfid);
   /// Call this when the file is gone. cost  1 syscall; none while checksums are off
   void remove(const Gfid& gfid);
+  /// While it exists, the scrubber keeps the checksums of a new file that has no handle yet.
+  class Reservation {
+   public:
+    Reservation(Checksums& checksums, const Gfid& gfid);
+    ~Reservation();
+    Reservation(const Reservation&) = delete;
+    Reservation& operator=(const Reservation&) = delete;
+
+   private:
+    Checksums& checksums_;
+    const Gfid gfid_;
+  };
+  bool is_reserved(const Gfid& gfid);
   /// Frees the space of all checksums, after epochs().disable().
   Errno remove_all();
 
@@ -71,6 +84,7 @@ class Checksums {
   const Brick& brick_;
   const Log& log_;
   Epochs epochs_;
+  std::vector<Gfid> reserved_;  ///< Guarded by mutex_.
   DamageList damage_;
   std::mutex mutex_;
   Files files_;  ///< Most recently used first.

@@ -124,7 +124,7 @@ void ScrubPass::remove_orphans(const Gfid& prefix) const {
   for (const std::string& name : *names) {
     const std::optional<Gfid> gfid = Gfid::parse(name);
     struct stat st{};
-    if (gfid && brick.handle(*gfid).stat(st) == Errno::noent &&
+    if (gfid && !checksums_.is_reserved(*gfid) && brick.handle(*gfid).stat(st) == Errno::noent &&
         brick.unlinked(*gfid).stat(st) == Errno::noent)
       checksums_.remove(*gfid);
   }

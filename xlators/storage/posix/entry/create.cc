@@ -1,4 +1,4 @@
-// Fops that create an object: create, mkdir, symlink and put.
+// Fops that create an object: create, mkdir and symlink.
 #include <fcntl.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -305,25 +305,6 @@ Result<Icreate::Reply> Posix::serve(Call&, Icreate&) {
 
 Result<Namelink::Reply> Posix::serve(Call&, Namelink&) {
   return raise(Errno::nosys, "namelink is not supported, as in GlusterFS 10; use link");
-}
-
-/// Runs create, write and fsetxattr in turn. It is not atomic.
-Result<Put::Reply> Posix::serve(Call& call, Put& op) {
-  Create create{.loc = op.loc,
-                .flags = O_CREAT | O_RDWR | static_cast<std::int32_t>(op.flag & O_EXCL),
-                .mode = op.mode,
-                .umask = op.umask,
-                .xdata = op.xdata};
-  TRY(Create::Reply created, serve(call, create));
-  Write write{.fd = created.fd, .offset = op.offset, .data = op.data};
-  Fsetxattr set{.fd = created.fd, .dict = op.xattr};
-  Fstat stat{.fd = created.fd};
-  if (const auto capture = capture_) capture->preserve(write);  // the file may have existed
-  if (!op.data.empty()) TRY_VOID(serve(call, write));
-  if (!op.xattr.empty()) TRY_VOID(serve(call, set));
-  TRY(Fstat::Reply now, serve(call, stat));
-  return Put::Reply{
-      .stat = now.stat, .preparent = created.preparent, .postparent = created.postparent};
 }
 
 }  // namespace ashlar::posix

@@ -29,7 +29,7 @@ class RecentChanges {
     std::string object;
     if constexpr (AnyOf<F, Rename, Link>) {
       object = op.to.pargfid().text() + op.to.name;
-    } else if constexpr (EntryWrite<F>) {
+    } else if constexpr (EntryWrite<F> || std::same_as<F, Put>) {
       object = op.loc.pargfid().text() + op.loc.name;
     } else if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Xattrop, Fxattrop>) {
       const Inode* const inode = target_inode(op);

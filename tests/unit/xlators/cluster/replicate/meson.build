@@ -10,3 +10,5 @@ test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc
 test('round-trips', executable('round_trips_test', '../common/round_trips_test.cc', '../common/compound_steps_test.cc',
   '../common/anonymous_inodes_test.cc', '../common/heal_order_test.cc', '../common/hedged_reads_test.cc', link_with: cluster_common_lib,
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('atomic-put', executable('atomic_put_test', '../common/atomic_put_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

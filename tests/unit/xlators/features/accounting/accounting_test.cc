@@ -18,6 +18,7 @@
 
 #include "core/graph.h"
 #include "core/sim_lane.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/quota.h"
 #include "protocol/quota/client_keys.h"
 #include "protocol/quota/move.h"
@@ -317,6 +318,29 @@ TEST_F(AccountingTest, OnlyACleanStopSparesTheCountAndLimitsHoldMeanwhile) {
     EXPECT_EQ(resize(file, 10'241), Errno::dquot);
     EXPECT_EQ(state(), "counting");
     EXPECT_EQ(resize(file, 10'240), Errno::ok);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, AnAtomicPutIsChargedToItsFinalOwnerOrLeavesNoFile) {
+  run(1, [&] {
+    const Gfid top = mkdir(Gfid::root(), "top");
+    await_count();
+    update({{Account::directory(top), {.bytes = 20'000}}, {Account::user(1), {.bytes = 10'000}}});
+    const auto put = [&](const char* name, std::uint32_t owner) {
+      Put op{.loc = at(top, name), .mode = 0644, .xdata = new_gfid()};
+      op.data = Payload(IoBuf::copy_of(std::string(8192, 'x')));
+      op.xdata.set_int(atomic_put::key, 1);
+      compound_keys::add_setattr(op.xdata, {.uid = owner}, setattr_valid::uid);
+      return outcome(std::move(op));
+    };
+    EXPECT_EQ(put("first", 1), Errno::ok);
+    EXPECT_EQ(put("over-user", 1), Errno::dquot);
+    EXPECT_EQ(put("second", 2), Errno::ok);
+    EXPECT_EQ(put("over-directory", 2), Errno::dquot);
+    EXPECT_EQ(put("second", 2), Errno::exist);
+    EXPECT_EQ(std::distance(fs::directory_iterator(brick.path() + "/top"), {}), 2);
+    EXPECT_EQ(bytes_in(top), 16'384);
     expect_exact();
   });
 }

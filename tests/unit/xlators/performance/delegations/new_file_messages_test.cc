@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "protocol/compound/atomic_put.h"
 #include "volume_test.h"
 
 namespace ashlar::delegation_test {
@@ -101,6 +102,111 @@ TEST_P(SetMessagesTest, TheLastMessageClosesTheFileOnTheBricks) {
     // A brick keeps a removed file here for as long as it is open.
     for (const Brick& brick : volume.bricks)
       EXPECT_NE(::access((brick.path + "/.glusterfs/unlink/" + gfid.text()).c_str(), F_OK), 0);
+  });
+}
+
+class PutMessagesTest : public NewFileMessagesTest {
+ public:
+  /// An atomic PUT as `uid`, of a file that is to belong to `owner`.
+  static Result<Put::Reply> put(App& app, const Loc& loc, std::uint32_t uid, const Iatt& owner) {
+    Put op{.loc = loc, .mode = 0644, .data = Payload(IoBuf::copy_of("content"))};
+    op.xdata.set_gfid(keys::gfid_req, app.graph().lane().new_gfid());
+    op.xdata.set_int(atomic_put::key, 1);
+    compound_keys::add_setattr(op.xdata, owner, setattr_valid::uid | setattr_valid::gid);
+    Call call{.uid = uid, .gid = uid, .pid = 1, .lk_owner = LkOwner::from_number(1)};
+    return app.graph().find("v-dht")->fop(call, op);
+  }
+  static Errno code_of(const Result<Put::Reply>& reply) {
+    return reply ? Errno::ok : reply.error().code;
+  }
+  /// Returns a directory that anyone may change, and that `app` has a write delegation of.
+  static InodePtr delegated_directory(App& app) {
+    const InodePtr directory = app.mkdir(app.name("d"));
+    app.chmod(directory, 0777);
+    for (const char* name : {"w1", "w2", "w3"}) app.create(Loc::of(directory, name), "content");
+    this_fiber::sleep_for(50ms);
+    return directory;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, PutMessagesTest, testing::Values("1", "replica3", "2x3", "4+2"));
+
+TEST_P(PutMessagesTest, ALoggedFileTakesOneMessage) {
+  run(GetParam(), [&] {
+    App app = mount("writer", "write");
+    const auto settled = [&](const auto& create) {
+      return messages_per_file(app, [&](const Loc& loc) {
+        create(loc);
+        this_fiber::sleep_for(5ms);
+      });
+    };
+    EXPECT_LE(settled([&](const Loc& loc) { create_plain(app, loc); }), 1.3);
+    EXPECT_LE(settled([&](const Loc& loc) { app.create(loc, "content"); }), 1.3);
+    EXPECT_EQ(counter(app, "failed-changes"), 0U);
+    App other = mount("other", "off");
+    EXPECT_EQ(other.read("d1/7"), "content");
+    EXPECT_EQ(other.read("d2/7"), "content");
+    EXPECT_EQ(other.stat("d2/7").mode, S_IFREG | 0644U);
+    EXPECT_EQ(other.stat("d2/7").mtime.sec, 1000);
+  });
+}
+
+TEST_P(PutMessagesTest, AUserCannotPutAFileOfAnotherOwnerOrIntoAForeignDirectory) {
+  run(GetParam(), [&] {
+    App app = mount("writer", "off");
+    const InodePtr open = app.mkdir(app.name("open")), closed = app.mkdir(app.name("closed"));
+    app.chmod(open, 0777);
+    const Iatt own{.uid = 500, .gid = 500};
+    EXPECT_EQ(code_of(put(app, Loc::of(closed, "f"), 500, own)), Errno::acces);
+    EXPECT_EQ(code_of(put(app, Loc::of(open, "f"), 500, {.uid = 0, .gid = 500})), Errno::opnotsupp);
+    EXPECT_EQ(code_of(put(app, Loc::of(open, "f"), 500, {.uid = 500, .gid = 0})), Errno::opnotsupp);
+    EXPECT_TRUE(app.names("open").empty() && app.names("closed").empty());
+    EXPECT_EQ(code_of(put(app, Loc::of(open, "f"), 500, own)), Errno::ok);
+    EXPECT_EQ(code_of(put(app, Loc::of(open, "f"), 500, own)), Errno::exist);
+    EXPECT_EQ(code_of(put(app, Loc::of(open, "given"), 0, own)), Errno::ok);
+    for (const char* path : {"open/f", "open/given"}) {
+      EXPECT_EQ(app.stat(path).uid, 500U);
+      EXPECT_EQ(app.read(path), "content");
+    }
+  });
+}
+
+TEST_P(PutMessagesTest, AUsersFileThatRootGivesAwayIsReplayedInSteps) {
+  run(GetParam(), [&] {
+    App app = mount("writer", "write");
+    const InodePtr directory = delegated_directory(app);
+    const std::uint64_t logged = counter(app, "logged-changes");
+    app.uid = 500;
+    FdPtr fd = create_plain(app, Loc::of(directory, "f"));
+    app.uid = 0;
+    app.send(
+        Setattr{.loc = Loc::of(fd->inode()), .stbuf = {.uid = 600}, .valid = setattr_valid::uid});
+    fd = {};
+    EXPECT_EQ(counter(app, "logged-changes"), logged + 1);
+    App other = mount("other", "off");
+    EXPECT_EQ(other.stat("d/f").uid, 600U);
+    EXPECT_EQ(other.read("d/f"), "content");
+    EXPECT_EQ(counter(app, "failed-changes"), 0U);
+  });
+}
+
+TEST_P(PutMessagesTest, WormLeavesANewFileToTheSeparateSteps) {
+  volume.options["features.worm-file-level"] = "on";
+  run(GetParam(), [&] {
+    App app = mount("writer", "off");
+    EXPECT_EQ(code_of(put(app, app.name("f"), 0, {})), Errno::opnotsupp);
+    EXPECT_EQ(app.error_of("f"), Errno::noent);
+  });
+}
+
+TEST_P(PutMessagesTest, APutRecallsAnotherClientsDelegation) {
+  run(GetParam(), [&] {
+    App writer = mount("writer", "off"), reader = mount("reader");
+    const InodePtr directory = writer.mkdir(writer.name("d"));
+    this_fiber::sleep_for(5s);  // until its locks are released
+    EXPECT_TRUE(reader.names("d").empty());
+    EXPECT_EQ(reader.error_of("d/f"), Errno::noent);
+    EXPECT_EQ(code_of(put(writer, Loc::of(directory, "f"), 0, {})), Errno::ok);
+    EXPECT_EQ(reader.read("d/f"), "content");
   });
 }
 

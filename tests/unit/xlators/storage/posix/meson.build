@@ -11,3 +11,7 @@ posix_fault_test = executable('posix_fault_test', 'fault_test.cc',
   link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr'],
   dependencies: [posix_deps, gtest_main_dep])
 test('posix_fault', posix_fault_test, timeout: 120)
+
+test('posix_put', executable('posix_put_test', 'put_test.cc', link_whole: posix_lib,
+  link_args: ['-Wl,--wrap=openat64,--wrap=linkat,--wrap=pwritev64'],
+  dependencies: [posix_deps, gtest_main_dep]), timeout: 120)
