@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
 #include "client/places.h"
 #include "core/log_settings.h"
@@ -63,6 +64,11 @@ Apply timeout(double MountOptions::* member) {
     a.mount.*member = seconds.value_or(std::numeric_limits<double>::infinity());
     return Void{};
   };
+}
+
+Result<Void> set_subdir(Arguments& a, const std::string& value) {
+  a.mount.subdir = value;
+  return Void{};
 }
 
 Result<Void> set_gid_timeout(Arguments& a, const std::string& value) {
@@ -248,6 +254,8 @@ const std::vector<Row>& rows() {
       {"auto-invalidation", 0, maybe, "BOOL", "Let the kernel drop pages of changed files",
        flag(&MountOptions::auto_invalidation)},
       {"read-only", 0, none, "", "Mount read-only", flag(&MountOptions::read_only)},
+      {"immutable", 0, maybe, "BOOL", "Open the files of a read-only mount without a request",
+       flag(&MountOptions::immutable)},
       {"resolve-gids", 0, none, "", "Groups from the user database",
        flag(&MountOptions::resolve_gids)},
       {"use-readdirp", 0, maybe, "BOOL", "Read directories with attributes",
@@ -255,11 +263,7 @@ const std::vector<Row>& rows() {
       {"fuse-flush-handle-interrupt", 0, maybe, "BOOL", "An interrupted close returns at once",
        flag(&MountOptions::flush_handle_interrupt)},
       {"direct-io-mode", 0, maybe, "BOOL|auto", "Bypass the page cache", set_direct_io},
-      {"subdir-mount", 0, one, "SUBDIR-PATH", "Mount a directory of the volume",
-       [](Arguments& a, const std::string& v) -> Result<Void> {
-         a.mount.subdir = v;
-         return Void{};
-       }},
+      {"subdir-mount", 0, one, "SUBDIR-PATH", "Mount a directory of the volume", set_subdir},
       {"fuse-mountopts", 0, one, "OPTIONS", "Further options for the kernel's mount",
        [](Arguments& a, const std::string& v) -> Result<Void> {
          a.mount.mount_flags = v;
@@ -351,6 +355,32 @@ Result<Void> apply(const Row& row, Arguments& arguments, const char* value) {
                           applied.error().detail));
 }
 
+/// Checks and completes the options of an immutable mount. A read-only mount of a snapshot is one,
+/// unless an option says otherwise.
+/// given  the names of the options on the command line
+Result<Void> apply_immutable(Arguments& arguments, const std::set<std::string_view>& given) {
+  constexpr double immutable_timeout_s = 60;
+  MountOptions& mount = arguments.mount;
+  const bool keeps_pages = mount.direct_io != MountOptions::DirectIo::on &&
+                           mount.fopen_keep_cache != MountOptions::KeepCache::off &&
+                           mount.auto_invalidation && !mount.kernel_writeback_cache;
+  if (!given.contains("immutable"))
+    mount.immutable = arguments.volfile_id.starts_with("/snaps/") && mount.read_only && keeps_pages;
+  if (!mount.immutable) return Void{};
+  if (!mount.read_only)
+    return fail(Errno::inval, {},
+                "an immutable mount must be read-only: add the mount option ro (--read-only), or "
+                "remove the option immutable");
+  if (!keeps_pages)
+    return fail(Errno::inval, {},
+                "an immutable mount always reads through the page cache: remove the options "
+                "direct-io-mode, fopen-keep-cache, auto-invalidation and kernel-writeback-cache");
+  mount.acl = true;  // no brick sees the open, so the kernel must check the ACLs
+  if (!given.contains("attribute-timeout")) mount.attribute_timeout_s = immutable_timeout_s;
+  if (!given.contains("entry-timeout")) mount.entry_timeout_s = immutable_timeout_s;
+  return Void{};
+}
+
 Result<Void> check_together(const Arguments& arguments) {
   if (!arguments.answer.empty()) return Void{};
   if (arguments.volfile.empty() && arguments.volfile_servers.empty())
@@ -376,6 +406,7 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   longs.push_back({});
 
   Arguments arguments;
+  std::set<std::string_view> given;
   optind = 0;  // makes glibc reset its parser state
   for (int got; (got = getopt_long(argc, argv, shorts.c_str(), longs.data(), nullptr)) != -1;) {
     // getopt_long also returns '?' for an unknown option.
@@ -389,12 +420,14 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
     if (got == '?' || row == rows().end())
       return fail(Errno::inval, {}, fmt::format("see {} --help for what it understands", argv[0]));
     TRY_VOID(apply(*row, arguments, optarg));
+    given.insert(row->name);
   }
   if (optind + 1 < argc)
     return fail(Errno::inval, {},
                 fmt::format("\"{}\": one mount point at most is expected", argv[optind + 1]));
   if (optind < argc) arguments.mount_point = argv[optind];
   TRY_VOID(check_together(arguments));
+  TRY_VOID(apply_immutable(arguments, given));
   return arguments;
 }
 

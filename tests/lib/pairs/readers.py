@@ -36,6 +36,11 @@ class NodeMount(Reader):
         return site.mount(site.node) / TREE
 
 
+class ImmutableMount(Reader):
+    def tree(self, site):
+        return site.client.mount(site.node, site.volume.name, "ro,immutable") / TREE
+
+
 class Libgfapi(Reader):
     def tree(self, site):
         copy = site.box.local("copy") / TREE
@@ -94,6 +99,7 @@ class Secondary(Reader):
 READERS = {
     "distant-mount": DistantMount,
     "node-mount": NodeMount,
+    "immutable-mount": ImmutableMount,
     "libgfapi": Libgfapi,
     "snaps": SnapsDirectory,
     "restored-snapshot": RestoredSnapshot,

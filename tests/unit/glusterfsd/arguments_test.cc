@@ -71,6 +71,27 @@ TEST(Arguments, BareFlagsAreOn) {
   EXPECT_FALSE(mount({"--no-root-squash=disable"}).no_root_squash);
 }
 
+TEST(Arguments, AnImmutableMountIsReadOnlyAndUsesThePageCache) {
+  EXPECT_TRUE(refusal({"--immutable"}).contains("must be read-only"));
+  EXPECT_TRUE(refusal({"--immutable", "--read-only", "--direct-io-mode"}).contains("page cache"));
+  const MountOptions options = mount({"--immutable", "--read-only", "--entry-timeout=1"}).mount;
+  EXPECT_TRUE(options.immutable && options.acl);
+  EXPECT_EQ(options.entry_timeout_s, 1);
+  EXPECT_EQ(options.attribute_timeout_s, 60);
+  EXPECT_FALSE(mount({"--read-only"}).mount.immutable);
+}
+
+TEST(Arguments, AMountOfASnapshotIsImmutableUnlessAnOptionSaysOtherwise) {
+  const auto is_immutable = [](const std::string& option) {
+    return parse({"-s", "node1", "--volfile-id=/snaps/s/v", "--read-only", option, "/mnt"})
+        .value()
+        .mount.immutable;
+  };
+  EXPECT_TRUE(is_immutable("--acl"));
+  EXPECT_FALSE(is_immutable("--immutable=no"));
+  EXPECT_FALSE(is_immutable("--direct-io-mode=on"));
+}
+
 TEST(Arguments, ThreeValuedFlagsKnowAuto) {
   using Mount = MountOptions;
   EXPECT_EQ(mount({"--direct-io-mode"}).mount.direct_io, Mount::DirectIo::on);

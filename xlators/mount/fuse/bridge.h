@@ -21,6 +21,7 @@
 #include "xlators/mount/fuse/cache/recent_parents.h"
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/identity/credentials.h"
+#include "xlators/mount/fuse/implicit_opens.h"
 #include "xlators/mount/fuse/meta/nodes.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
@@ -130,6 +131,8 @@ class Bridge {
   PathRetries retries_{*this};
   RecentParents parents_;
   DirectWrites direct_writes_;
+  ImplicitOpens implicit_opens_{*this};
+  bool skips_opens_ = false;  ///< The mount is immutable, and the kernel can open files alone.
   CredentialCache credentials_;
   Invalidator invalidator_;
   /// The buffer passed to fuse_session_process_buf. Valid until the operation first suspends.

@@ -2,6 +2,7 @@
 fuse3_dep = dependency('fuse3', version: '>=3.13')
 fuse_bridge_lib = static_library('ashlar-fuse-bridge',
   files('atime_flags.cc', 'fuse_bridge.cc', 'graph_switch.cc', 'node_table.cc', 'request.cc', 'session.cc',
+    'implicit_opens.cc',
     'cache/coherence.cc', 'cache/invalidate.cc', 'cache/invalidator.cc', 'cache/kernel_cache.cc',
     'cache/path_retries.cc',
     'identity/caller.cc', 'identity/credentials.cc',

@@ -19,7 +19,7 @@ struct MountOptions {
   double entry_timeout_s = 1;
   double negative_timeout_s = 0;
   /// on: every file bypasses the page cache; off: only those opened with O_DIRECT; automatic: also
-  /// those opened for appending only.
+  /// most of those opened for writing only, see choose_caching().
   DirectIo direct_io = DirectIo::automatic;
   bool use_readdirp = true;
   bool acl = false;
@@ -27,6 +27,8 @@ struct MountOptions {
   bool capability = false;
   bool aux_gfid_mount = false;
   bool read_only = false;
+  /// The kernel opens and locks files without asking the mount. Needs `read_only` and `acl`.
+  bool immutable = false;
   bool enable_ino32 = false;
   /// Whether the kernel keeps its pages of a file that is opened. automatic: unless the file may
   /// have changed, see PageVersion; GlusterFS drops them each time. on: always; off: never.

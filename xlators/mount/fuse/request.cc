@@ -90,12 +90,21 @@ Result<InodePtr> Request::inode(fuse_ino_t id) {
 
 Result<FdPtr> Request::fd(const fuse_file_info* info) const {
   Handle* handle = info ? bridge_.find_handle(info->fh) : nullptr;
-  if (!handle) return ashlar::fail(Errno::badf);
+  // Of the requests for a file that the kernel has opened alone, only changes come here.
+  if (!handle) return ashlar::fail(bridge_.skips_opens_ ? Errno::rofs : Errno::badf);
   if (handle->broken != Errno::ok) return ashlar::fail(Errno::badfd);
   const Inode& inode = *handle->fd->inode();
   if (&inode.table() != &graph().inodes())
     return Fd::anonymous(graph().inodes().intern(inode.gfid(), inode.type()), handle->fd->flags());
   return handle->fd;
+}
+
+bool Request::lacks_handle(const fuse_file_info* info) const {
+  return bridge_.skips_opens_ && info && info->fh == 0;
+}
+
+Result<FdPtr> Request::fd_to_read(fuse_ino_t id, const fuse_file_info* info) {
+  return lacks_handle(info) ? bridge_.implicit_opens_.fd_for(*this, id) : fd(info);
 }
 
 Error Request::gone_error(fuse_ino_t id, Error error) const {

@@ -51,6 +51,10 @@ class Request {
   Result<InodePtr> inode(fuse_ino_t id);
   /// errors  badf
   Result<FdPtr> fd(const fuse_file_info* info) const;
+  /// Whether the kernel has opened the file without asking the mount, see ImplicitOpens.
+  bool lacks_handle(const fuse_file_info* info) const;
+  /// As fd(), but opens such a file. May suspend.
+  Result<FdPtr> fd_to_read(fuse_ino_t id, const fuse_file_info* info);
   /// Some fd that the kernel has open on the node, see Bridge::find_handle_of; null: none.
   FdPtr open_fd(fuse_ino_t id, std::optional<int> flags) const;
   /// A name in a directory. errors  as inode(); nametoolong
@@ -62,6 +66,9 @@ class Request {
   /// following a new lookup, and once after a refusal if Caller::reconsider allows it. Suspends.
   template <class F>
   Result<typename F::Reply> send(F& op) {
+    // A remount can make the kernel regard the mount as writable.
+    if constexpr (InodeWrite<F> || EntryWrite<F>)
+      if (options().immutable) return ashlar::fail(Errno::rofs);
     caller_.prepare(graph().top(), op);
     Result<typename F::Reply> reply = send_once(op);
     if constexpr (!requires { op.data; }) {

@@ -195,7 +195,10 @@ void Bridge::on_init(fuse_conn_info& connection) {
     if (on) connection.want |= connection.capable & capability;
   };
   want(FUSE_CAP_ASYNC_READ | FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_ASYNC_DIO, true);
-  want(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_CACHE_SYMLINKS, true);
+  want(FUSE_CAP_CACHE_SYMLINKS, true);
+  // Without FLUSH and RELEASE the bricks could not release a lock, so the kernel keeps the locks.
+  want(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS, !options_.immutable);
+  skips_opens_ = options_.immutable && (connection.capable & FUSE_CAP_NO_OPEN_SUPPORT) != 0;
   want(FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO, options_.use_readdirp);
   // The kernel checks ACLs, and the bricks apply the umask, as a default ACL replaces it.
   want(FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK, options_.acl);
@@ -283,6 +286,7 @@ void Bridge::close() {
   invalidator_.stop();
   requests_.close();
   retries_.close();
+  implicit_opens_.close();
   handles_.clear();
   free_handles_.clear();
   nodes_.clear();

@@ -54,6 +54,8 @@ class Caller {
     return differs_from(refused);
   }
 
+  /// Tells the bricks that the kernel has checked the permissions.
+  void rely_on_kernel();
   /// From now on the bricks check everything, because the kernel has not seen the object.
   void rely_on_bricks();
 
@@ -110,7 +112,6 @@ class Caller {
 
   void use(CredentialsPtr credentials);
   void refresh();
-  void rely_on_kernel();
   void limit_to_namespace(Xlator& top, Inode* inode);
   void override_acls(Xlator& top, const Inodes& inodes, int lesser);
   bool differs_from(const Call& other) const;

@@ -36,6 +36,13 @@ class MetaNodes {
     const auto found = contents_.find(handle);
     return found == contents_.end() ? nullptr : &found->second;
   }
+  /// Keeps the content of a file that the kernel reads without a handle, until the next call.
+  void set_latest(std::uint64_t id, std::string content) { latest_[id] = std::move(content); }
+  /// Returns null if there is none.
+  const std::string* latest_of(std::uint64_t id) const {
+    const auto found = latest_.find(id);
+    return found == latest_.end() ? nullptr : &found->second;
+  }
   void close(std::uint64_t handle) { contents_.erase(handle); }
 
  private:
@@ -43,7 +50,8 @@ class MetaNodes {
 
   std::vector<std::string> paths_;
   std::map<std::pair<std::string, std::uint32_t>, std::uint64_t> ids_;
-  std::map<std::uint64_t, std::string> contents_;
+  std::map<std::uint64_t, std::string> contents_;  ///< By handle.
+  std::map<std::uint64_t, std::string> latest_;    ///< By nodeid.
   std::uint64_t last_handle_ = first_id;
 };
 

@@ -59,7 +59,14 @@ Result<Void> meta_lookup(Request& request, fuse_ino_t parent, const char* name) 
 
 Result<Void> meta_getattr(Request& request, fuse_ino_t id, fuse_file_info*) {
   TRY(const MetaEntry entry, meta_entry(request, id));
-  const struct stat attributes = meta_stat(request, id, entry.mode);
+  struct stat attributes = meta_stat(request, id, entry.mode);
+  // Without a handle the kernel reads through its pages. It asks for the attributes before each
+  // read, stops at this size, and drops the pages because the time has changed.
+  if (request.bridge().skips_opens_ && S_ISREG(entry.mode) && entry.text) {
+    std::string content = entry.text();
+    attributes.st_size = static_cast<off_t>(content.size());
+    meta_nodes(request).set_latest(id, std::move(content));
+  }
   request.with([&](fuse_req_t raw) { fuse_reply_attr(raw, &attributes, 0); });
   return Void{};
 }
@@ -90,9 +97,11 @@ Result<Void> meta_open(Request& request, fuse_ino_t id, fuse_file_info* info) {
   return Void{};
 }
 
-Result<Void> meta_read(Request& request, fuse_ino_t, std::size_t size, off_t offset,
+Result<Void> meta_read(Request& request, fuse_ino_t id, std::size_t size, off_t offset,
                        fuse_file_info* info) {
-  const std::string* content = meta_nodes(request).content_of(info->fh);
+  const std::string* content = request.lacks_handle(info)
+                                   ? meta_nodes(request).latest_of(id)
+                                   : meta_nodes(request).content_of(info->fh);
   if (!content) return fail(Errno::badf);
   const std::size_t start = std::min(static_cast<std::size_t>(offset), content->size());
   request.bytes(std::string_view(*content).substr(start, size));

@@ -37,6 +37,7 @@ Result<Void> getattr(Request& request, fuse_ino_t id, fuse_file_info* info) {
   if (const Node* node = request.bridge().nodes_.find(id);
       node && node->kind == Node::Kind::aux_gfid_dir)
     return attributes_of_aux_dir(request, *node);
+  if (request.lacks_handle(info)) info = nullptr;
   if (!info && request.reply_from_recent_parents(id)) return Void{};
   Result<Stat::Reply> reply = fail(Errno::badf);
   if (info) {

@@ -10,12 +10,17 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
                   fuse_file_info* info) {
   if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
-  TRY(FdPtr fd, request.fd(info));
-  Read op{.fd = std::move(fd),
+  TRY(const FdPtr fd, request.fd_to_read(id, info));
+  Read op{.fd = fd,
           .offset = static_cast<std::uint64_t>(offset),
           .size = static_cast<std::uint32_t>(size),
           .flag = static_cast<std::uint32_t>(info->flags)};
   TRY(Read::Reply reply, request.send(op));
+  if (request.lacks_handle(info)) {
+    ImplicitOpens& opens = request.bridge().implicit_opens_;
+    const bool is_at_end = reply.at_end || reply.data.size() < size;
+    is_at_end ? opens.drop(request, fd) : opens.keep(request, fd);
+  }
   request.data(reply.data.size() > size ? reply.data.slice(0, size) : reply.data);
   return Void{};
 }
@@ -97,6 +102,7 @@ void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t
 }
 
 Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
+  if (request.lacks_handle(info)) return fail(Errno::nosys);  // the kernel then never asks again
   request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
   request.bridge().find_handle(info->fh)->was_flushed = true;
@@ -150,7 +156,7 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
 }
 
 Result<Void> fsync(Request& request, fuse_ino_t, int datasync, fuse_file_info* info) {
-  TRY_VOID(sync_file(request, info, datasync != 0));
+  if (!request.lacks_handle(info)) TRY_VOID(sync_file(request, info, datasync != 0));
   request.done();
   return Void{};
 }

@@ -91,6 +91,7 @@ Result<FdPtr> open_unverified(Request& request, fuse_ino_t id, int flags) {
 
 Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
   Bridge& bridge = request.bridge();
+  if (bridge.skips_opens_) return fail(Errno::nosys);  // the kernel then never asks again
   const int flags = flags_for_bricks(request.options(), info->flags & ~(O_CREAT | O_EXCL));
   const PathRetries::Attempt attempt = bridge.retries_.take(request.thread(), id, flags);
   info->fh = attempt.handle;

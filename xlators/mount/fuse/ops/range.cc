@@ -53,10 +53,11 @@ Result<Void> fallocate(Request& request, fuse_ino_t id, int mode, off_t offset, 
   return Void{};
 }
 
-Result<Void> lseek(Request& request, fuse_ino_t, off_t offset, int whence, fuse_file_info* info) {
+Result<Void> lseek(Request& request, fuse_ino_t id, off_t offset, int whence,
+                   fuse_file_info* info) {
   if (whence != SEEK_DATA && whence != SEEK_HOLE) return fail(Errno::inval);
   if (offset < 0) return fail(Errno::nxio);  // as on local file systems
-  TRY(FdPtr fd, request.fd(info));
+  TRY(FdPtr fd, request.fd_to_read(id, info));
   Seek op{.fd = std::move(fd),
           .offset = static_cast<std::uint64_t>(offset),
           .what = whence == SEEK_DATA ? SeekWhat::data : SeekWhat::hole};
