@@ -66,6 +66,7 @@ class Worker {
   bool has_no_new_hole(const Opened& file, std::size_t old_blocks);
   // worker_delegations.cc
   void acquire_directories();
+  void extract_files();
   void compare_with_bricks();
   void sync_logged_changes();
 

@@ -160,6 +160,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     if constexpr (std::same_as<F, Read>) return 1 + op.size / bytes_per_unit;
     if constexpr (std::same_as<F, Write>)
       return write_ranges::count(op) + op.data.size() / bytes_per_unit;
+    if constexpr (std::same_as<F, Put>) return 1 + op.data.size() / bytes_per_unit;
     return 1;
   }
 

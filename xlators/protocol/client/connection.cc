@@ -4,6 +4,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/record_checksum_keys.h"
@@ -299,6 +300,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
+  has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
   accepts_relay_ = dict.get_int(relay::is_known) == 1;
@@ -394,6 +396,7 @@ void ProtocolClient::dump(StateDump& out) const {
     return fd && fd->number != glfs4::no_fd;
   });
   out.value("open-fds", open);
+  out.value("requests-sent", request_count_);
   out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();

@@ -169,9 +169,10 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   }
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
+  if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
-  if constexpr (requires { outcome->stat; } && (NewEntry<F> || std::same_as<F, Lookup>))
+  if constexpr (requires { outcome->stat; } && (NewEntry<F> || AnyOf<F, Put, Lookup>))
     if (outcome->stat.is_valid()) server.inodes().intern(outcome->stat);
   if (session.subdir) hide_subdir(*outcome, session.subdir->gfid());
   return outcome;
@@ -180,13 +181,13 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
 /// As run(), but the read or write first waits until its limits allow it.
 template <class F>
 Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
-  constexpr bool is_write = std::same_as<F, Write>;
-  Throttle::Request request{session, call.caller(), *op.fd->inode(), 0, is_write};
+  constexpr bool is_write = AnyOf<F, Write, Put>;
+  Throttle::Request request{session, call.caller(), *target_inode(op), 0, is_write};
   if constexpr (is_write)
     request.bytes = op.data.size();
   else
     request.bytes = op.size;
-  if constexpr (is_write) request.operations = write_ranges::count(op);
+  if constexpr (std::same_as<F, Write>) request.operations = write_ranges::count(op);
   const std::optional<Nanos> due = server.throttle().charge(request);
   const bool is_delayed = due && *due > server.lane().now();
   if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();
@@ -200,8 +201,9 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
 
 template <class F>
 Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
-  if constexpr (AnyOf<F, Read, Write>)
-    if (server.throttle().has_rules() && op.fd) return run_limited(server, session, call, op);
+  if constexpr (AnyOf<F, Read, Write, Put>)
+    if (server.throttle().has_rules() && target_inode(op))
+      return run_limited(server, session, call, op);
   if constexpr (std::same_as<F, Lease>)
     if (op.xdata.contains(delegation::write_key))
       server.throttle().peer_of(*session.client).logs_changes = true;
@@ -238,6 +240,14 @@ Result<Write::Reply> admit_write(Server& server, Session& session, IncomingCall&
   return outcome;
 }
 
+/// Closes `fd`, whose gfid and number begin the arguments, unless a RELEASE has done so meanwhile.
+void release_fd_of(Session& session, std::span<const std::byte> arguments, const FdPtr& fd) {
+  XdrReader in(arguments);
+  in.gfid();
+  if (const std::int64_t number = in.i64(); session.fds.find(number) == fd)
+    session.fds.remove(number);
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -265,6 +275,9 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
         outcome = std::unexpected(added.error());
     }
   }
+  if constexpr (std::same_as<F, Fxattrop>)
+    if (outcome && outcome->xdata.contains(compound_keys::then_release))
+      release_fd_of(session, call.arguments(), op->fd);
   // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;

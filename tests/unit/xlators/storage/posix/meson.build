@@ -15,3 +15,6 @@ test('posix_fault', posix_fault_test, timeout: 120)
 test('posix_grouped_write', executable('posix_grouped_write_test', 'grouped_write_test.cc',
   link_whole: posix_lib, link_args: ['-Wl,--wrap=pwritev64,--wrap=ftruncate64,--wrap=fsetxattr,--wrap=fdatasync'],
   dependencies: [posix_deps, gtest_main_dep]), timeout: 120)
+test('posix_put', executable('posix_put_test', 'put_test.cc', link_whole: posix_lib,
+  link_args: ['-Wl,--wrap=openat64,--wrap=linkat,--wrap=pwritev64'],
+  dependencies: [posix_deps, gtest_main_dep]), timeout: 120)
