@@ -13,6 +13,7 @@
 #include "protocol/content_keys.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/permissions.h"
+#include "requested_xattrs.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -79,8 +80,9 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
   }
   const Object* object = op.loc.is_named() ? cache_.stable_object(gfid) : current(gfid);
   // features/utime has to learn of an object without stored times.
-  if (!object || !object->has_stored_times) return {};
+  if (!object || !object->has_stored_times || !knows_requested_xattrs(op.xdata, *object)) return {};
   Lookup::Reply reply{.stat = object->stat};
+  add_requested_xattrs(op.xdata, *object, reply.xdata);
   if (op.xdata.contains(keys::mdata)) reply.xdata.set_int(keys::mdata, 1);
   if (object->content) reply.xdata.set_uint(content_keys::serial, object->content->serial);
   return reply;
@@ -193,7 +195,8 @@ Answers::Answer<Opendir> Answers::answer(const Call& call, const Opendir& op) {
 
 /// Returns null if the listing is better read from the bricks: an entry without attributes costs
 /// the caller a lookup.
-std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid) {
+/// request  the xdata of the READDIRP
+std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid, const Dict& request) {
   constexpr std::size_t bare_max = 2;
   directories_.acquire(gfid);
   for (bool is_fresh = false;; is_fresh = true) {
@@ -202,18 +205,22 @@ std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid) {
       directory = directories_.leases().use() ? cache_.complete_directory(gfid) : nullptr;
     if (!directory || cache_.activity.is_changing(object_key(gfid))) return {};
     if (!is_fresh) prefetcher_.listed(*directory);
-    std::size_t linked = 0, unknown = 0;
-    for (const auto& [name, entry] : directory->names)
-      if (const Object& object = *cache_.object(entry); !object.stat.is_valid())
-        ++(object.has_links ? linked : unknown);
-    if (linked > bare_max) return {};
+    std::size_t uncacheable = 0, unknown = 0;
+    for (const auto& [name, entry] : directory->names) {
+      const Object& object = *cache_.object(entry);
+      if (!object.stat.is_valid())
+        ++(object.has_links ? uncacheable : unknown);
+      else if (!knows_requested_xattrs(request, object))
+        ++(object.xattr_state == Object::Xattrs::unknown ? unknown : uncacheable);
+    }
+    if (uncacheable > bare_max) return {};
     if (is_fresh || (directory->listing && unknown <= bare_max)) return directory->listing;
     directories_.list_again(gfid);
   }
 }
 
 /// An fd reads to the end of the listing with which it began, even if the delegation ends. It then
-/// returns names only.
+/// returns names only. An entry has attributes only together with the requested xattrs.
 Answers::Answer<Readdirp> Answers::answer(const Call&, const Readdirp& op) {
   constexpr std::size_t entry_bytes = 209;  // as the bricks count
   DeferredFd* open = opens_.find(op.fd);
@@ -221,7 +228,7 @@ Answers::Answer<Readdirp> Answers::answer(const Call&, const Readdirp& op) {
   if (!open || !op.fd->inode()->is_dir()) return {};
   // An NFS server opens the directory anew for each batch.
   if (op.offset == 0 || (!open->listing && !open->real && cache_.complete_directory(gfid)))
-    open->listing = begin_listing(gfid);
+    open->listing = begin_listing(gfid, op.xdata);
   const bool is_current = open->listing && cache_.directory(gfid) && directories_.leases().use();
   if (!open->listing) return {};
   const std::vector<Listing::Entry>& entries = open->listing->entries;
@@ -244,7 +251,11 @@ Answers::Answer<Readdirp> Answers::answer(const Call&, const Readdirp& op) {
       if (name == directory->names.end()) continue;
       shown.d_ino = name->second.ino();
       shown.d_type = IFTODT(cache_.object(name->second)->type);
-      if (const Object* object = cache_.stable_object(name->second)) shown.stat = object->stat;
+      const Object* object = cache_.stable_object(name->second);
+      if (object && knows_requested_xattrs(op.xdata, *object)) {
+        shown.stat = object->stat;
+        add_requested_xattrs(op.xdata, *object, shown.dict);
+      }
     }
     used += entry_bytes + entry.name.size();
     if (op.size != 0 && used > op.size && !reply.entries.empty()) break;

@@ -60,7 +60,7 @@ class Answers {
   Answer<Stat> stat(const Gfid& gfid);
   Answer<Getxattr> xattr(const Call& call, const Gfid& gfid, const std::string& name);
   Answer<Getxattr> real_filename(const Call& call, const Gfid& gfid, const std::string& name);
-  std::shared_ptr<const Listing> begin_listing(const Gfid& gfid);
+  std::shared_ptr<const Listing> begin_listing(const Gfid& gfid, const Dict& request);
 
   Xlator& self_;
   Cache& cache_;

@@ -18,6 +18,7 @@
 #include "own_change.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lookup_keys.h"
+#include "requested_xattrs.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -39,6 +40,7 @@ template <class F>
 bool is_plain(const Call& call, const F& op) {
   if (call.is_internal() || !target_inode(op)) return false;
   return std::ranges::all_of(op.xdata, [](const Dict::Entry& entry) {
+    if (AnyOf<F, Lookup, Readdirp> && requests_cached_xattr(entry.first.text())) return true;
     return std::same_as<F, Lookup> &&
            (entry.first == keys::gfid_req || entry.first == keys::mdata ||
             entry.first == keys::content || entry.first == lookup_keys::may_be_old);
@@ -191,7 +193,9 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
 /// repair in the cluster translators.
 Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
   const Gfid expected = op.loc.is_named() ? cache_.find_name(op.loc) : op.loc.gfid();
-  if (!cache_.object(expected)) {
+  const Object* object = cache_.object(expected);
+  const bool wants_xattrs = requests_cached_xattrs(op.xdata);
+  if (!object || (wants_xattrs && object->xattr_state == Object::Xattrs::too_large)) {
     const Gfid parent = op.loc.pargfid();
     TRY(Lookup::Reply reply, send(call, op));
     if (reply.stat.is_dir() && !parent.is_null()) directories_.found_in(reply.stat.gfid, parent);
@@ -205,6 +209,8 @@ Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
       cache_.activity.is_unchanged_since(name_key(op.loc.pargfid(), op.loc.name), sent))
     directories_.drop(op.loc.pargfid());
   directories_.trim();
+  // If the xattrs are too large for the cache, the brick has omitted the requested ones too.
+  if (reply && wants_xattrs && !reply->xdata.contains(xattrs_key)) return send(call, op);
   return reply;
 }
 

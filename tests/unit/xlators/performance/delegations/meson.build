@@ -2,3 +2,6 @@
 test('delegations', executable('delegations_test', 'read_test.cc', 'write_test.cc',
   'brick_changes_test.cc', override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)
+test('delegation_requests', executable('delegation_requests_test',
+  'cached_xattrs_test.cc', override_options: jumbo,
+  dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)

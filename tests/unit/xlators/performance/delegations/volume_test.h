@@ -181,14 +181,17 @@ class VolumeTest : public testing::Test {
       GTEST_SKIP() << "needs root and a file system with trusted.* and user.* xattrs";
   }
 
-  /// layout  "1", "replica3", "2x3" or "4+2"
+  /// layout  "replica3", "4+2", a number of bricks, or a number of replica sets followed by "x3"
   void run(const std::string& layout, const std::function<void()>& body) {
-    const std::size_t count = layout == "1" ? 1 : layout == "replica3" ? 3 : 6;
+    const bool is_replicated = layout.ends_with("x3") || layout == "replica3";
+    const std::size_t count = layout == "4+2"        ? 6
+                              : layout == "replica3" ? 3
+                                                     : std::stoul(layout) * (is_replicated ? 3 : 1);
     if (layout == "4+2") {
       volume.type = VolumeType::disperse;
       volume.disperse = 6;
       volume.redundancy = 2;
-    } else if (count > 1) {
+    } else if (is_replicated) {
       volume.type = VolumeType::replicate;
       volume.replica = 3;
     }
@@ -228,6 +231,7 @@ class VolumeTest : public testing::Test {
     GraphSpec spec = spec_of(client_volfile(volume, true));
     for (XlatorSpec& one : spec)
       if (one.type == "protocol/client") one.options["remote-host"] += "@" + name;
+    if (adapt_client) adapt_client(spec);
     App app(*clients_.emplace_back(start_graph(lane, loader_, spec)));
     this_fiber::sleep_for(2s);
     app.send(Lookup{.loc = Loc::of(app.root())});
@@ -278,6 +282,9 @@ class VolumeTest : public testing::Test {
     return std::stoull(dump.text().substr(dump.text().find("\n" + name + "=") + name.size() + 2));
   }
 
+  XlatorLoader& loader() { return loader_; }
+
+  std::function<void(GraphSpec&)> adapt_client;
   SimLane lane{1};
   SimNetwork network{lane};
   Volume volume{.name = "v",
