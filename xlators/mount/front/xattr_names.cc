@@ -1,10 +1,11 @@
-// The list of internal xattr prefixes, and the conversion of xattr values for applications.
+// The xattrs that applications may not change, and the conversion of xattr values for them.
 #include "xlators/mount/front/xattr_names.h"
 
 #include <algorithm>
 #include <array>
 
 #include "core/keys.h"
+#include "protocol/names/xattr_listing.h"
 
 namespace ashlar::front {
 
@@ -12,15 +13,7 @@ bool is_acl_name(std::string_view name) {
   return name == keys::acl_access.text || name == keys::acl_default.text;
 }
 
-bool is_internal_name(std::string_view name) {
-  constexpr std::array<std::string_view, 8> prefixes = {
-      "trusted.gfid2path.", "trusted.glusterfs.", "trusted.afr.", "trusted.ec.",
-      "trusted.bit-rot.",   "trusted.pgfid.",     "glusterfs.",   "trusted.distribute."};
-  constexpr std::array<std::string_view, 4> names = {keys::trusted_gfid.text, "trusted.start_time",
-                                                     "trusted.worm_file", "trusted.reten_state"};
-  return std::ranges::count(names, name) > 0 ||
-         std::ranges::any_of(prefixes, [name](auto prefix) { return name.starts_with(prefix); });
-}
+bool is_internal_name(std::string_view name) { return xattr_listing::is_hidden(name); }
 
 Result<Void> check_changeable(std::string_view name) {
   constexpr std::array<std::string_view, 4> names = {keys::trusted_gfid.text, keys::volume_id.text,

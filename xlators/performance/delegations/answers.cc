@@ -114,14 +114,7 @@ Answers::Answer<Readlink> Answers::answer(const Call&, const Readlink& op) {
 Answers::Answer<Getxattr> Answers::xattr(const Call& call, const Gfid& gfid,
                                          const std::string& name) {
   if (name.starts_with(real_filename_prefix)) return real_filename(call, gfid, name);
-  if (name.empty()) {
-    const Object* object = current(gfid);
-    const XattrListing* listing = object ? object->xattr_listing.get() : nullptr;
-    if (!listing || listing->uid != call.uid ||
-        listing->privileges != (call.time_flags & caller_flags::privileges))
-      return {};
-    return DictReply{.dict = listing->xattrs};
-  }
+  if (name.empty()) return all_xattrs(call, gfid);
   if (!is_cached_xattr(name) || name.size() > name_bytes_max) return {};
   const Object* object = permitted(call, gfid, name.starts_with("user.") ? acl::read : 0);
   if (!object || object->xattr_state != Object::Xattrs::cached) return {};
@@ -131,6 +124,25 @@ Answers::Answer<Getxattr> Answers::xattr(const Call& call, const Gfid& gfid,
   DictReply reply;
   reply.dict.set(DictKey(name), *value);
   return reply;
+}
+
+/// Unlike a brick's reply, this may lack the xattrs that are hidden from applications.
+Answers::Answer<Getxattr> Answers::all_xattrs(const Call& call, const Gfid& gfid) {
+  using xattr_listing::Uncached;
+  const Object* object = current(gfid);
+  if (!object) return {};
+  const XattrListing* listing = object->xattr_listing.get();
+  if (listing && listing->uid == call.uid &&
+      listing->privileges == (call.time_flags & caller_flags::privileges))
+    return DictReply{.dict = listing->xattrs};
+  const bool sees_trusted = call.uid == 0 || caller_flags::has(call, caller_flags::sees_trusted);
+  if (object->xattr_state != Object::Xattrs::cached ||
+      object->uncached_xattrs < (sees_trusted ? Uncached::none : Uncached::only_trusted))
+    return {};
+  const bool has_user_xattrs = std::ranges::any_of(
+      object->xattrs, [](const Dict::Entry& one) { return one.first.text().starts_with("user."); });
+  if (has_user_xattrs && !permits(call, *object, acl::read)) return {};
+  return DictReply{.dict = object->xattrs};
 }
 
 Answers::Answer<Getxattr> Answers::real_filename(const Call& call, const Gfid& gfid,

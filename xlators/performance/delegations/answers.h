@@ -59,6 +59,7 @@ class Answers {
   Object* permitted(const Call& call, const Gfid& gfid, std::uint32_t rights);
   Answer<Stat> stat(const Gfid& gfid);
   Answer<Getxattr> xattr(const Call& call, const Gfid& gfid, const std::string& name);
+  Answer<Getxattr> all_xattrs(const Call& call, const Gfid& gfid);
   Answer<Getxattr> real_filename(const Call& call, const Gfid& gfid, const std::string& name);
   std::shared_ptr<const Listing> begin_listing(const Gfid& gfid, const Dict& request);
 

@@ -208,9 +208,19 @@ void Cache::set_xattrs(Object& object, const Dict& xdata) {
   if (object.xattr_state == Object::Xattrs::cached) return;
   const bool is_complete = xdata.contains(xattrs_key);
   object.xattr_state = is_complete ? Object::Xattrs::cached : Object::Xattrs::too_large;
+  using xattr_listing::Uncached;
+  object.uncached_xattrs = Uncached::any;
+  for (const Uncached known : {Uncached::only_trusted, Uncached::none})
+    if (xdata.get_int(xattrs_key) == static_cast<std::int64_t>(known))
+      object.uncached_xattrs = known;
   for (const auto& [key, value] : xdata)
     if (is_complete && is_cached_xattr(key.text())) object.xattrs.set(key, value);
   count_xattr_bytes(object, object.xattrs);
+}
+
+void Cache::set_no_xattrs(Object& object, const Object& parent) {
+  object.xattr_state = Object::Xattrs::cached;
+  object.uncached_xattrs = parent.uncached_xattrs;
 }
 
 void Cache::set_xattr_listing(Object& object, XattrListing listing) {

@@ -13,6 +13,7 @@
 
 #include "activity.h"
 #include "core/statedump.h"
+#include "protocol/names/xattr_listing.h"
 
 namespace ashlar::delegation {
 
@@ -42,6 +43,8 @@ struct Object {
   Iatt stat;
   std::uint32_t type = 0;
   Xattrs xattr_state = Xattrs::unknown;
+  /// Meaningful while the xattrs are cached.
+  xattr_listing::Uncached uncached_xattrs = xattr_listing::Uncached::any;
   bool has_stored_times = false;  ///< The bricks have the mdata xattr.
   bool has_links = false;
   bool is_fetching = false;
@@ -144,6 +147,9 @@ class Cache {
   void set_stat(Object& object, const Iatt& stat);
   /// xdata  of a lookup or a listed entry for which xattrs_key and the mdata xattr were requested
   void set_xattrs(Object& object, const Dict& xdata);
+  /// For an object that was created in `parent` without xattrs. A file system that gives it some of
+  /// its own accord, such as a security label, has given them to the parent too.
+  static void set_no_xattrs(Object& object, const Object& parent);
   void set_xattr_listing(Object& object, XattrListing listing);
   void forget_xattrs(Object& object);
   void set_content(Object& object, const Gfid& gfid, std::string bytes);

@@ -109,7 +109,7 @@ std::optional<EntryReply> LocalChanges::add_entry(const Call& call, const F& op,
   if (stat.is_dir() && inherits_group) stat.mode |= S_ISGID;
   Object& object = cache_.add_name(*directory, op.loc.name, stat);
   cache_.set_stat(object, stat);
-  object.xattr_state = Object::Xattrs::cached;
+  Cache::set_no_xattrs(object, parent);
   object.has_stored_times = true;
   Record record{.call = call, .op = op, .object = gfid};
   if constexpr (std::same_as<F, Mkdir>) record.companion = directories_.hold_logged(op.loc, gfid);

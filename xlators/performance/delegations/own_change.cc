@@ -4,6 +4,14 @@
 #include <algorithm>
 
 namespace ashlar::delegation {
+namespace {
+
+/// Whether a brick may store this key of a creation as an xattr that applications see.
+bool may_become_xattr(std::string_view key) {
+  return key.contains('.') && !key.starts_with("ashlar.") && !xattr_listing::is_hidden(key);
+}
+
+}  // namespace
 
 /// A new mode changes the ACL, and a new owner or a write removes capabilities. Some xattrs are
 /// commands that choose another replica, so they may change the data.
@@ -78,11 +86,15 @@ void OwnChange::set_new_object(Object& object, const Loc& loc, const Dict& reque
   cache_.set_stat(object, stat);
   object.has_stored_times = true;
   const Object* parent = cache_.object(loc.pargfid());
-  if (parent && parent->xattr_state == Object::Xattrs::cached &&
-      !parent->xattrs.contains(keys::acl_default) &&
-      std::ranges::none_of(request,
-                           [](const auto& key) { return is_cached_xattr(key.first.text()); }))
-    object.xattr_state = Object::Xattrs::cached;
+  const auto requests = [&](auto is_of_kind) {
+    return std::ranges::any_of(request,
+                               [&](const auto& key) { return is_of_kind(key.first.text()); });
+  };
+  if (!parent || parent->xattr_state != Object::Xattrs::cached ||
+      parent->xattrs.contains(keys::acl_default) || requests(is_cached_xattr))
+    return;
+  Cache::set_no_xattrs(object, *parent);
+  if (requests(may_become_xattr)) object.uncached_xattrs = xattr_listing::Uncached::any;
 }
 
 void OwnChange::created(const Loc& loc, const Dict& request, const Iatt& stat,

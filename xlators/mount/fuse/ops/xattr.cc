@@ -25,7 +25,8 @@ Result<Void> reply_sized(Request& request, std::string_view bytes, std::size_t s
 Result<Void> allowed(const MountOptions& options, std::string_view name, Errno refusal) {
   if (name.starts_with("system.") && (!options.acl || !front::is_acl_name(name)))
     return fail(Errno::opnotsupp);
-  if (!options.selinux && name == "security.selinux") return fail(refusal);
+  // After ENODATA, ls would ask for the label of every entry.
+  if (!options.selinux && name == "security.selinux") return fail(Errno::opnotsupp);
   if (!options.selinux && !options.capability && name == keys::capability.text)
     return fail(refusal);
   return Void{};

@@ -9,6 +9,7 @@
 
 #include "protocol/disperse_keys.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/xattr_listing.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/acl_text.h"
@@ -139,8 +140,16 @@ Result<std::vector<std::string>> candidate_names(const Dict& wanted, const Node&
   return spelled_out;
 }
 
+void add_names(const std::vector<std::string>& present, Dict& reply) {
+  std::string listed;
+  for (const std::string& name : present)
+    if (!is_hidden_in_list(name, 0)) listed.append(name).push_back('\0');
+  reply.set_bytes(xattr_listing::names_key, std::move(listed));
+}
+
 Result<Void> add_listed(const Dict& wanted, const Node& node, Dict& reply) {
   TRY(const std::vector<std::string> candidates, candidate_names(wanted, node, reply));
+  if (wanted.contains(xattr_listing::names_key)) add_names(candidates, reply);
   for (const std::string& name : candidates) {
     if (!has_namespace(name) || is_identity(name) || name == names::mdata) continue;
     const bool is_wanted = std::ranges::any_of(wanted, [&](const Dict::Entry& entry) {
