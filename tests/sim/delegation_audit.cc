@@ -43,17 +43,14 @@ void DelegationLedger::renewed(const Call& call, Nanos arrived, const Dict& repl
   }
 }
 
-void DelegationLedger::granted(const Call& call, const Lease& request) {
+void DelegationLedger::granted(const Call& call, const Gfid& directory, const Dict& request) {
   Holder& holder = holder_of(call);
-  const auto id =
-      static_cast<delegation::Id>(request.xdata.get_int(delegation::id_key).value_or(0));
+  const auto id = static_cast<delegation::Id>(request.get_int(delegation::id_key).value_or(0));
   if (holder.returned.contains(id)) return;
-  const Gfid directory =
-      request.xdata.get_gfid(delegation::new_gfid_key).value_or(request.loc.gfid());
   Grant& grant = holder.grants[id];
   grant.objects = entries_[directory];
   grant.objects.insert(directory);
-  grant.is_write |= request.xdata.contains(delegation::write_key);
+  grant.is_write |= request.contains(delegation::write_key);
   grant.usable_until = holder.lease_end;
 }
 

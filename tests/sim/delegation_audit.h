@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "protocol/delegation.h"
 #include "protocol/listing_keys.h"
 #include "tests/sim/trace.h"
@@ -30,7 +31,8 @@ class DelegationLedger {
   void restarted();
   void renewing(const Call& call, const Dict& request);
   void renewed(const Call& call, Nanos arrived, const Dict& reply);
-  void granted(const Call& call, const Lease& request);
+  /// request  the xdata that has the keys of the ACQUIRE
+  void granted(const Call& call, const Gfid& directory, const Dict& request);
   void listed(const Gfid& directory, bool is_first, const std::vector<DirEntry>& entries);
   void passed(const Call& call, const Access& access);
   void answered(std::string_view fop, Nanos arrived);
@@ -73,14 +75,26 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
 
  private:
   template <class F>
+  static Gfid target_gfid(const F& op) {
+    return target_inode(op) ? target_inode(op)->gfid() : Gfid::null();
+  }
+
+  template <class F>
   Result<typename F::Reply> above(Call& call, F& op) {
     const Nanos arrived = lane().now();
     if constexpr (std::same_as<F, Ipc>) ledger->renewing(call, op.xdata);
+    const Dict request = op.xdata;
     Result<typename F::Reply> reply = next(call, op);
+    if constexpr (AnyOf<F, Mkdir, Readdir, Readdirp>) {
+      if (reply && reply->xdata.contains(delegation::attached::granted_id_key))
+        ledger->granted(call, request.get_gfid(keys::gfid_req).value_or(target_gfid(op)), request);
+    }
     if (delegation::is_change(op) || std::same_as<F, Lookup>) ledger->answered(F::name, arrived);
     if (!reply || !reply->xdata.contains(delegation::granted_key)) return reply;
     if constexpr (std::same_as<F, Ipc>) ledger->renewed(call, arrived, reply->xdata);
-    if constexpr (std::same_as<F, Lease>) ledger->granted(call, op);
+    if constexpr (std::same_as<F, Lease>)
+      ledger->granted(call, request.get_gfid(delegation::new_gfid_key).value_or(op.loc.gfid()),
+                      request);
     return reply;
   }
 

@@ -3,12 +3,27 @@
 
 #include <algorithm>
 #include <span>
+#include <tuple>
 #include <unordered_set>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
+namespace {
+
+namespace attached = delegation::attached;
+
+/// Whether `value_of(reply)` is the same for all of the children, which have succeeded.
+template <class A, class ValueOf>
+bool all_agree(const A& answers, ChildSet children, ValueOf value_of) {
+  for (const std::size_t child : children)
+    if (value_of(**answers[child]) != value_of(**answers[children.front()])) return false;
+  return true;
+}
+
+}  // namespace
 
 template <class F>
 Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
@@ -17,6 +32,8 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   // A listing through an anonymous fd must stay on its child too.
   if (op.fd->is_anonymous()) op.fd->slots().template get_or_make<OpenFd>(group_.index());
   OpenFd* open = group_.open_fd(*op.fd);
+  if constexpr (std::same_as<F, Readdirp>)
+    if (op.offset == 0 && op.xdata.contains(delegation::id_key)) return acquire_and_list(call, op);
   if (op.offset == 0) return begin_listing(call, op);
   if (!open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);
@@ -62,6 +79,58 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   if (open) open->listed.clear();
   const bool has_choice = open && !(good - found.incomplete).empty();
   return restart_listing(call, op, has_choice ? found.incomplete : ChildSet());
+}
+
+/// One child gets the READDIRP and the others a READDIR. Each request carries the ACQUIRE, the
+/// lookup that assesses the directory, and the request for the digest. The reply has the result of
+/// the caller's lookup if the children agree on it.
+/// cost  1 round trip; if the children differ, also as begin_listing. Suspends.
+/// errors  again: a child has failed · as begin_listing
+Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op) {
+  const InodePtr directory = op.fd->inode();
+  attached::Request request = *attached::Request::take_from(op.xdata);
+  const Lookup wanted{.loc = Loc::of(directory), .xdata = request.lookup};
+  const ChildSet compared = group_.all() - never_listed();
+  const std::size_t chosen = choose_listing(compared, *directory);
+  const std::optional<listing_keys::Digest> digest = digest_for(true);
+  Answers<Readdir> answers;
+  Answers<Lookup> copies(group_.size());
+  const auto ask = [&](std::size_t child) {
+    Dict xdata = child == chosen ? op.xdata : Dict();
+    request.add_to(xdata);
+    if (digest && compared.contains(child))
+      xdata.set_int(listing_keys::digest, static_cast<std::int64_t>(*digest));
+    if (child != chosen)
+      return group_.wind(child, call, Readdir{.fd = op.fd, .size = 256, .xdata = std::move(xdata)});
+    return group_.wind(child, call,
+                       Readdirp{.fd = op.fd, .size = op.size, .xdata = std::move(xdata)});
+  };
+  const ChildSet good = assess_directory(wanted, [&](const Lookup& lookup) {
+    request.lookup = lookup.xdata;
+    answers = group_.ask_all<Readdir>(group_.all(), ask);
+    for (const std::size_t child : succeeded(answers))
+      if (auto copy = attached::lookup_reply_in((*answers[child])->xdata))
+        copies[child].emplace(*std::move(copy));
+    return copies;
+  });
+  if (!failed(answers).empty())
+    return group_.raise(Errno::again, describe_answers(group_, answers));
+  if (succeeded(copies) != group_.all()) return Readdir::Reply{.at_end = true};  // a refusal
+  const auto digest_of = [](const Readdir::Reply& one) {
+    return one.xdata.get_int(listing_keys::digest);
+  };
+  if (!good.contains(compared) || !all_agree(answers, compared, digest_of))
+    return begin_listing(call, op);
+  Readdir::Reply reply = std::move(**answers[chosen]);
+  reply.xdata.clear();
+  const auto attributes_of = [](const Lookup::Reply& one) {
+    return std::tuple(one.stat.mode, one.stat.uid, one.stat.gid, one.stat.mtime, one.stat.ctime);
+  };
+  if (all_agree(copies, compared, attributes_of))
+    attached::add_lookup_reply(reply.xdata, **copies[chosen]);
+  if (OpenFd* open = group_.open_fd(*op.fd)) open->listed.clear();
+  record_entries(*op.fd, call, chosen, reply.entries);
+  return reply;
 }
 
 /// Looks up the entries that differ on all children. That heals a missing name, and keeps a shorter

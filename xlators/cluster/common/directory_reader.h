@@ -1,6 +1,7 @@
 // The readdir implementation of translators whose children all have the same names.
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "protocol/listing_keys.h"
@@ -14,6 +15,9 @@ namespace ashlar::cluster {
 ///
 /// No heal counter shows a name that another program has removed from a brick. Where that matters,
 /// a listing begins with a comparison of the children's digests, in the same round trip.
+///
+/// A listing with an attached ACQUIRE sends one request to each child. It returns no entries unless
+/// all of them grant the delegation.
 class DirectoryReader {
  public:
   explicit DirectoryReader(ChildGroup& group) : group_(group) {}
@@ -26,6 +30,14 @@ class DirectoryReader {
  protected:
   ~DirectoryReader() = default;
 
+  using SendLookup = std::function<Answers<Lookup>(const Lookup&)>;
+
+  /// Assesses a directory as a lookup would, with a request that `send` takes to all children.
+  /// Returns the children that have all its names and attributes, or none if a child has not
+  /// answered. Suspends in `send`.
+  virtual ChildSet assess_directory(const Lookup& op, const SendLookup& send) = 0;
+  /// The children that are never listed, and whose digests are not compared.
+  virtual ChildSet never_listed() const { return {}; }
   /// Whether enough children are up to list a directory.
   virtual bool may_list() const = 0;
   /// The children that have all names of the directory; never empty. May suspend.
@@ -53,6 +65,7 @@ class DirectoryReader {
 
   template <class F>
   Result<Readdir::Reply> begin_listing(Call& call, const F& op);
+  Result<Readdir::Reply> acquire_and_list(Call& call, Readdirp op);
   Result<Disagreement> resolve_differences(Call& call, const InodePtr& directory, ChildSet good,
                                            listing_keys::Digest digest);
   template <class F>

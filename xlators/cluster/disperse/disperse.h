@@ -130,6 +130,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> ask(Call& call, const Lookup& op, ChildSet children, ChildSet senders);
   Answers<Lookup> send_lookup(Call& call, const Lookup& op);
+  ChildSet assess_directory(const Lookup& op, const SendLookup& send) override;
   std::uint64_t content_limit(const Lookup& op) const;
   ChildSet content_senders(const Lookup& op);
   void add_content(const Lookup& op, const Answers<Lookup>& answers, ChildSet up_to_date,

@@ -122,6 +122,16 @@ Answers<Lookup> Disperse::send_lookup(Call& call, const Lookup& op) {
   return answers;
 }
 
+ChildSet Disperse::assess_directory(const Lookup& op, const SendLookup& send) {
+  const std::uint64_t asked_at = good_bricks_.epoch();
+  const Nanos began = lane().now();
+  const Answers<Lookup> answers = send(request_of(op));
+  if (succeeded(answers) != group_.all()) return {};
+  group_.record_unverified(answers);
+  record_index_state(answers, asked_at, began);
+  return learn(*op.loc.inode, answers, group_.all(), asked_at).up_to_date;
+}
+
 /// Caches which bricks are up to date. `asked_at` is GoodBricks::epoch() before they were asked.
 Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, ChildSet having,
                                 std::uint64_t asked_at) {

@@ -1,6 +1,7 @@
 // What distribute caches for each inode and for each open file or directory.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -71,6 +72,8 @@ struct FdState final : Slot {
   LayoutPtr listed_by;
   std::vector<bool> was_up;
   ListedNames shown;
+  /// The copies of the directory, as the lookups that were attached to the listing have found them.
+  std::map<Child, Lookup::Reply> copies;
   /// Why entries are missing from what was listed since the last start from the beginning.
   std::optional<Error> missed;
 

@@ -97,14 +97,22 @@ void GoodReplicas::learn(Inode& inode, const ReplicaStates& seen, std::uint64_t 
 
 void GoodReplicas::learn(Inode& inode, const Readable& readable, std::uint64_t asked_at) {
   if (asked_at != epoch()) return doubt(inode, readable);
+  if (!is_whole(readable)) outdate_hints();
   InodeState& known = state(inode);
   if (!readable.data.empty()) known.merged_in = 0;
+  known.is_doubted = !is_whole(readable);
   known.readable = readable;
   known.generation = group_.generation();
   known.known_until = never;
 }
 
+bool GoodReplicas::is_whole(const Readable& readable) const {
+  const ChildSet replicas = group_.all() - group_.arbiters();
+  return !readable.has_unverified && (readable.data & readable.metadata).contains(replicas);
+}
+
 void GoodReplicas::doubt(Inode& inode, const Readable& readable) {
+  if (!is_whole(readable)) outdate_hints();
   InodeState* known = find_state(inode);
   if (known && !(readable.data.contains(known->readable.data) &&
                  readable.metadata.contains(known->readable.metadata)))
@@ -125,7 +133,30 @@ bool GoodReplicas::trust_all(Inode& inode, Nanos end) {
 
 void GoodReplicas::forget(Inode& inode) {
   ++forgotten_;
-  if (InodeState* known = find_state(inode)) known->generation = 0;
+  outdate_hints();
+  if (InodeState* known = find_state(inode)) {
+    known->generation = 0;
+    known->is_doubted = true;
+  }
+}
+
+/// The time of the last doubt covers inodes that the table has dropped since. The flag in the inode
+/// covers a delegation that was granted while this client was still recording the blame.
+GoodReplicas::Presumption::Presumption(GoodReplicas& replicas, Inode* inode,
+                                       std::optional<delegation::Agreement> hint)
+    : replicas_(replicas) {
+  if (!inode || !hint || hint->since <= replicas.doubted_at_) return;
+  const InodeState& known = replicas.state(*inode);
+  if (replicas.is_known(known) || known.is_doubted) return;
+  if (!replicas.trust_all(*inode, hint->until)) return;
+  inode_ = InodePtr(inode);
+  until_ = hint->until;
+}
+
+/// The delegation may be recalled before its lease ends, so later fops need a hint of their own.
+GoodReplicas::Presumption::~Presumption() {
+  InodeState* known = inode_ ? replicas_.find_state(*inode_) : nullptr;
+  if (known && known->known_until == until_) known->generation = 0;
 }
 
 Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& inode,

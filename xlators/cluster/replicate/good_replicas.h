@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "protocol/cluster/agreement.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
@@ -33,6 +34,24 @@ std::optional<Direction> direction_of(const Group& group, const Witnesses& witne
 class GoodReplicas {
  public:
   explicit GoodReplicas(Group& group) : group_(group) {}
+
+  /// Regards all replicas of an object as good for the length of one fop, if the client's
+  /// delegations say that they agree. It has no effect if the replicas are known, or if this client
+  /// has seen a sign of a bad replica since the bricks granted the delegation.
+  class Presumption {
+   public:
+    Presumption(GoodReplicas& replicas, Inode* inode, std::optional<delegation::Agreement> hint);
+    ~Presumption();
+    Presumption(const Presumption&) = delete;
+    Presumption& operator=(const Presumption&) = delete;
+
+   private:
+    GoodReplicas& replicas_;
+    InodePtr inode_;  ///< Null if the hint is not used.
+    Nanos until_{0};
+  };
+  /// Disregards the hints of all delegations that have been requested so far.
+  void outdate_hints() { doubted_at_ = group_.lane().now(); }
 
   InodeState& state(Inode& inode) const {
     return inode.slots().get_or_make<InodeState>(group_.index());
@@ -102,8 +121,11 @@ class GoodReplicas {
   std::size_t choose(ChildSet good, const Gfid& gfid, bool is_dir) const;
 
  private:
+  bool is_whole(const Readable& readable) const;
+
   Group& group_;
   std::uint64_t forgotten_ = 0;
+  Nanos doubted_at_ = Nanos::min();
 };
 
 /// The hash of read-hash-mode 1 and 2, which is the same as GlusterFS's.

@@ -1,5 +1,6 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
+#include "protocol/cluster/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
 #include "xlators/cluster/replicate/torn_layout.h"
@@ -111,9 +112,42 @@ Answers<Lookup> Replicate::send_lookup(Call& call, const Lookup& op) {
   if (group_.options().metadata_heal) request.xdata.set_int(keys::list_xattr, 1);
   const Sessions sessions = group_.sessions();
   const Nanos asked_at = lane().now();
-  Answers<Lookup> answers = group_.wind_all(group_.up(), call, request);
+  const Gfid removed = request.xdata.get_gfid(compound_keys::before_rmdir).value_or(Gfid::null());
+  Answers<Lookup> answers = removed.is_null() ? group_.wind_all(group_.up(), call, request)
+                                              : send_before_rmdir(call, request, removed);
   record_index_state(answers, sessions, asked_at);
   return answers;
+}
+
+/// The answers keep compound_keys::before_rmdir only if every child has confirmed it.
+/// cost  as EagerLocks::lock_with_lookup. Suspends.
+Answers<Lookup> Replicate::send_before_rmdir(Call& call, const Lookup& request,
+                                             const Gfid& directory) {
+  Answers<Lookup> answers =
+      locks_.lock_with_lookup(inodes().intern(directory, S_IFDIR), call, request);
+  ChildSet confirming;
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.contains(compound_keys::before_rmdir)) confirming.add(child);
+  if (confirming != group_.all())
+    for (const std::size_t child : confirming)
+      (*answers[child])->xdata.erase(compound_keys::before_rmdir);
+  return answers;
+}
+
+/// A torn layout is left to an ordinary lookup, which repairs it.
+ChildSet Replicate::assess_directory(const Lookup& op, const SendLookup& send) {
+  const std::uint64_t epoch = replicas_.epoch();
+  const Sessions sessions = group_.sessions();
+  const Nanos asked_at = lane().now();
+  const Answers<Lookup> answers = send(request_of(op));
+  if (succeeded(answers) != group_.all()) return {};
+  record_index_state(answers, sessions, asked_at);
+  ReplicaStates seen(group_.size());
+  for (const std::size_t child : group_.all()) seen[child] = replicas_.read(**answers[child]);
+  Readable readable = assess(seen, group_.arbiters());
+  leave_out_new(answers, readable);
+  replicas_.learn(*op.loc.inode, readable, epoch);
+  return find_torn_layout(answers) ? ChildSet() : readable.data & readable.metadata;
 }
 
 bool Replicate::differ(const Lookup& op, const Answers<Lookup>& answers) const {

@@ -8,6 +8,7 @@ template <InodeRead F>
 Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
+  const GoodReplicas::Presumption presumed = presume(op);
   constexpr ChangeType type = ReadsData<F> ? ChangeType::data : ChangeType::metadata;
   // The kernel never looks up the root, so a stat of it starts the heals that a lookup would.
   if constexpr (std::same_as<F, Stat>)

@@ -104,6 +104,7 @@ void Replicate::notify(Xlator& from, const Event& event) {
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
   clean_.remove(child);
+  replicas_.outdate_hints();
   quorum_event_.update(*this, group_.quorum().is_met(group_.up()));
   children_event_.update(*this, !group_.up().empty());
   locks_.close_all();

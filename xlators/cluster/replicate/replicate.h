@@ -89,8 +89,20 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override;
 
  private:
+  /// Takes the hint of the client's delegations from the request.
+  template <LocFop F>
+  GoodReplicas::Presumption presume(F& op) {
+    std::optional<delegation::Agreement> hint = delegation::Agreement::take_from(op.xdata);
+    if (!pending_heal_.empty() || group_.up() != group_.all()) hint.reset();
+    return {replicas_, op.loc.inode.get(), hint};
+  }
+  template <class F>
+  GoodReplicas::Presumption presume(F&) {
+    return {replicas_, nullptr, std::nullopt};
+  }
   template <Change F>
   Result<typename F::Reply> change(Call& call, F& op) {
+    const GoodReplicas::Presumption presumed = presume(op);
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     Result<typename F::Reply> reply = Transaction<F>(engine_, call, op).run();
     if constexpr (std::same_as<F, Rmdir>)
@@ -116,6 +128,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool is_hidden(const Inode& parent, std::string_view entry, const Call& call) const;
   Lookup request_of(const Lookup& op) const;
   Answers<Lookup> send_lookup(Call& call, const Lookup& op);
+  Answers<Lookup> send_before_rmdir(Call& call, const Lookup& request, const Gfid& directory);
+  ChildSet assess_directory(const Lookup& op, const SendLookup& send) override;
   /// Whether the children differ in the existence or the object of a name.
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
   bool lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) const;
@@ -162,6 +176,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
   bool may_list() const override;
+  ChildSet never_listed() const override { return group_.arbiters(); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet good, const Inode& directory) const override;
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;

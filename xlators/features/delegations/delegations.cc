@@ -14,6 +14,8 @@
 #include "core/xlator.h"
 #include "inspector.h"
 #include "lease_file.h"
+#include "protocol/cluster/attached_acquire.h"
+#include "protocol/listing_keys.h"
 #include "table.h"
 #include "xattr_replies.h"
 
@@ -58,6 +60,9 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   Result<Lease::Reply> fop(Call& call, Lease& op) override {
     return op.xdata.contains(id_key) && op.loc.inode ? acquire(call, op) : every(call, op);
   }
+  Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;
+  Result<Readdir::Reply> fop(Call& call, Readdir& op) override { return list(call, op); }
+  Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override { return list(call, op); }
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
@@ -120,6 +125,9 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
 
   Result<Ipc::Reply> renew(const Call& call, const Dict& request);
   Result<Lease::Reply> acquire(const Call& call, const Lease& op);
+  bool acquire_attached(const Call& call, const Lease& op, Dict& reply);
+  template <AnyOf<Readdir, Readdirp> F>
+  Result<Readdir::Reply> list(Call& call, F& op);
   Result<Void> grant(const Call& call, const Lease& op, HolderId sender, Id id);
   Result<Inspector::Findings> find_coverage(const Call& call, const Lease& op, HolderId sender,
                                             Delegation& delegation);
@@ -269,6 +277,7 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
   holder.lease_end = lane().now() + lease_time;
   Ipc::Reply reply;
   reply.xdata.set_int(granted_key, 1);
+  reply.xdata.set_int(attached::accepted_key, 1);
   if (!holder.recalled.empty())
     reply.xdata.set_bytes(ids_key, encode_ids({holder.recalled.begin(), holder.recalled.end()}));
   return reply;
@@ -290,6 +299,57 @@ Result<Lease::Reply> BrickDelegations::acquire(const Call& call, const Lease& op
   last_refusal_ =
       granted.error().detail.empty() ? describe(granted.error()) : granted.error().detail;
   log_.debug("no delegation of {}: {}", describe(op.loc), last_refusal_);
+  return reply;
+}
+
+/// Adds the decision to the xdata of the fop's reply, and returns true for a grant.
+bool BrickDelegations::acquire_attached(const Call& call, const Lease& op, Dict& reply) {
+  const Result<Lease::Reply> decided = acquire(call, op);
+  const bool is_granted = decided && decided->xdata.contains(granted_key);
+  reply.set(is_granted ? attached::granted_id_key : attached::refused_id_key,
+            *op.xdata.find(id_key));
+  return is_granted;
+}
+
+/// The delegation covers the directory before it exists, so no other client can have changed it.
+Result<Mkdir::Reply> BrickDelegations::fop(Call& call, Mkdir& op) {
+  std::optional<attached::Request> request = attached::Request::take_from(op.xdata);
+  const std::optional<Gfid> gfid = op.xdata.get_gfid(keys::gfid_req);
+  if (!request || !gfid || !op.loc.parent) return every(call, op);
+  Lease lease{.loc = Loc::of(op.loc.parent), .xdata = std::move(request->acquire)};
+  lease.xdata.set_gfid(new_gfid_key, *gfid);
+  lease.xdata.set_text(new_name_key, op.loc.name);
+  Dict decision;
+  acquire_attached(call, lease, decision);
+  TRY(Mkdir::Reply reply, every(call, op));
+  if (reply.stat.gfid == *gfid) reply.xdata.merge(std::move(decision));
+  return reply;
+}
+
+/// With an attached ACQUIRE, everything in the reply is read after the grant. The listing is empty
+/// after a refusal, because it might have to wait for another client. A READDIRP can then return a
+/// digest together with its entries.
+template <AnyOf<Readdir, Readdirp> F>
+Result<Readdir::Reply> BrickDelegations::list(Call& call, F& op) {
+  std::optional<attached::Request> request = attached::Request::take_from(op.xdata);
+  if (!request || !op.fd || op.offset != 0) return every(call, op);
+  const Loc directory = Loc::of(op.fd->inode());
+  Dict steps;
+  if (!acquire_attached(call, {.loc = directory, .xdata = std::move(request->acquire)}, steps))
+    return Readdir::Reply{.at_end = true, .xdata = std::move(steps)};
+  if (!request->lookup.empty()) {
+    Lookup look{.loc = directory, .xdata = std::move(request->lookup)};
+    TRY(const Lookup::Reply found, every(call, look));
+    attached::add_lookup_reply(steps, found);
+  }
+  if (std::same_as<F, Readdirp> && op.xdata.contains(listing_keys::digest)) {
+    Readdir hash{.fd = op.fd, .xdata = op.xdata};
+    op.xdata.erase(listing_keys::digest);
+    TRY(Readdir::Reply hashed, every(call, hash));
+    steps.merge(std::move(hashed.xdata));
+  }
+  TRY(Readdir::Reply reply, every(call, op));
+  reply.xdata.merge(std::move(steps));
   return reply;
 }
 

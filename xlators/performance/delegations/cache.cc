@@ -50,6 +50,7 @@ Directory& Cache::add_directory(const Gfid& gfid, Nanos expires) {
   Directory& added = directories_[gfid];
   added.gfid = gfid;
   added.id = ++last_id_;
+  added.requested_at = activity.now();
   added.expires = expires;
   added.place = used_.insert(used_.end(), &added);
   by_id_[added.id] = &added;
@@ -146,6 +147,13 @@ void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entri
   directory.listing = changed.empty() ? std::move(listing) : nullptr;
   directory.next_file = 0;
   directory.state = Directory::State::complete;
+}
+
+void Cache::set_inspected(const Directory& directory) {
+  objects_.at(directory.gfid).inspected_since = directory.request_time;
+  for (const auto& [name, gfid] : directory.names)
+    if (activity.is_unchanged_since(name_key(directory.gfid, name), directory.requested_at))
+      objects_.at(gfid).inspected_since = directory.request_time;
 }
 
 // --- Objects ------------------------------------------------------------------------------------

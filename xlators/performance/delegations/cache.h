@@ -53,6 +53,9 @@ struct Object {
   std::unique_ptr<Content> content;
   Gfid parent;  ///< A cached directory in which it has a name, or null.
   Tick covered_since = 0;
+  /// When the client requested a delegation for which the bricks checked that the object needs no
+  /// heal. They do not check an object that this client moves into a delegated directory.
+  Nanos inspected_since = never;
   std::uint32_t covers = 0;  ///< Its cached names, plus its own delegation.
   std::uint32_t xattr_bytes = 0;
 };
@@ -85,8 +88,8 @@ struct Directory {
   bool is_write = false;
   bool has_predicted_size = false;
   bool is_busy = false;  ///< An ACQUIRE or a listing is under way.
-  Tick granted_at = 0;
-  Nanos expires = never;
+  Tick requested_at = 0, granted_at = 0;
+  Nanos request_time{0}, expires = never;
   std::map<std::string, Gfid, std::less<>> names;
   /// Null after this client has added a name, whose offset it does not know.
   std::shared_ptr<Listing> listing;
@@ -131,6 +134,8 @@ class Cache {
   /// Replaces the names with a listing that was requested at `sent`. Entries that have a gfid but
   /// no type keep their cached attributes.
   void set_entries(Directory& directory, const std::vector<DirEntry>& entries, Tick sent);
+  /// Follows the first set_entries() after the grant. See Object::inspected_since.
+  void set_inspected(const Directory& directory);
   /// These two record a change by this client.
   Object& add_name(Directory& directory, const std::string& name, const Iatt& object);
   void remove_name(Directory& directory, const std::string& name);

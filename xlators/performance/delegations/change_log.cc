@@ -98,10 +98,12 @@ Result<Void> ChangeLog::replay_until_connected(const Record& record) {
 }
 
 void ChangeLog::run(Entries::iterator entry) {
-  Nursery beside;
-  if (entry->record.companion) beside.spawn([&] { entry->record.companion(); });
-  const Result<Void> outcome = replay_until_connected(entry->record);
-  beside.join();
+  Result<Void> outcome = Void{};
+  const auto send = [&] { outcome = replay_until_connected(entry->record); };
+  if (entry->record.acquire)
+    entry->record.acquire(std::get<Mkdir>(entry->record.op), send);
+  else
+    send();
   if (!outcome) report(entry->record, outcome.error());
   for (auto later = std::next(entry); later != entries_.end(); ++later)
     later->blockers -= conflict(*entry, *later) ? 1 : 0;

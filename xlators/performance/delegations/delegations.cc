@@ -17,6 +17,7 @@
 #include "local_changes.h"
 #include "own_change.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "protocol/lookup_keys.h"
 #include "requested_xattrs.h"
 
@@ -29,6 +30,10 @@ concept Answerable = AnyOf<F, Lookup, Stat, Fstat, Access, Readlink, Getxattr, F
 
 template <class F>
 concept Loggable = AnyOf<F, Create, Mkdir, Symlink, Unlink, Rmdir, Setattr, Fsetattr, Write>;
+
+/// Fops for which replicate would first assess the replicas of an object that was only listed.
+template <class F>
+concept TakesAgreement = AnyOf<F, Stat, Access, Readlink, Getxattr, Setattr, Setxattr>;
 
 /// Fops whose outcome may depend on any logged change, or that promise something about them all.
 template <class F>
@@ -136,7 +141,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   template <class F>
   Result<typename F::Reply> change(Call& call, F& op);
   Result<Lookup::Reply> look_up(Call& call, Lookup& op);
-  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, OwnChange& change);
+  Result<Mkdir::Reply> make_directory(Call& call, const Mkdir& op, OwnChange& change);
 
   Cache cache_;
   ChangeLog changes_{*this, nursery_, cache_.activity};
@@ -184,6 +189,10 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
     if (cache_.activity.is_unchanged_since(object_key(reply.stat.gfid), sent)) return reply;
     TRY_VOID(changes_.wait_for(reply.stat.gfid));
     return next(call, op);
+  } else if constexpr (TakesAgreement<F>) {
+    F hinted = op;
+    directories_.add_agreement(op.loc.gfid(), hinted.xdata);
+    return next(call, hinted);
   } else {
     return next(call, op);
   }
@@ -251,20 +260,22 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
   }
 }
 
-/// The ACQUIRE travels beside the mkdir, and costs no round trip of its own.
-Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, Mkdir& op, OwnChange& change) {
-  const Mkdir request = op;
+/// The ACQUIRE travels with the mkdir, and costs no round trip of its own.
+Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, const Mkdir& op,
+                                                       OwnChange& change) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   const Id id =
       gfid.is_null() || call.is_internal() ? 0 : directories_.expect_new(op.loc.pargfid(), gfid);
   bool is_granted = false;
-  Nursery beside;
+  Result<Mkdir::Reply> reply = raise(Errno::canceled);
+  Mkdir own = op;
+  const auto make = [&] { reply = next(call, own); };
   if (id != 0)
-    beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid, false); });
-  Result<Mkdir::Reply> reply = next(call, op);
-  beside.join();
-  change.finish(request, reply);
-  change.hold_new_directory(id, request, reply && is_granted ? reply->stat : Iatt{});
+    is_granted = directories_.acquire_new(id, own, false, make);
+  else
+    make();
+  change.finish(op, reply);
+  change.hold_new_directory(id, op, reply && is_granted ? reply->stat : Iatt{});
   return reply;
 }
 
@@ -302,7 +313,9 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
 void ClientDelegations::notify(Xlator& from, const Event& event) {
   if (&from != children().front()) return directories_.leases().notify(from, event);
   const auto* recall = std::get_if<RecallLease>(&event);
-  if (!recall || recall->lease_type != renew_op) notify_parents(event);
+  if (recall && recall->lease_type == renew_op) return;
+  const auto* reported = std::get_if<CacheInvalidation>(&event);
+  if (!reported || attached::decision_in(reported->xdata).empty()) notify_parents(event);
 }
 
 }  // namespace ashlar::delegation

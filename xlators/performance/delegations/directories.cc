@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/cluster/agreement.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::delegation {
@@ -109,7 +110,9 @@ void Directories::acquire_ancestors(const Gfid& gfid) {
 
 Directory& Directories::add(const Gfid& gfid) {
   if (!std::exchange(has_expiry_timer_, true)) nursery_.spawn([this] { drop_expired(); });
-  return cache_.add_directory(gfid, self_.lane().now() + delegation_age_max);
+  Directory& directory = cache_.add_directory(gfid, self_.lane().now() + delegation_age_max);
+  directory.request_time = self_.lane().now();
+  return directory;
 }
 
 void Directories::set_idle(Id id) {
@@ -117,12 +120,17 @@ void Directories::set_idle(Id id) {
   idle_.notify_all();
 }
 
-bool Directories::request(Id id, const Gfid& gfid, std::size_t limit, bool is_write) {
+bool Directories::request(Id id, const Gfid& gfid, std::size_t limit, bool is_write,
+                          std::optional<Fetcher::Pages>* listed) {
   Lease op{.loc = Loc::of(self_.inodes().intern(gfid, S_IFDIR))};
   op.xdata.set_uint(id_key, id);
   op.xdata.set_uint(limit_key, std::min({limit, entries_max, cache_.entry_capacity() / 2}));
   if (is_write) op.xdata.set_int(write_key, 1);
-  const bool is_granted = leases_.acquire(op);
+  const auto read = [&] {
+    *listed = fetcher_.read_pages(gfid, op.xdata, [&] { return leases_.is_refused(id); });
+  };
+  const bool is_granted = listed && leases_.accept_attached() ? leases_.acquire_attached(id, read)
+                                                              : leases_.acquire(op);
   ++(is_granted ? grants_ : refusals_);
   if (is_write && !is_granted) history_of(gfid).write.extend(self_.lane().now());
   return is_granted;
@@ -134,15 +142,18 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
     directory->is_busy = true;
     const Id id = directory->id;
     const bool is_limited = limit < entries_max;
-    const bool is_write = wants_write(gfid) && request(id, gfid, limit, true);
-    const bool is_granted = is_write || (cache_.by_id(id) && request(id, gfid, limit, false));
+    std::optional<Fetcher::Pages> listed;
+    const auto ask = [&](bool is_write) { return request(id, gfid, limit, is_write, &listed); };
+    const bool is_write = wants_write(gfid) && ask(true);
+    const bool is_granted = is_write || (cache_.by_id(id) && ask(false));
     directory = cache_.by_id(id);
     if (directory) directory->is_write = is_write;
     if (directory && is_granted) cache_.granted(*directory);
-    if (directory && !(is_granted && list(id)) && cache_.by_id(id)) {
+    if (directory && !(is_granted && list(id, std::move(listed))) && cache_.by_id(id)) {
       drop(gfid);
       if (!is_limited) pause(gfid);
-    } else if (directory) {
+    } else if (directory = cache_.by_id(id); directory) {
+      cache_.set_inspected(*directory);
       history_of(gfid).misses = 0;
     }
     set_idle(id);
@@ -180,14 +191,22 @@ void Directories::wait_until_idle(const Gfid& gfid) {
   });
 }
 
-bool Directories::list(Id id) {
+/// listed  the listing that has carried the ACQUIRE. The cache did not follow this client's changes
+///         of names meanwhile, so the directory is listed again if there were any.
+bool Directories::list(Id id, std::optional<Fetcher::Pages> listed) {
   Directory* directory = cache_.by_id(id);
   const Gfid gfid = directory->gfid;
   directory->changed_names.emplace();
-  const Tick sent = cache_.activity.now();
+  if (listed && !cache_.activity.is_unchanged_since(object_key(gfid), listed->sent)) listed.reset();
+  if (listed && listed->directory) {
+    cache_.set_stat(*cache_.object(gfid), listed->directory->stat);
+    cache_.set_xattrs(*cache_.object(gfid), listed->directory->xdata);
+  }
   Nursery beside;
   beside.spawn([&] { fetcher_.fetch_attributes(gfid); });
-  Result<std::vector<DirEntry>> entries = fetcher_.read_entries(gfid);
+  if (!listed) listed = fetcher_.read_pages(gfid);
+  const Tick sent = listed->sent;
+  Result<std::vector<DirEntry>> entries = fetcher_.complete(gfid, *std::move(listed));
   beside.join();
   if (!entries) log_.debug("cannot cache <gfid:{}>: {}", gfid.text(), describe(entries.error()));
   directory = cache_.by_id(id);
@@ -221,30 +240,47 @@ Id Directories::expect_new(const Gfid& parent, const Gfid& gfid) {
   return directory.id;
 }
 
-bool Directories::acquire_new(Id id, const Loc& name, const Gfid& gfid, bool is_write) {
-  Lease request{.loc = Loc::of(name.parent)};
+bool Directories::acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send) {
+  Lease request{.loc = Loc::of(op.loc.parent)};
   if (is_write) request.xdata.set_int(write_key, 1);
   request.xdata.set_uint(id_key, id);
-  request.xdata.set_gfid(new_gfid_key, gfid);
-  request.xdata.set_text(new_name_key, name.name);
-  const bool is_granted = leases_.acquire(request);
+  bool is_granted = false;
+  if (leases_.accept_attached()) {
+    op.xdata.merge(std::move(request.xdata));
+    is_granted = leases_.acquire_attached(id, send);
+  } else {
+    request.xdata.set_gfid(new_gfid_key, op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()));
+    request.xdata.set_text(new_name_key, op.loc.name);
+    Nursery beside;
+    beside.spawn([&] { is_granted = leases_.acquire(request); });
+    send();
+    beside.join();
+  }
   ++(is_granted ? grants_ : refusals_);
   return is_granted;
 }
 
-std::function<void()> Directories::hold_logged(const Loc& name, const Gfid& gfid) {
+decltype(Record::acquire) Directories::hold_logged(const Gfid& gfid) {
   Directory& directory = add(gfid);
   cache_.granted(directory);
   directory.state = Directory::State::complete;
   directory.is_write = directory.has_predicted_size = true;
   unconfirmed_.insert(directory.id);
-  return [this, name, gfid, id = directory.id] {
-    if (cache_.by_id(id) && !acquire_new(id, name, gfid, true) && cache_.by_id(id)) {
+  return [this, gfid, id = directory.id](Mkdir& op, const std::function<void()>& send) {
+    if (!cache_.by_id(id)) {
+      send();
+    } else if (!acquire_new(id, op, true, send) && cache_.by_id(id)) {
       history_of(gfid).write.extend(self_.lane().now());
       drop(gfid);
     }
     unconfirmed_.erase(id);
   };
+}
+
+void Directories::add_agreement(const Gfid& object, Dict& xdata) const {
+  const Object* covered = cache_.object(object);
+  if (covered && covered->inspected_since != never && leases_.are_running())
+    Agreement{.since = covered->inspected_since, .until = leases_.valid_until()}.add_to(xdata);
 }
 
 // --- Dropping -----------------------------------------------------------------------------------

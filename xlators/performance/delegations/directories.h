@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <unordered_map>
 
@@ -26,7 +27,7 @@ class Directories {
   void set_mode(Mode mode);
 
   /// Acquires and lists the directory, unless that is done or was refused recently. Suspends.
-  /// cost  1 round trip, and that of Fetcher::read_entries
+  /// cost  that of the Fetcher's listing; 1 round trip more with bricks of an earlier release
   void acquire(const Gfid& gfid, std::size_t limit = entries_max);
   /// Whether acquire() would send anything.
   bool may_acquire(const Gfid& gfid) const;
@@ -51,11 +52,15 @@ class Directories {
   /// Registers the delegation of a directory that this client is about to create. Returns 0 if it
   /// is not worth asking for.
   Id expect_new(const Gfid& parent, const Gfid& gfid);
-  /// Sends its ACQUIRE, which needs no listing. Suspends.
-  bool acquire_new(Id id, const Loc& name, const Gfid& gfid, bool is_write);
+  /// Runs `send`, which sends `op`. The ACQUIRE needs no listing. It is attached to `op`, or sent
+  /// beside it to bricks of an earlier release. Suspends.
+  bool acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send);
   /// Holds a directory whose mkdir is being logged. Other clients can reach it only through its
   /// parent, whose write delegation protects it until the returned function has acquired it.
-  std::function<void()> hold_logged(const Loc& name, const Gfid& gfid);
+  decltype(Record::acquire) hold_logged(const Gfid& gfid);
+
+  /// Adds the hint that the object's replicas agree to a request, if a delegation shows that.
+  void add_agreement(const Gfid& object, Dict& xdata) const;
 
   /// Removes the directory from the cache at once, and returns its delegation as soon as nothing
   /// relies on it.
@@ -81,11 +86,13 @@ class Directories {
   History& history_of(const Gfid& gfid);
   void pause(const Gfid& gfid);
   bool wants_write(const Gfid& gfid) const;
-  bool request(Id id, const Gfid& gfid, std::size_t limit, bool is_write);
+  /// listed  if not null, the ACQUIRE may be attached to a listing, which is then stored here
+  bool request(Id id, const Gfid& gfid, std::size_t limit, bool is_write,
+               std::optional<Fetcher::Pages>* listed = nullptr);
   void wait_until_idle(const Gfid& gfid);
   void forget_predicted_sizes();
   Directory& add(const Gfid& gfid);
-  bool list(Id id);
+  bool list(Id id, std::optional<Fetcher::Pages> listed = {});
   void set_idle(Id id);
   bool recalled(Id id, bool is_contended);
   void drop_expired();

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "protocol/listing_keys.h"
 #include "protocol/lookup_keys.h"
 
@@ -30,6 +31,17 @@ Lookup lookup_for_cache(Loc loc) {
   Lookup op{.loc = std::move(loc)};
   op.xdata.set_int(lookup_keys::may_be_old, 1);
   return op;
+}
+
+bool has_attributes(const Object* object) {
+  return object && object->stat.is_valid() && object->xattr_state != Object::Xattrs::unknown;
+}
+
+/// Whether the lookup that came with a listing can replace an ordinary one. The root of a
+/// subdirectory mount has another gfid on the bricks.
+bool is_complete(const Lookup::Reply& found, const Fd& directory) {
+  return found.stat.gfid == directory.gfid() && found.xdata.contains(xattrs_key) &&
+         found.xdata.contains(keys::mdata);
 }
 
 }  // namespace
@@ -53,7 +65,7 @@ Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
 void Fetcher::fetch_attributes(const Gfid& gfid) {
   const Object* object = cache_.object(gfid);
   if (!object || object->has_links || cache_.activity.is_changing(object_key(gfid))) return;
-  if (object->stat.is_valid() && object->xattr_state != Object::Xattrs::unknown) return;
+  if (has_attributes(object)) return;
   Call call = caller_flags::for_housekeeping();
   Lookup op = lookup_for_cache(Loc::of(self_.inodes().intern(gfid, object->type)));
   (void)look_up(call, op);
@@ -137,27 +149,47 @@ Result<Void> Fetcher::complete_entries(const InodePtr& directory, std::vector<Di
   return Void{};
 }
 
-Result<std::vector<DirEntry>> Fetcher::read_entries(const Gfid& directory) {
-  TRY_VOID(log_.wait_for(directory));
-  const InodePtr inode = self_.inodes().intern(directory, S_IFDIR);
+Result<Void> Fetcher::append_pages(Readdirp first, const std::function<bool()>& is_refused,
+                                   Pages& pages) {
   Call call = caller_flags::for_housekeeping();
-  // To open and release the directory would take a round trip, and two requests to every brick.
-  const FdPtr fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY);
-  std::vector<DirEntry> entries;
+  std::vector<DirEntry>& entries = *pages.entries;
   for (bool at_end = false; !at_end;) {
-    Readdirp read{
-        .fd = fd, .offset = entries.empty() ? 0 : entries.back().d_off, .size = 128 * 1024};
-    request_xattrs(read.xdata);
-    read.xdata.set_int(listing_keys::must_agree, 1);
+    Readdirp read = first;
+    read.offset = entries.empty() ? 0 : entries.back().d_off;
     TRY(Readdirp::Reply page, self_.next(call, read));
+    if (is_refused && is_refused()) return fail(Errno::again, {}, "a brick has refused it");
+    if (auto found = attached::lookup_reply_in(page.xdata); found && is_complete(*found, *first.fd))
+      pages.directory = std::move(found);
     at_end = page.at_end || page.entries.empty();
     std::ranges::move(page.entries, std::back_inserter(entries));
     if (entries.size() > entries_max) return fail(Errno::again, {}, "it has too many entries");
   }
+  return Void{};
+}
+
+Fetcher::Pages Fetcher::read_pages(const Gfid& directory, const Dict& acquire,
+                                   const std::function<bool()>& is_refused) {
+  Result<Void> outcome = log_.wait_for(directory);
+  Pages pages{.sent = cache_.activity.now(), .entries = std::vector<DirEntry>(), .directory = {}};
+  // To open and release the directory would take a round trip, and two requests to every brick.
+  const InodePtr inode = self_.inodes().intern(directory, S_IFDIR);
+  Readdirp read{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY), .size = 128 * 1024};
+  request_xattrs(read.xdata);
+  read.xdata.set_int(listing_keys::must_agree, 1);
+  attached::Request request{.acquire = acquire, .lookup = {}};
+  if (!acquire.empty() && !has_attributes(cache_.object(directory))) request_xattrs(request.lookup);
+  request.add_to(read.xdata);
+  if (outcome) outcome = append_pages(std::move(read), is_refused, pages);
+  if (!outcome) pages.entries = std::unexpected(std::move(outcome).error());
+  return pages;
+}
+
+Result<std::vector<DirEntry>> Fetcher::complete(const Gfid& directory, Pages pages) {
+  TRY(std::vector<DirEntry> entries, std::move(pages.entries));
   std::unordered_set<std::string_view> names;
   for (const DirEntry& entry : entries)
     if (!names.insert(entry.name).second) return fail(Errno::again, {}, "a name is listed twice");
-  TRY_VOID(complete_entries(inode, entries));
+  TRY_VOID(complete_entries(self_.inodes().intern(directory, S_IFDIR), entries));
   return entries;
 }
 

@@ -1,6 +1,8 @@
 // Fills the cache with the replies of ordinary fops.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <vector>
 
 #include "cache.h"
@@ -24,13 +26,28 @@ class Fetcher {
   /// The same for the data of a small file. Waits if another fiber is fetching it.
   /// name  with the name, a lookup reaches only the subvolume that has the file
   void fetch_content(const Gfid& gfid, const std::string& name, bool is_prefetch);
-  /// Reads a whole directory, with the gfid of every entry.
-  /// errors  again: a name is listed twice, there are too many, or the replicas differ ·
-  ///         those of the child
-  /// cost    1 round trip, and up to 2 more if it has subdirectories
-  Result<std::vector<DirEntry>> read_entries(const Gfid& directory);
+
+  /// A whole directory, as the cluster translators have listed it.
+  struct Pages {
+    Tick sent = 0;
+    /// errors  again: there are too many, the replicas differ, or the ACQUIRE was refused ·
+    ///         those of the child
+    Result<std::vector<DirEntry>> entries;
+    /// The attributes and xattrs of the directory itself, if they came with the listing.
+    std::optional<Lookup::Reply> directory;
+  };
+  /// acquire     the keys of an ACQUIRE that is attached to the listing
+  /// is_refused  ends such a listing early
+  /// cost        1 round trip for each page
+  Pages read_pages(const Gfid& directory, const Dict& acquire = {},
+                   const std::function<bool()>& is_refused = {});
+  /// Returns the entries, each with its gfid.
+  /// errors  again: a name is listed twice · those of the pages and of the child
+  /// cost    up to 2 round trips if there are subdirectories
+  Result<std::vector<DirEntry>> complete(const Gfid& directory, Pages pages);
 
  private:
+  Result<Void> append_pages(Readdirp first, const std::function<bool()>& is_refused, Pages& pages);
   Result<Void> complete_entries(const InodePtr& directory, std::vector<DirEntry>& entries);
   Result<Void> complete_entry(const InodePtr& directory, DirEntry& entry);
   void read_content(const Gfid& gfid, std::uint64_t size);

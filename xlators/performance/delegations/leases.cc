@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/cluster/attached_acquire.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -102,6 +104,7 @@ void Leases::renew(Brick& brick) {
     if (!hooks_.recalled(id, has_asked || brick.has_asked)) brick.returned.push_back(id);
   brick.must_renew |= brick.has_recalls && !brick.returned.empty();
   if (generation != brick.generation) return;
+  brick.accepts_attached = reply->xdata.contains(attached::accepted_key);
   brick.valid_until = sent_at + client_lease_time;
   valid_until_ = std::ranges::min_element(bricks_, {}, &Brick::valid_until)->valid_until;
   renewed_.notify_all();
@@ -115,6 +118,35 @@ bool Leases::acquire(const Lease& request) {
     return reply && reply->xdata.contains(granted_key);
   });
   return std::ranges::count(grants, false) == 0;
+}
+
+bool Leases::accept_attached() const {
+  return std::ranges::all_of(bricks_, &Brick::accepts_attached);
+}
+
+bool Leases::acquire_attached(Id id, const std::function<void()>& send) {
+  const auto decisions = decisions_.try_emplace(id).first;
+  send();
+  const bool is_granted =
+      !decisions->second.is_refused && decisions->second.granted.size() == bricks_.size();
+  decisions_.erase(decisions);
+  return is_granted;
+}
+
+bool Leases::is_refused(Id id) const {
+  const auto found = decisions_.find(id);
+  return found != decisions_.end() && found->second.is_refused;
+}
+
+void Leases::record_decision(std::size_t brick, const Dict& decision) {
+  const auto granted = decision.get_int(attached::granted_id_key);
+  const auto id = granted ? granted : decision.get_int(attached::refused_id_key);
+  const auto found = id ? decisions_.find(static_cast<Id>(*id)) : decisions_.end();
+  if (found == decisions_.end()) return;
+  if (granted)
+    found->second.granted.insert(brick);
+  else
+    found->second.is_refused = true;
 }
 
 void Leases::give_back(Id id) {
@@ -144,7 +176,9 @@ void Leases::notify(const Xlator& from, const Event& event) {
   const auto brick = std::ranges::find(bricks_, &from, &Brick::xlator);
   if (brick == bricks_.end()) return;
   const bool is_up = std::holds_alternative<ChildUp>(event);
-  if (const auto* recall = std::get_if<RecallLease>(&event)) {
+  if (const auto* reported = std::get_if<CacheInvalidation>(&event)) {
+    record_decision(static_cast<std::size_t>(brick - bricks_.begin()), reported->xdata);
+  } else if (const auto* recall = std::get_if<RecallLease>(&event)) {
     if (recall->lease_type != renew_op) return;
     // A recall for this client's own change does not wait, so the cache stops answering now.
     expire(*brick);
@@ -154,6 +188,7 @@ void Leases::notify(const Xlator& from, const Event& event) {
              std::holds_alternative<ChildConnecting>(event)) {
     expire(*brick);
     brick->is_up = is_up;
+    brick->accepts_attached = false;
     brick->retry_at = Nanos::min();
     hooks_.lost();
     if (brick->has_recalls) start_renewal(*brick);

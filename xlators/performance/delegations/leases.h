@@ -1,8 +1,10 @@
-// The client's side of RENEW and ACQUIRE, which go straight to every brick.
+// The client's side of RENEW and ACQUIRE, which reach every brick.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <set>
 #include <vector>
 
 #include "core/xlator.h"
@@ -33,12 +35,20 @@ class Leases {
   /// The same for the bricks that are connected, even if others are not.
   void keep_alive();
   bool are_running() const { return lane_.now() < valid_until_; }
+  Nanos valid_until() const { return valid_until_; }
   /// Whether all bricks are connected and, as far as is known, support delegations.
   bool are_possible() const;
 
   /// Sends the ACQUIRE to every brick, and returns true if all have granted it. Suspends.
   /// cost  1 round trip
   bool acquire(const Lease& request);
+  /// Whether every brick accepts an ACQUIRE that is attached to another fop.
+  bool accept_attached() const;
+  /// Runs `send`, which sends fops with the attached ACQUIRE of this id through the cluster
+  /// translators. Returns true if every brick has granted it, and none has refused it. Suspends.
+  bool acquire_attached(Id id, const std::function<void()>& send);
+  /// Whether a brick has refused the ACQUIRE that acquire_attached() is sending.
+  bool is_refused(Id id) const;
   /// Returns a delegation: at once to bricks that wait for one, and otherwise with the next RENEW.
   void give_back(Id id);
   /// Returns everything, for good. Suspends for at most a second.
@@ -50,7 +60,7 @@ class Leases {
  private:
   struct Brick {
     Xlator* xlator = nullptr;
-    bool is_up = false;
+    bool is_up = false, accepts_attached = false;
     bool is_renewing = false, must_renew = false, has_recalls = false, has_asked = false;
     /// Counts the events after which the reply to an earlier RENEW gives no lease.
     std::uint64_t generation = 0;
@@ -58,6 +68,13 @@ class Leases {
     std::vector<Id> returned;
   };
 
+  /// What the bricks have answered to an attached ACQUIRE. A brick may get it more than once.
+  struct Decisions {
+    std::set<std::size_t> granted;
+    bool is_refused = false;
+  };
+
+  void record_decision(std::size_t brick, const Dict& decision);
   void expire(Brick& brick);
   void start_renewal(Brick& brick);
   void renew(Brick& brick);
@@ -67,6 +84,7 @@ class Leases {
   Nursery& nursery_;
   const Hooks hooks_;
   std::vector<Brick> bricks_;
+  std::map<Id, Decisions> decisions_;
   Nanos valid_until_ = Nanos::min();  ///< The earliest end of a lease.
   Nanos wall_offset_{0};
   bool has_ended_ = false;

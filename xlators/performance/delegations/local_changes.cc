@@ -112,7 +112,7 @@ std::optional<EntryReply> LocalChanges::add_entry(const Call& call, const F& op,
   Cache::set_no_xattrs(object, parent);
   object.has_stored_times = true;
   Record record{.call = call, .op = op, .object = gfid};
-  if constexpr (std::same_as<F, Mkdir>) record.companion = directories_.hold_logged(op.loc, gfid);
+  if constexpr (std::same_as<F, Mkdir>) record.acquire = directories_.hold_logged(gfid);
   if constexpr (std::same_as<F, Symlink>) cache_.set_content(object, gfid, op.linkname);
   log_.append(std::move(record));
   const ParentReply change = change_parent(call, op.loc, stat.is_dir() ? 1 : 0);
@@ -199,7 +199,8 @@ LocalChanges::Answer<Setattr> LocalChanges::apply(const Call& call, const Setatt
     record->attributes = object->stat;
     record->valid |= op.valid & ~(setattr_valid::atime_now | setattr_valid::mtime_now);
   } else {
-    const Setattr change{.loc = Loc::of(op.loc.inode), .stbuf = op.stbuf, .valid = op.valid};
+    Setattr change{.loc = Loc::of(op.loc.inode), .stbuf = op.stbuf, .valid = op.valid};
+    directories_.add_agreement(gfid, change.xdata);
     log_.append({.call = call, .op = change, .object = gfid});
   }
   return reply;

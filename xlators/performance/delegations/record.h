@@ -23,8 +23,8 @@ struct Record {
   Iatt attributes;
   std::uint32_t valid = 0;  ///< The setattr_valid bits of `attributes`.
 
-  /// Runs beside the first attempt: the ACQUIRE of a new directory.
-  std::function<void()> companion;
+  /// Of a mkdir: acquires the new directory while it runs `send`, which replays the record.
+  std::function<void(Mkdir& op, const std::function<void()>& send)> acquire;
 
   const Loc& loc() const {
     return std::visit([](const auto& one) -> const Loc& { return one.loc; }, op);

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "protocol/all_groups.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
@@ -262,6 +263,9 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   } else if constexpr (std::same_as<F, Flush>) {
     drop_locks(op.fd->gfid(), call.lk_owner, whole_file_unlock);  // also those granted meanwhile
   }
+  if constexpr (AnyOf<F, Mkdir, Readdir, Readdirp>)
+    if (Dict decision = delegation::attached::decision_in(reply.xdata); !decision.empty())
+      notify_parents(CacheInvalidation{.xdata = std::move(decision)});
   count_unsynced_change(op);
   return Void{};
 }

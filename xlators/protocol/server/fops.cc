@@ -9,6 +9,7 @@
 #include "protocol/monitoring/trace.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/older_clients.h"
+#include "xlators/protocol/server/rmdir_steps.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/subdirectory.h"
 
@@ -123,6 +124,7 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
     if (session.subdir && names_shard_directory(session, op.loc))
       return lookup_shard_directory(session, server.inodes().root(), call, op);
   if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
+  if constexpr (AnyOf<F, Lookup, Rmdir>) return run_with_rmdir_step(*session.brick, call, op);
   return run_with_steps(*session.brick, call, op);
 }
 
@@ -198,7 +200,7 @@ template <class F>
 Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
   if constexpr (AnyOf<F, Read, Write>)
     if (server.throttle().has_rules() && op.fd) return run_limited(server, session, call, op);
-  if constexpr (std::same_as<F, Lease>)
+  if constexpr (AnyOf<F, Lease, Mkdir, Readdir, Readdirp>)
     if (op.xdata.contains(delegation::write_key))
       server.throttle().peer_of(*session.client).logs_changes = true;
   return run(server, session, call.caller(), op);

@@ -34,7 +34,7 @@ class ReadAhead {
   };
   using SlotPtr = std::shared_ptr<Slot>;
 
-  /// The reader is at the beginning.
+  /// The reader is at the beginning. With `never`, the entries do not become too old.
   void begin(Nanos now) {
     slots_.clear();
     began_at_ = now;

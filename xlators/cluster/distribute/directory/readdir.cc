@@ -19,6 +19,7 @@
 #include "core/graph.h"
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -28,6 +29,12 @@
 
 namespace ashlar::distribute {
 namespace {
+
+namespace attached = delegation::attached;
+
+/// The listing has an attached ACQUIRE. Its caller reads all of it, and discards it unless the
+/// bricks keep other clients from changing the directory.
+bool acquires(const Readdirp& op) { return op.xdata.contains(delegation::id_key); }
 
 /// The bytes that a brick charges for an entry against the size of a readdirp request.
 std::size_t cost_of(const DirEntry& entry) { return 208 + entry.name.size() + 1; }
@@ -86,7 +93,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
     heal_.prepare_listing(call, inode);
-    ahead.begin(lane().now());
+    ahead.begin(acquires(op) ? never : lane().now());
     read_ahead(call, op, ahead, 0);
     state.missed.reset();
     state.was_up = is_up_;
@@ -111,6 +118,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
         // Return the entries first. The next call reaches the end again and returns the error.
         if (state.missed && reply.entries.empty()) return std::unexpected(*state.missed);
         reply.at_end = !state.missed;
+        add_attributes(*inode, std::exchange(state.copies, {}), reply.xdata);
         return reply;
       }
       if (ahead.find(child, lane().now())) read_ahead(call, op, ahead, child);
@@ -125,7 +133,8 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
 /// the reader advances, so that a small directory does not take a round trip for each subvolume.
 void ReaddirFops::read_ahead(const Call& call, const Readdirp& op, ReadAhead& ahead,
                              Child reached) {
-  const std::size_t window = std::min<std::size_t>(4 * (reached + 1), 32);
+  const std::size_t window =
+      acquires(op) ? all_.size() : std::min<std::size_t>(4 * (reached + 1), 32);
   while (ahead.next() < all_.size() && ahead.next() <= reached + window) {
     const auto child = static_cast<Child>(ahead.next());
     const auto slot = ahead.expect_next();
@@ -149,6 +158,8 @@ Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& o
   }
   if (!read) read = read_one(call, op, child, offset);
   if (!read) return std::unexpected(read.error());
+  if (auto copy = attached::lookup_reply_in(read->xdata))
+    op.fd->slots().get_or_make<FdState>(index()).copies[child] = *std::move(copy);
   Batch batch{.entries = std::move(read->entries), .at_end = read->at_end};
   batch.at_end |= batch.entries.empty();
   batch.next_offset = batch.entries.empty() ? offset : batch.entries.back().d_off;
@@ -162,11 +173,32 @@ Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Ch
   Readdirp one = directory_fops_.on_child(child, op);
   one.offset = offset;
   one.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  if (auto request = attached::Request::take_from(one.xdata); request && offset == 0) {
+    if (!request->lookup.empty()) request->lookup = with_own_keys(request->lookup);
+    request->add_to(one.xdata);
+  }
   const auto first_up = std::ranges::find(is_up_, true) - is_up_.begin();
   if (options_.readdir_optimize && static_cast<Child>(first_up) != child)
     one.xdata.set_int(keys::readdir_filter_directories, static_cast<std::int64_t>(1));
   Call own = call;
   return at(child, own, one);
+}
+
+/// Merges the copies into the reply to the attached lookup, and caches the layout. If they need
+/// heal, the reply gets nothing, and the caller's own lookup heals them. That is always so for the
+/// root, whose lookup also reads the commit hash.
+void ReaddirFops::add_attributes(const Inode& directory, std::map<Child, Lookup::Reply> copies,
+                                 Dict& xdata) {
+  if (directory.is_root() || copies.size() != all_.size()) return;
+  Answers<Lookup> answers;
+  for (auto& [child, copy] : copies) answers.emplace_back(std::move(copy));
+  DirectoryView view = directories_.merge(directory.gfid(), answers);
+  const bool is_complete = std::ranges::all_of(
+      all_, [&](Child child) { return view.layout[child].presence == Presence::present; });
+  if (!is_complete || heal_.needs_heal(view)) return;
+  directories_.cache_view(view);
+  xattrs_.drop_from(view.xdata);
+  attached::add_lookup_reply(xdata, {.stat = view.stat, .xdata = std::move(view.xdata)});
 }
 
 /// Removes the entries that applications must not see, and caches where the others are.

@@ -1,6 +1,8 @@
 // Opens and lists directories.
 #pragma once
 
+#include <map>
+
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
@@ -49,6 +51,7 @@ class ReaddirFops : Component {
                                 DirEntry& entry);
   Result<bool> is_pending_link(const Call& call, const InodePtr& directory, Child child,
                                const DirEntry& entry);
+  void add_attributes(const Inode& directory, std::map<Child, Lookup::Reply> copies, Dict& xdata);
   void filter(const Call& call, const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                        std::string_view entry_name, Child child) const;

@@ -11,10 +11,12 @@
 // because a client has just put something into it, the removed copies are created again.
 #include "xlators/cluster/distribute/namespace/remove.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "protocol/cluster/rmdir_steps.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -183,7 +185,8 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
 
 /// The common case: the caller knows the directory, and its copies are complete and empty. The
 /// checks then run beside the lock and each other. They only read, so they wait for no lock of
-/// distribute. Returns nothing, and has changed nothing, in any other case.
+/// distribute. Returns nothing, and has changed nothing, in any other case. Replicate locks the
+/// directory with the lookup, or with the OPENDIR on bricks that do not support that.
 std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, Rmdir& op,
                                                                     bool& is_lost) {
   const InodePtr inode = op.loc.inode;
@@ -193,9 +196,11 @@ std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, 
   Result<Void> is_empty = raise(Errno::canceled);
   Nursery listing;
   listing.spawn([&] {
-    is_empty = check_entries(call, inode, [&](Call&, Child, const DirEntry&) -> Result<Void> {
+    const auto refuse = [&](Call&, Child, const DirEntry&) -> Result<Void> {
       return raise(Errno::notempty);
-    });
+    };
+    is_empty = check_entries(call, inode, has_rmdir_steps_, refuse);
+    if (!is_empty && is_empty.error() != Errno::notempty) has_rmdir_steps_ = false;
   });
   const Result<NamespaceLock> lock = name_locks_.lock_names(call, {op.loc});
   listing.join();
@@ -204,8 +209,13 @@ std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, 
   Call root = as_root(call);
   Nursery reading;
   reading.spawn([&] { xattrs = heal_.user_xattrs(root, inode, *mds); });
-  const DirectoryView view = directories_.merge(
-      inode->gfid(), ask_all(call, Loc::of(op.loc.parent, op.loc.name), with_own_keys({})));
+  Dict wanted = with_own_keys({});
+  wanted.set_gfid(compound_keys::before_rmdir, inode->gfid());
+  const Answers<Lookup> copies = ask_all(call, Loc::of(op.loc.parent, op.loc.name), wanted);
+  has_rmdir_steps_ = std::ranges::all_of(copies, [](const Result<Lookup::Reply>& copy) {
+    return copy && copy->xdata.contains(compound_keys::before_rmdir);
+  });
+  const DirectoryView view = directories_.merge(inode->gfid(), copies);
   reading.join();
   const bool is_complete = std::ranges::all_of(
       all_, [&](Child child) { return view.layout[child].presence == Presence::present; });
@@ -288,20 +298,23 @@ Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const Name
 }
 
 Result<Void> RemoveFops::check_empty(Call& call, const InodePtr& inode) {
-  return check_entries(call, inode, [&](Call& own, Child child, const DirEntry& entry) {
+  return check_entries(call, inode, false, [&](Call& own, Child child, const DirEntry& entry) {
     return check_entry(own, inode, child, entry);
   });
 }
 
 /// Lists all copies in parallel, and stops at the first entry for which `check` fails.
+/// is_anonymous  the copies are not opened, which saves two requests to each brick
 Result<Void> RemoveFops::check_entries(
-    Call& caller, const InodePtr& inode,
+    Call& caller, const InodePtr& inode, bool is_anonymous,
     const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check) {
   Call call = as_root(caller);
   const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
     Call own = call;
     Opendir open{.loc = Loc::of(inode)};
-    Result<Opendir::Reply> opened = at(child, own, open);
+    const Result<Opendir::Reply> opened =
+        is_anonymous ? Opendir::Reply{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)}
+                     : at(child, own, open);
     if (!opened && is_absent(opened.error().code)) return Void{};
     if (!opened) return std::unexpected(opened.error());
     std::uint64_t offset = 0;

@@ -58,7 +58,7 @@ class RemoveFops : Component {
   Result<Rmdir::Reply> remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,
                                      const DirectoryView& view, const Dict& xattrs, bool& is_lost);
   Result<Void> check_entries(
-      Call& call, const InodePtr& inode,
+      Call& call, const InodePtr& inode, bool is_anonymous,
       const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);
   Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
 
@@ -70,6 +70,8 @@ class RemoveFops : Component {
   NameLookup& lookup_;
   LinktoRepair& linkto_;
   MigrationSteps& steps_;
+  /// In the last rmdir, every subvolume has confirmed compound_keys::before_rmdir.
+  bool has_rmdir_steps_ = false;
 };
 
 }  // namespace ashlar::distribute

@@ -1,6 +1,7 @@
 // The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
+#include "protocol/cluster/rmdir_steps.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -83,9 +84,13 @@ void HeldLock::request_first(Dict& xdata) {
   request_lock_first(xdata, lock_);
 }
 
-void HeldLock::adopt_first(ChildSet granted) {
+void HeldLock::adopt(ChildSet granted) {
   locked_ = granted;
   began_at_ = last_use = group_.lane().now();
+}
+
+void HeldLock::adopt_first(ChildSet granted) {
+  adopt(granted);
   is_from_creation = true;
   known_names.complete({});
 }
@@ -306,11 +311,24 @@ void HeldLock::set_unsynced(const FdPtr& fd) {
   remember_fd(fd);
 }
 
+/// A brick that fails keeps the lock, and so does each brick while a post-op is due.
+Answers<Rmdir> HeldLock::send_rmdir(ChildSet targets, Call& call, Rmdir op) {
+  const compound_keys::FirstLock own{.kind = compound_keys::FirstLock::Kind::entries,
+                                     .owner = lock_.call.lk_owner,
+                                     .domain = lock_.domain};
+  if (dirty_on_.empty()) op.xdata.set_bytes(compound_keys::then_unlock, own.encode());
+  Answers<Rmdir> answers = group_.wind_all(targets, call, op);
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.erase(compound_keys::then_unlock)) released_.add(child);
+  if (!released_.empty()) close();
+  return answers;
+}
+
 void HeldLock::end() {
   Shield shield;
   if (is_unsynced_ && group_.options().ensure_durability && !dirty_on_.empty()) sync();
   if (!dirty_on_.empty() && !is_in_doubt_) post_op();
-  unlock(group_, lock_, locked_);
+  unlock(group_, lock_, locked_ - released_);
   locked_ = {};
 }
 

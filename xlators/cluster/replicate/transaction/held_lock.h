@@ -47,6 +47,12 @@ class HeldLock : public SharedLock {
   /// adds the lock to the request, and the second takes it over from the children that granted it.
   void request_first(Dict& xdata);
   void adopt_first(ChildSet granted);
+  /// As adopt_first(), for a directory that existed before the request.
+  void adopt(ChildSet granted);
+  /// Sends the RMDIR of the locked directory. A brick that removes the directory also releases the
+  /// lock, which is then closed.
+  /// cost  1 round trip. Suspends.
+  Answers<Rmdir> send_rmdir(ChildSet targets, Call& call, Rmdir op);
   /// Sets the dirty xattr and blames absent children, as far as that is needed. Returns true if it
   /// also added `names` to the index of changed names, which is not needed while all children are
   /// up.
@@ -121,6 +127,7 @@ class HeldLock : public SharedLock {
   const Plan plan_;
   Sessions sessions_{};
   ChildSet locked_;
+  ChildSet released_;  // the part of `locked_` that has unlocked together with an RMDIR
   ChildSet failed_;
   ChildSet refusing_;  // could not change their counters because of `refusal_`, a disk error
   Error refusal_;

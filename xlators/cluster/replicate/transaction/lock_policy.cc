@@ -124,6 +124,32 @@ void EagerLocks::lock_ahead(const InodePtr& directory, const Call& caller) {
   (void)begin_eager(lock_state, whole, caller);  // after a failure, the first change locks
 }
 
+Answers<Lookup> EagerLocks::lock_with_lookup(const InodePtr& directory, Call call, Lookup op) {
+  auto& state = directory->slots().get_or_make<InodeState>(group_.index());
+  LockState& lock_state = state.lock_state(ChangeType::entry);
+  const bool may_lock = group_.options().eager_lock && delay() != Nanos(0) &&
+                        group_.lane().now() >= std::max(uncontended_after_, lock_state.eager_after);
+  if (!may_lock || group_.up() != group_.all() || is_locked(*directory, ChangeType::entry))
+    return group_.wind_all(group_.up(), call, op);
+  // Without the reply, the client would not know that it has to unlock.
+  Shield shield;
+  call.deadline = never;
+  auto held = std::make_shared<HeldLock>(
+      group_, replicas_, BrickLock::make(group_, directory, Extent::whole(ChangeType::entry), call),
+      HeldLock::Plan{.is_eager = true});
+  held->request_first(op.xdata);
+  reserve(lock_state, held, false);
+  Answers<Lookup> answers = group_.wind_all(group_.all(), call, op);
+  held->adopt(with_first_lock(answers));
+  if (held->members() == group_.all()) {
+    keep(lock_state, held);
+  } else {
+    held->end();
+    clear(lock_state);
+  }
+  return answers;
+}
+
 // --- New objects --------------------------------------------------------------------------------
 
 HeldLockPtr EagerLocks::request_with_create(Create& op, ChildSet targets, const Call& caller) {

@@ -68,6 +68,10 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// Locks the directory eagerly, unless another owner has a lock on it.
   /// cost  0 or 1 round trip; 2 with contention. Suspends.
   void lock_ahead(const InodePtr& directory, const Call& caller);
+  /// Sends a lookup that has compound_keys::before_rmdir to the children that are up. It also locks
+  /// that directory, unless another owner has a lock on it.
+  /// cost  1 round trip; 2 with contention. Suspends.
+  Answers<Lookup> lock_with_lookup(const InodePtr& directory, Call call, Lookup op);
   /// The inode's eager lock if it admits more users, else null.
   HeldLockPtr find_open(Inode& inode, ChangeType type) const;
 

@@ -286,6 +286,9 @@ class Transaction {
     } else {
       if constexpr (std::same_as<F, Write>)
         if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
+      if constexpr (std::same_as<F, Rmdir>)
+        for (const auto& ref : refs_)
+          if (!ref.uses_changelog) return ref.held->send_rmdir(targets, call_, op);
       std::optional<Answers<F>> sent;
       if constexpr (AnyOf<F, Setattr, Fsetattr>)
         if (with_lock_) sent = with_lock_->take_answers(targets);

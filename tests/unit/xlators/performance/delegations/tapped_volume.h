@@ -51,7 +51,7 @@ class Tap final : public EveryFopXlator<Tap> {
 
   Requests requests;
   std::string_view failing_fop;  ///< Fails with EIO, and does not reach the brick.
-  std::function<void(std::string_view fop, Dict&xdata)> on_request, on_reply;
+  std::function<void(std::string_view fop, Dict& xdata)> on_request, on_reply;
 };
 
 class TappedVolumeTest : public VolumeTest {

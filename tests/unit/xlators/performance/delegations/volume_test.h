@@ -283,6 +283,8 @@ class VolumeTest : public testing::Test {
   }
 
   XlatorLoader& loader() { return loader_; }
+  /// Null while the brick is stopped.
+  Graph* brick_graph(std::size_t brick) { return bricks_[brick].get(); }
 
   std::function<void(GraphSpec&)> adapt_client;
   SimLane lane{1};
