@@ -50,6 +50,7 @@ Directory& Cache::add_directory(const Gfid& gfid, Nanos expires) {
   Directory& added = directories_[gfid];
   added.gfid = gfid;
   added.id = ++last_id_;
+  added.requested_at = activity.now();
   added.expires = expires;
   added.place = used_.insert(used_.end(), &added);
   by_id_[added.id] = &added;
@@ -148,6 +149,13 @@ void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entri
   directory.state = Directory::State::complete;
 }
 
+void Cache::set_inspected(const Directory& directory) {
+  objects_.at(directory.gfid).inspected_since = directory.request_time;
+  for (const auto& [name, gfid] : directory.names)
+    if (activity.is_unchanged_since(name_key(directory.gfid, name), directory.requested_at))
+      objects_.at(gfid).inspected_since = directory.request_time;
+}
+
 // --- Objects ------------------------------------------------------------------------------------
 
 Object& Cache::cover(const Gfid& gfid, std::uint32_t type) {
@@ -208,9 +216,19 @@ void Cache::set_xattrs(Object& object, const Dict& xdata) {
   if (object.xattr_state == Object::Xattrs::cached) return;
   const bool is_complete = xdata.contains(xattrs_key);
   object.xattr_state = is_complete ? Object::Xattrs::cached : Object::Xattrs::too_large;
+  using xattr_listing::Uncached;
+  object.uncached_xattrs = Uncached::any;
+  for (const Uncached known : {Uncached::only_trusted, Uncached::none})
+    if (xdata.get_int(xattrs_key) == static_cast<std::int64_t>(known))
+      object.uncached_xattrs = known;
   for (const auto& [key, value] : xdata)
     if (is_complete && is_cached_xattr(key.text())) object.xattrs.set(key, value);
   count_xattr_bytes(object, object.xattrs);
+}
+
+void Cache::set_no_xattrs(Object& object, const Object& parent) {
+  object.xattr_state = Object::Xattrs::cached;
+  object.uncached_xattrs = parent.uncached_xattrs;
 }
 
 void Cache::set_xattr_listing(Object& object, XattrListing listing) {

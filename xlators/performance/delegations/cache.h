@@ -13,6 +13,7 @@
 
 #include "activity.h"
 #include "core/statedump.h"
+#include "protocol/names/xattr_listing.h"
 
 namespace ashlar::delegation {
 
@@ -42,6 +43,8 @@ struct Object {
   Iatt stat;
   std::uint32_t type = 0;
   Xattrs xattr_state = Xattrs::unknown;
+  /// Meaningful while the xattrs are cached.
+  xattr_listing::Uncached uncached_xattrs = xattr_listing::Uncached::any;
   bool has_stored_times = false;  ///< The bricks have the mdata xattr.
   bool has_links = false;
   bool is_fetching = false;
@@ -50,6 +53,9 @@ struct Object {
   std::unique_ptr<Content> content;
   Gfid parent;  ///< A cached directory in which it has a name, or null.
   Tick covered_since = 0;
+  /// When the client requested a delegation for which the bricks checked that the object needs no
+  /// heal. They do not check an object that this client moves into a delegated directory.
+  Nanos inspected_since = never;
   std::uint32_t covers = 0;  ///< Its cached names, plus its own delegation.
   std::uint32_t xattr_bytes = 0;
 };
@@ -82,8 +88,8 @@ struct Directory {
   bool is_write = false;
   bool has_predicted_size = false;
   bool is_busy = false;  ///< An ACQUIRE or a listing is under way.
-  Tick granted_at = 0;
-  Nanos expires = never;
+  Tick requested_at = 0, granted_at = 0;
+  Nanos request_time{0}, expires = never;
   std::map<std::string, Gfid, std::less<>> names;
   /// Null after this client has added a name, whose offset it does not know.
   std::shared_ptr<Listing> listing;
@@ -128,6 +134,8 @@ class Cache {
   /// Replaces the names with a listing that was requested at `sent`. Entries that have a gfid but
   /// no type keep their cached attributes.
   void set_entries(Directory& directory, const std::vector<DirEntry>& entries, Tick sent);
+  /// Follows the first set_entries() after the grant. See Object::inspected_since.
+  void set_inspected(const Directory& directory);
   /// These two record a change by this client.
   Object& add_name(Directory& directory, const std::string& name, const Iatt& object);
   void remove_name(Directory& directory, const std::string& name);
@@ -144,6 +152,9 @@ class Cache {
   void set_stat(Object& object, const Iatt& stat);
   /// xdata  of a lookup or a listed entry for which xattrs_key and the mdata xattr were requested
   void set_xattrs(Object& object, const Dict& xdata);
+  /// For an object that was created in `parent` without xattrs. A file system that gives it some of
+  /// its own accord, such as a security label, has given them to the parent too.
+  static void set_no_xattrs(Object& object, const Object& parent);
   void set_xattr_listing(Object& object, XattrListing listing);
   void forget_xattrs(Object& object);
   void set_content(Object& object, const Gfid& gfid, std::string bytes);

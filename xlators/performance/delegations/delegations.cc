@@ -17,7 +17,9 @@
 #include "local_changes.h"
 #include "own_change.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "protocol/lookup_keys.h"
+#include "requested_xattrs.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -29,6 +31,10 @@ concept Answerable = AnyOf<F, Lookup, Stat, Fstat, Access, Readlink, Getxattr, F
 template <class F>
 concept Loggable = AnyOf<F, Create, Mkdir, Symlink, Unlink, Rmdir, Setattr, Fsetattr, Write>;
 
+/// Fops for which replicate would first assess the replicas of an object that was only listed.
+template <class F>
+concept TakesAgreement = AnyOf<F, Stat, Access, Readlink, Getxattr, Setattr, Setxattr>;
+
 /// Fops whose outcome may depend on any logged change, or that promise something about them all.
 template <class F>
 concept FollowsWholeLog =
@@ -39,6 +45,7 @@ template <class F>
 bool is_plain(const Call& call, const F& op) {
   if (call.is_internal() || !target_inode(op)) return false;
   return std::ranges::all_of(op.xdata, [](const Dict::Entry& entry) {
+    if (AnyOf<F, Lookup, Readdirp> && requests_cached_xattr(entry.first.text())) return true;
     return std::same_as<F, Lookup> &&
            (entry.first == keys::gfid_req || entry.first == keys::mdata ||
             entry.first == keys::content || entry.first == lookup_keys::may_be_old);
@@ -134,7 +141,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   template <class F>
   Result<typename F::Reply> change(Call& call, F& op);
   Result<Lookup::Reply> look_up(Call& call, Lookup& op);
-  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, OwnChange& change);
+  Result<Mkdir::Reply> make_directory(Call& call, const Mkdir& op, OwnChange& change);
 
   Cache cache_;
   ChangeLog changes_{*this, nursery_, cache_.activity};
@@ -182,6 +189,10 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
     if (cache_.activity.is_unchanged_since(object_key(reply.stat.gfid), sent)) return reply;
     TRY_VOID(changes_.wait_for(reply.stat.gfid));
     return next(call, op);
+  } else if constexpr (TakesAgreement<F>) {
+    F hinted = op;
+    directories_.add_agreement(op.loc.gfid(), hinted.xdata);
+    return next(call, hinted);
   } else {
     return next(call, op);
   }
@@ -191,7 +202,9 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
 /// repair in the cluster translators.
 Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
   const Gfid expected = op.loc.is_named() ? cache_.find_name(op.loc) : op.loc.gfid();
-  if (!cache_.object(expected)) {
+  const Object* object = cache_.object(expected);
+  const bool wants_xattrs = requests_cached_xattrs(op.xdata);
+  if (!object || (wants_xattrs && object->xattr_state == Object::Xattrs::too_large)) {
     const Gfid parent = op.loc.pargfid();
     TRY(Lookup::Reply reply, send(call, op));
     if (reply.stat.is_dir() && !parent.is_null()) directories_.found_in(reply.stat.gfid, parent);
@@ -205,6 +218,8 @@ Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
       cache_.activity.is_unchanged_since(name_key(op.loc.pargfid(), op.loc.name), sent))
     directories_.drop(op.loc.pargfid());
   directories_.trim();
+  // If the xattrs are too large for the cache, the brick has omitted the requested ones too.
+  if (reply && wants_xattrs && !reply->xdata.contains(xattrs_key)) return send(call, op);
   return reply;
 }
 
@@ -245,20 +260,22 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
   }
 }
 
-/// The ACQUIRE travels beside the mkdir, and costs no round trip of its own.
-Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, Mkdir& op, OwnChange& change) {
-  const Mkdir request = op;
+/// The ACQUIRE travels with the mkdir, and costs no round trip of its own.
+Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, const Mkdir& op,
+                                                       OwnChange& change) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   const Id id =
       gfid.is_null() || call.is_internal() ? 0 : directories_.expect_new(op.loc.pargfid(), gfid);
   bool is_granted = false;
-  Nursery beside;
+  Result<Mkdir::Reply> reply = raise(Errno::canceled);
+  Mkdir own = op;
+  const auto make = [&] { reply = next(call, own); };
   if (id != 0)
-    beside.spawn([&] { is_granted = directories_.acquire_new(id, request.loc, gfid, false); });
-  Result<Mkdir::Reply> reply = next(call, op);
-  beside.join();
-  change.finish(request, reply);
-  change.hold_new_directory(id, request, reply && is_granted ? reply->stat : Iatt{});
+    is_granted = directories_.acquire_new(id, own, false, make);
+  else
+    make();
+  change.finish(op, reply);
+  change.hold_new_directory(id, op, reply && is_granted ? reply->stat : Iatt{});
   return reply;
 }
 
@@ -296,7 +313,9 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
 void ClientDelegations::notify(Xlator& from, const Event& event) {
   if (&from != children().front()) return directories_.leases().notify(from, event);
   const auto* recall = std::get_if<RecallLease>(&event);
-  if (!recall || recall->lease_type != renew_op) notify_parents(event);
+  if (recall && recall->lease_type == renew_op) return;
+  const auto* reported = std::get_if<CacheInvalidation>(&event);
+  if (!reported || attached::decision_in(reported->xdata).empty()) notify_parents(event);
 }
 
 }  // namespace ashlar::delegation

@@ -293,6 +293,9 @@ class Transaction {
       if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
       return writes_.send(call_, op, targets, *refs_.front().held);
     } else {
+      if constexpr (std::same_as<F, Rmdir>)
+        for (const auto& ref : refs_)
+          if (!ref.uses_changelog) return ref.held->send_rmdir(targets, call_, op);
       std::optional<Answers<F>> sent;
       if constexpr (AnyOf<F, Setattr, Fsetattr>)
         if (with_lock_) sent = with_lock_->take_answers(targets);
