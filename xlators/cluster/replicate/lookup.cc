@@ -1,6 +1,6 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
-#include "protocol/cluster/rmdir_steps.h"
+#include "protocol/compound/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
 #include "xlators/cluster/replicate/torn_layout.h"

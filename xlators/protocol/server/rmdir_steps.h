@@ -1,4 +1,4 @@
-// The brick's side of protocol/cluster/rmdir_steps.h: the lock that a LOOKUP takes on a directory,
+// The brick's side of protocol/compound/rmdir_steps.h: the lock that a LOOKUP takes on a directory,
 // and that its RMDIR releases.
 #pragma once
 
@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "protocol/cluster/rmdir_steps.h"
+#include "protocol/compound/rmdir_steps.h"
 #include "xlators/protocol/server/compound_steps.h"
 
 namespace ashlar::server {

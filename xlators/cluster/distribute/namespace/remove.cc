@@ -16,7 +16,7 @@
 
 #include <algorithm>
 
-#include "protocol/cluster/rmdir_steps.h"
+#include "protocol/compound/rmdir_steps.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"

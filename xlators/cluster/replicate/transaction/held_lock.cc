@@ -2,7 +2,7 @@
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
 #include "protocol/compound/file_end.h"
-#include "protocol/cluster/rmdir_steps.h"
+#include "protocol/compound/rmdir_steps.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"

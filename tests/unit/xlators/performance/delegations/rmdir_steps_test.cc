@@ -1,5 +1,5 @@
 // The requests of an rmdir on a volume with several replica sets, and the locks that they carry.
-#include "protocol/cluster/rmdir_steps.h"
+#include "protocol/compound/rmdir_steps.h"
 
 #include <sys/xattr.h>
 
