@@ -49,7 +49,8 @@ constexpr std::string_view features_of_version_2[] = {
     "cluster.enable-shared-storage", "cluster.nufa",        "features.uss",
     "features.worm-file-level",      "changelog.changelog", "geo-replication.indexing"};
 /// Version 2 does not know these keys.
-constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
+constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart",
+                                                  "cluster.rebalance-equal-ranges"};
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
   return is_key_in(keys_of_version_2, setting.first) ||

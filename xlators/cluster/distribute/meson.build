@@ -2,6 +2,7 @@ distribute_sources = files(
   'component.cc', 'distribute.cc', 'durability.cc', 'fops.cc', 'single_subvolume.cc', 'virtual_xattrs.cc',
   'commands.cc',
   'layout/hash.cc', 'layout/layout.cc', 'layout/name_rules.cc', 'layout/placement.cc', 'layout/space.cc',
+  'layout/load.cc', 'layout/planner.cc',
   'directory/directories.cc', 'directory/directory_fops.cc', 'directory/heal.cc', 'directory/orphaned_copies.cc',
   'directory/readdir.cc', 'directory/subdirectories.cc',
   'namespace/create.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/linkto_repair.cc',
@@ -9,7 +10,7 @@ distribute_sources = files(
   'namespace/recycle.cc', 'namespace/rename.cc', 'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc',
   'migration/client.cc', 'migration/duplicates.cc', 'migration/hard_links.cc', 'migration/migrator.cc',
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
-  'rebalance/decommission.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
+  'rebalance/decommission.cc', 'rebalance/new_layouts.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
   'quota.cc',
 )
 distribute_lib = static_library('distribute', distribute_sources, dependencies: [recycle_protocol_dep, quota_protocol_dep],

@@ -22,6 +22,7 @@ struct Options {
   std::string xattr_name = "trusted.glusterfs.dht";
   bool randomize_by_gfid = false;
   bool weighted_rebalance = true;
+  bool equal_ranges = false;
   std::string rebal_throttle = "normal";
   bool lock_migration = false;
   bool force_migration = false;
@@ -63,6 +64,8 @@ struct Options {
           "Choose a layout's first subvolume by the directory's gfid; Ashlar always does"),
       key("weighted-rebalance", &Options::weighted_rebalance,
           "Larger subvolumes get larger ranges"),
+      key("rebalance-equal-ranges", &Options::equal_ranges,
+          "A rebalance spreads every directory evenly, although more files then move"),
       key("rebal-throttle", &Options::rebal_throttle, "How many files migrate at once"),
       key("lock-migration", &Options::lock_migration, "Locks migrate with their file"),
       key("force-migration", &Options::force_migration, "Files migrate while they are written"),

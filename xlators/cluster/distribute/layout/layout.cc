@@ -30,6 +30,14 @@ std::vector<const Layout::Entry*> in_order(const std::vector<Layout::Entry>& ent
   return order;
 }
 
+/// Unlike std::shuffle, gives the same result with every standard library.
+void shuffle(std::vector<std::size_t>& order, std::uint64_t seed) {
+  for (std::size_t count = order.size(); count > 1; --count) {
+    seed = seed * 6364136223846793005 + 1442695040888963407;  // Knuth's congruential generator
+    std::swap(order[count - 1], order[(seed >> 33) % count]);
+  }
+}
+
 }  // namespace
 
 std::optional<Range> Range::parse(std::string_view bytes) {
@@ -102,6 +110,7 @@ void assign_ranges(Layout& layout, const Assignment& how) {
   std::iota(order.begin(), order.end(), std::size_t{0});
   std::ranges::sort(order, {},
                     [&](std::size_t child) -> const std::string& { return how.names[child]; });
+  if (how.is_shuffled) shuffle(order, how.start);
   const auto may_use = [&](std::size_t child, bool also_full) {
     const Presence presence = layout[child].presence;
     return presence == Presence::no_range || presence == Presence::missing ||

@@ -94,6 +94,9 @@ struct Assignment {
   std::size_t spread = 0;              ///< Subvolumes to use; 0: all that may be used.
   std::uint32_t start = 0;             ///< hash(key).
   std::uint32_t commit = Range::no_commit;
+  /// `start` also selects the order of the ranges, which otherwise follow the names. A subvolume
+  /// then has other neighbors in each directory, so that all share its files if it leaves.
+  bool is_shuffled = false;
 };
 
 /// Gives a range to every usable subvolume: those that have the directory and those on which heal

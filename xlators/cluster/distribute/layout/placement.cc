@@ -98,6 +98,8 @@ Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) con
   Assignment how{.spread = options_.spread,
                  .start = rules_.hash(gfid.is_root() ? std::string("/") : gfid.text()),
                  .commit = commit};
+  // Among three subvolumes, each is a neighbor of the others anyway.
+  how.is_shuffled = all_.size() > 3 && options_.spread == 0 && !gfid.is_root();
   for (const Child child : all_) {
     how.names.push_back(child_name(child));
     if (options_.weighted_rebalance) how.weights.push_back(space_[child].weight);
@@ -114,6 +116,13 @@ void Placement::exclude_unusable(Layout& layout) const {
     else if (is_full(child))
       entry.presence = Presence::no_space;
   }
+}
+
+std::vector<LayoutGoal::Subvolume> Placement::subvolumes_for(const Layout& old) const {
+  auto subvolumes = limits_.subvolumes_for(old, space_, is_decommissioned_);
+  if (!options_.weighted_rebalance)
+    for (LayoutGoal::Subvolume& one : subvolumes) one.weight = 1;
+  return subvolumes;
 }
 
 Result<Statfs::Reply> Placement::fop(Call& call, Statfs& op) {

@@ -31,6 +31,8 @@ class Placement : Component {
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
   void exclude_unusable(Layout& layout) const;
+  /// The subvolumes as a rebalance is to treat them when it changes the layout `old`.
+  std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old) const;
   /// By child, as of the last `refresh_space`.
   const std::vector<Space>& space() const { return space_; }
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }

@@ -8,13 +8,14 @@
 
 #include "core/fiber.h"
 #include "core/fops.h"
+#include "xlators/cluster/distribute/layout/planner.h"
 
 namespace ashlar::distribute {
 
 /// The free space of a subvolume at the last statfs.
 struct Space {
   bool is_known = false;
-  std::uint64_t available_bytes = 0;
+  std::uint64_t available_bytes = 0, used_bytes = 0;
   double available_percent = 100, available_inode_percent = 100;
   std::uint32_t weight = 0;
 
@@ -42,6 +43,14 @@ struct SpaceLimits {
   /// The shortest time in which the subvolume can fill up; empty if it is full or its space is
   /// unknown.
   std::optional<Nanos> time_left(const Space& space) const;
+  /// How much the subvolume can take and still be 5% of its size above the limit.
+  double room_bytes(const Space& space) const;
+  /// Decides which subvolumes get a range when a rebalance changes the layout `old`. A full
+  /// subvolume gets no new range. It also loses the one that it has, unless most are full: the
+  /// others could not take all their files.
+  std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old,
+                                                    const std::vector<Space>& spaces,
+                                                    const std::vector<bool>& is_leaving) const;
   /// Chooses a subvolume for a file whose hashed subvolume is full: among those with room, the one
   /// with the most free space in the unit of the limit; otherwise the one with the most free bytes
   /// that has a free inode. Empty if `may_use` allows none.

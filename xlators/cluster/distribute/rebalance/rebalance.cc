@@ -105,10 +105,19 @@ Result<Void> Rebalance::prepare() {
   }
   placement_.refresh_space(call, root);
   if (is_node_job()) TRY_VOID(find_nodes());
-  if (command_ != Command::fix_layout)
-    for (const auto& files : parallel(all_, [&](Child child) { return files_to_scan(child); }))
-      files_expected_ += files.value_or(0);  // only the time estimate needs it
+  count_files();
   return Void{};
+}
+
+/// Estimates the files of the volume, and those that this process will scan. A subvolume that
+/// cannot tell counts as empty, which affects only the time estimate and the balance. Suspends
+void Rebalance::count_files() {
+  const auto counts = parallel(all_, [&](Child child) { return files_on(child); });
+  for (const Child child : all_) {
+    const double files = counts[child].value_or(0);
+    files_of_volume_ += files;
+    files_expected_ += static_cast<std::uint64_t>(files * part_of(child));
+  }
 }
 
 /// Reads a virtual xattr of the subvolume's root and splits it into words. Empty if the bricks do
@@ -135,8 +144,7 @@ Result<Void> Rebalance::sync_all(const InodePtr& directory) {
 
 /// An estimate. GlusterFS's bricks report only the inodes in use on their whole file system.
 /// Suspends
-Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
-  if (part_of(child) == 0) return 0;
+Result<double> Rebalance::files_on(Child child) {
   TRY(const std::vector<std::string> counts, ask_bricks(child, inventory_keys::count));
   double files = 0;
   for (const std::string& count : counts)
@@ -147,7 +155,7 @@ Result<std::uint64_t> Rebalance::files_to_scan(Child child) {
     TRY(const Statfs::Reply disk, at(child, call, ask));
     files = static_cast<double>(disk.statfs.files - std::min(disk.statfs.files, disk.statfs.ffree));
   }
-  return static_cast<std::uint64_t>(files * part_of(child));
+  return files;
 }
 
 Result<Void> Rebalance::crawl(const InodePtr& top) {
@@ -213,6 +221,7 @@ Result<Void> Rebalance::fix_directory(const InodePtr& directory) {
   Call call = call_;
   TRY_VOID(heal_.heal_path(call, directory));
   placement_.refresh_space(call, directory);
+  count_files();
   TRY_VOID(fix_layout(directory));
   TRY_VOID(directories_.refresh_layout(call, directory));
   return sync_all(directory);
@@ -225,72 +234,11 @@ std::vector<Child> Rebalance::by_name() const {
   return order;
 }
 
-/// Computes ranges for all usable subvolumes, as close to the old ranges as possible. Empty if the
-/// directory needs no change.
-/// Suspends; cost 1 round trip
-Result<std::optional<Layout>> Rebalance::plan_layout(const InodePtr& inode) {
+/// Lists a directory on one subvolume with attributes, until the task ends. Suspends
+Result<Void> Rebalance::for_each_entry(Child child, const InodePtr& directory,
+                                       const std::function<void(DirEntry&)>& visit_entry) {
   Call call = call_;
-  const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
-  const DirectoryView view = directories_.merge(inode->gfid(), answers);
-  const Anomalies anomalies = view.layout.anomalies();
-  TRY_VOID(directories_.check_there(view));
-  if (anomalies.down > 0)
-    return raise(Errno::notconn,
-                 "a subvolume is down, so layouts cannot be written; bring its bricks up and start "
-                 "the task again");
-  if (anomalies.failed > 0 || anomalies.missing > 0)
-    return raise(Errno::io, "a subvolume lacks the directory or has another object under its name");
-  for (const Child child : all_)
-    if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
-  Layout fresh = view.layout;
-  fresh.drop_ranges();
-  placement_.exclude_unusable(fresh);
-  assign_ranges(fresh, placement_.assignment_for(inode->gfid(), Range::no_commit));
-  const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
-    return space.weight == placement_.space().front().weight;
-  });
-  if (!options_.weighted_rebalance || are_equal) keep_in_place(fresh, view.layout, by_name());
-  const auto same = [&](Child child) {
-    return view.layout[child].presence == Presence::present &&
-           fresh[child].range.has_bounds_of(view.layout[child].range);
-  };
-  if (std::ranges::all_of(all_, same)) return std::nullopt;
-  return fresh;
-}
-
-/// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
-/// changed. Suspends
-Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
-  Call call = call_;
-  // Without the locks, a directory that is being created looks broken.
-  const auto first_look = plan_layout(inode);
-  if (!first_look || *first_look) {
-    // A sub-directory that is broken counts as a failure when the crawl comes to it.
-    const Result<Void> complete = heal_.complete_subdirectories(call, inode);
-    if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
-  } else if (is_node_job()) {
-    return false;
-  }
-  if (is_node_job()) call.locks_since = lane().now();
-  LockSet locks(context_, call);
-  for (const Child child : by_name())
-    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
-  TRY(const std::optional<Layout> planned, plan_layout(inode));
-  if (!planned) return false;
-  if (is_node_job()) TRY_VOID(stop_if_superseded());
-  if (is_stopping_) return false;
-  if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));
-  const Layout& fresh = *planned;
-  const Answers<Setxattr> written = at_some<Setxattr>(
-      all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
-  for (const auto& answer : written)
-    if (!answer) return std::unexpected(answer.error());
-  return true;
-}
-
-Result<Void> Rebalance::read(Child child, Directory& directory) {
-  Call call = call_;
-  Opendir open{.loc = Loc::of(directory.inode)};
+  Opendir open{.loc = Loc::of(directory)};
   TRY(const Opendir::Reply opened, at(child, call, open));
   std::uint64_t offset = 0;
   for (bool at_end = false; !at_end && !is_ending();) {
@@ -299,18 +247,23 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
     TRY(const Readdirp::Reply batch, at(child, call, read));
     for (DirEntry entry : batch.entries) {
       offset = entry.d_off;
-      if (entry.name == "." || entry.name == "..") continue;
-      if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) continue;
-      if (directory.inode->is_root() && is_trash_directory(entry.name, entry.stat.gfid)) continue;
-      if (entry.stat.is_dir())
-        directory.subdirectories.insert(entry.name);
-      else if (command_ != Command::fix_layout)
-        consider(child, directory, entry);
+      if (!is_dot(entry.name)) visit_entry(entry);
       if (is_ending()) break;
     }
     at_end = batch.at_end || batch.entries.empty();
   }
   return Void{};
+}
+
+Result<Void> Rebalance::read(Child child, Directory& directory) {
+  return for_each_entry(child, directory.inode, [&](DirEntry& entry) {
+    if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) return;
+    if (directory.inode->is_root() && is_trash_directory(entry.name, entry.stat.gfid)) return;
+    if (entry.stat.is_dir())
+      directory.subdirectories.insert(entry.name);
+    else if (command_ != Command::fix_layout)
+      consider(child, directory, entry);
+  });
 }
 
 /// Replicate lists a file without attributes if it is pending heal, but the file must migrate like

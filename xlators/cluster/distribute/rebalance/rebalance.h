@@ -1,12 +1,14 @@
 // The task of a rebalance process, for `volume rebalance` and `remove-brick`.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/sync.h"
+#include "xlators/cluster/distribute/layout/planner.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
 
 namespace ashlar::distribute {
@@ -52,15 +54,19 @@ class Rebalance : Component {
 
  private:
   struct Directory;
+  struct LayoutChange {
+    Layout old, fresh;
+  };
   Result<Void> prepare();
   Result<std::vector<std::string>> ask_bricks(Child child, std::string_view question);
   Result<Void> sync_all(const InodePtr& directory);
-  Result<std::uint64_t> files_to_scan(Child child);
+  void count_files();
+  Result<double> files_on(Child child);
   Result<Void> crawl(const InodePtr& top);
   Result<Void> visit(const Loc& name, std::vector<Loc>& found);
   std::vector<Child> by_name() const;
-  Result<std::optional<Layout>> plan_layout(const InodePtr& directory);
-  Result<bool> fix_layout(const InodePtr& directory);
+  Result<Void> for_each_entry(Child child, const InodePtr& directory,
+                              const std::function<void(DirEntry&)>& visit_entry);
   Result<Void> read(Child child, Directory& directory);
   bool fill_attributes(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
@@ -70,6 +76,13 @@ class Rebalance : Component {
   void write_commit_hash(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
   std::size_t concurrency() const;
+
+  // new_layouts.cc
+  Layout ranges_for(const Gfid& gfid, const Layout& old, const Histogram& files) const;
+  Result<std::optional<LayoutChange>> plan_layout(const InodePtr& directory,
+                                                  const Histogram& files);
+  Histogram survey(const InodePtr& directory);
+  Result<bool> fix_layout(const InodePtr& directory);
 
   // decommission.cc
   Result<Void> drain_decommissioned();
@@ -103,6 +116,9 @@ class Rebalance : Component {
   Counters counters_;
   Nanos began_at_{0}, ended_at_{0};
   std::uint64_t files_expected_ = 0;
+  double files_of_volume_ = 0;
+  /// By child: what it holds of the directories whose layouts this process has written.
+  std::vector<Placed> placed_{all_.size()};
   std::vector<std::vector<std::string>> nodes_;  ///< By child: the nodes of its bricks.
   bool removes_bricks_ = false;
   bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.

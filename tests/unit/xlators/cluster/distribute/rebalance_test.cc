@@ -308,6 +308,7 @@ TEST_F(RebalanceAfterGrowth, ADirectoryIsNotDoneWhileFilesCannotMove) {
       change.stbuf.mode = 0644 | S_ISGID | S_ISVTX;
       ASSERT_TRUE(user.send(change));
     }
+    dht_options["rebalance-equal-ranges"] = "on";
     client();
     const auto task = rebalance(*graphs.back(), "normal", "vol-client-" + std::to_string(leaving));
     task->run();

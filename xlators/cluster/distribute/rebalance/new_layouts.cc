@@ -1,0 +1,126 @@
+// The part of a rebalance that decides on the new layout of a directory and writes it.
+#include <algorithm>
+
+#include "protocol/cluster/shard_directory.h"
+#include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/layout/placement.h"
+#include "xlators/cluster/distribute/layout/planner.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/rebalance/rebalance.h"
+
+namespace ashlar::distribute {
+
+/// The new ranges for a layout. Returns the old ones if they can stay.
+Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const Histogram& files) const {
+  const bool uses_some_subvolumes = options_.spread > 0 && options_.spread < all_.size();
+  if (uses_some_subvolumes || old.anomalies().needs_ranges()) {
+    Layout fresh = old;
+    fresh.drop_ranges();
+    placement_.exclude_unusable(fresh);
+    assign_ranges(fresh, placement_.assignment_for(gfid, Range::no_commit));
+    const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
+      return space.weight == placement_.space().front().weight;
+    });
+    if (!options_.weighted_rebalance || are_equal) keep_in_place(fresh, old, by_name());
+    return fresh;
+  }
+  LayoutGoal goal{.subvolumes = placement_.subvolumes_for(old),
+                  .wants_equal_ranges = options_.equal_ranges,
+                  .is_large = gfid == shard::directory_gfid,
+                  .seed = rules_.hash(gfid.text()),
+                  .volume = {.files = files_of_volume_}};
+  for (const Space& space : placement_.space())
+    goal.volume.bytes += static_cast<double>(space.used_bytes);
+  const std::optional<PlannedLayout> planned = plan_ranges(old, goal, files, placed_);
+  if (!planned) return old;
+  if (planned->lacked_room)
+    log_.info(
+        "<gfid:{}>: gets equal ranges, because the neighbors of a subvolume that loses its range "
+        "lack room for its files; files of other subvolumes move too",
+        gfid.text());
+  return planned->layout;
+}
+
+/// Reads the directory's layout and computes its new one. Empty if it needs no change, which does
+/// not depend on `files`.
+/// Suspends; cost 1 round trip
+Result<std::optional<Rebalance::LayoutChange>> Rebalance::plan_layout(const InodePtr& inode,
+                                                                      const Histogram& files) {
+  Call call = call_;
+  const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
+  const DirectoryView view = directories_.merge(inode->gfid(), answers);
+  const Anomalies anomalies = view.layout.anomalies();
+  TRY_VOID(directories_.check_there(view));
+  if (anomalies.down > 0)
+    return raise(Errno::notconn,
+                 "a subvolume is down, so layouts cannot be written; bring its bricks up and start "
+                 "the task again");
+  if (anomalies.failed > 0 || anomalies.missing > 0)
+    return raise(Errno::io, "a subvolume lacks the directory or has another object under its name");
+  for (const Child child : all_)
+    if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
+  Layout fresh = ranges_for(inode->gfid(), view.layout, files);
+  const auto same = [&](Child child) {
+    return view.layout[child].presence == Presence::present &&
+           fresh[child].range.has_bounds_of(view.layout[child].range);
+  };
+  if (std::ranges::all_of(all_, same)) return std::nullopt;
+  // If only a copy without a range changes, `fresh` still has the old commit hash.
+  for (const Child child : all_) fresh[child].range.commit = Range::no_commit;
+  return LayoutChange{.old = view.layout, .fresh = std::move(fresh)};
+}
+
+/// Counts the files of a directory. An incomplete result only makes the volume less even, and the
+/// crawl reports the error when it lists the directory again.
+/// Suspends; cost a listing with attributes
+Histogram Rebalance::survey(const InodePtr& directory) {
+  Histogram files;
+  const auto outcomes = parallel(all_, [&](Child child) {
+    return for_each_entry(child, directory, [&](const DirEntry& entry) {
+      if (!entry.stat.is_dir() && !migration_state(entry.stat, entry.dict).is_linkto())
+        files.add(rules_.hash(entry.name), entry.stat.blocks * 512);
+    });
+  });
+  for (const Result<Void>& outcome : outcomes)
+    if (!outcome)
+      log_.debug("<gfid:{}>: cannot count its files: {}", directory->gfid().text(),
+                 describe(outcome.error()));
+  return files;
+}
+
+/// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
+/// changed. Suspends
+Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
+  Call call = call_;
+  Histogram files;
+  // Without the locks, a directory that is being created looks broken.
+  const auto first_look = plan_layout(inode, files);
+  if (!first_look || *first_look) {
+    if (first_look && !options_.equal_ranges) files = survey(inode);
+    // A sub-directory that is broken counts as a failure when the crawl comes to it.
+    const Result<Void> complete = heal_.complete_subdirectories(call, inode);
+    if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
+  } else if (is_node_job()) {
+    return false;
+  }
+  if (is_node_job()) call.locks_since = lane().now();
+  LockSet locks(context_, call);
+  for (const Child child : by_name())
+    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
+  TRY(const std::optional<LayoutChange> planned, plan_layout(inode, files));
+  if (!planned) return false;
+  if (is_node_job()) TRY_VOID(stop_if_superseded());
+  if (is_stopping_) return false;
+  if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));
+  const Layout& fresh = planned->fresh;
+  const Answers<Setxattr> written = at_some<Setxattr>(
+      all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
+  for (const auto& answer : written)
+    if (!answer) return std::unexpected(answer.error());
+  add_placed(placed_, planned->old, fresh, files);
+  return true;
+}
+
+}  // namespace ashlar::distribute
