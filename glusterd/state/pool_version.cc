@@ -51,8 +51,13 @@ constexpr std::string_view features_of_version_2[] = {
 /// Version 2 does not know these keys.
 constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
 /// Version 3 does not know these keys.
-constexpr std::string_view keys_of_version_4[] = {"cluster.rebalance-equal-ranges", "cluster.relay-writes", "s3.address", "s3.domain", "s3.public-buckets",
-                                                  "s3.tls-certificate", "s3.tls-key"};
+constexpr std::string_view keys_of_version_4[] = {"cluster.rebalance-equal-ranges",
+                                                  "cluster.relay-writes",
+                                                  "s3.address",
+                                                  "s3.domain",
+                                                  "s3.public-buckets",
+                                                  "s3.tls-certificate",
+                                                  "s3.tls-key"};
 
 bool needs_version_4(const Command& command) {
   if (const auto* set = std::get_if<SetOptions>(&command))

@@ -155,7 +155,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool accepts_traces_ = false;   ///< See protocol/monitoring/trace.h.
   bool accepts_follows_ = false;  ///< See protocol/streams/keys.h.
   bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.
-  bool has_atomic_put_ = false;  ///< See protocol/compound/atomic_put.h.
+  bool has_atomic_put_ = false;   ///< See protocol/compound/atomic_put.h.
   bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.
   bool is_same_host_ = false;          ///< The brick is on this host.
   bool has_local_link_ = false;        ///< See rpc/shm/link.h.
