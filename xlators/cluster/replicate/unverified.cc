@@ -64,8 +64,12 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaS
   // A power loss can bring back the blame that a replica had for itself before it was healed. Heal
   // would choose such a replica as its source unless the others blame it.
   const ChildSet unverified = unverified_among(seen);
-  if (!(sources - unverified - group.arbiters()).empty())
-    blame(unblamed_by_others(witnesses, unverified & self_accused(witnesses, type), type), type);
+  if (!(sources - unverified - group.arbiters()).empty()) {
+    const ChildSet marked = self_accused(witnesses, type);
+    blame(unblamed_by_others(witnesses, unverified & marked, type), type);
+    // The blame that the others have may be a client's, which withdraws it if its change fails.
+    blame(unverified - marked - (type == ChangeType::data ? group.arbiters() : ChildSet()), type);
+  }
   if (type != ChangeType::entry) return;
   // On a directory the data word asks heal to compare all names, not only those in the index of
   // changed names. An unverified brick may have lost other names, and entries of that index.
