@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <mutex>
 
 #include "core/check.h"
 #include "protocol/quota/client_keys.h"
@@ -189,7 +190,11 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   }
   Write op{.fd = fd, .offset = ranges.front().offset, .flag = extras.flags};
   TRY(const std::optional<SyncPoint> base, held.base_for_write(op.offset, bytes, size));
+  std::unique_lock one_step(held.stepping, std::defer_lock);
+  if (is_atomic) one_step.lock();
   const ChildSet members = held.members(), targets = members | held.healing();
+  // The previous change may be in doubt, and this write would replace its undo records.
+  if (!group_.is_quorum(members)) return group_.raise(Errno::notconn);
   const std::uint64_t step = is_atomic ? held.next_step() : 0;
   if (is_atomic) {
     op.xdata.set_uint(keys::write_step, step);
@@ -214,6 +219,8 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   });
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, size, step);
+  if (is_atomic) one_step.unlock();
+  if (!reply) held.exclude_torn(with_torn_fragment(answers), reply.error());
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);
   *group_.missed_changes(*held.inode()) |= group_.all() - held.members();
   if (reply)
@@ -240,7 +247,6 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
     else if (!succeeded(answers).empty())
       held.leave_in_doubt(ChangeType::data);
     held.exclude(failed_with(answers, Errno::notconn));
-    held.exclude_torn(with_torn_fragment(answers), error);
     return std::unexpected(rolled_back ? error : rolled_back.error());
   }
   held.exclude(held.members() - counting);

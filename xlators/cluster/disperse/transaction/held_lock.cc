@@ -260,7 +260,7 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
   const ChildSet rolled_back = send_roll_back(done, version);
   if (rolled_back == done) return Void{};
-  leave_in_doubt(ChangeType::data);
+  is_in_doubt_ = true;  // the write's pre-op has set the dirty counter
   exclude(done - rolled_back);
   return group_.raise(
       Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
@@ -335,6 +335,10 @@ Result<Void> HeldLock::prepare(ChangeType type) {
 /// cost  1 round trip. Suspends.
 /// errors  notconn: too few members are left
 Result<Void> HeldLock::bump_version(ChangeType type) {
+  const bool had_quorum = group_.is_quorum(members());
+  const std::lock_guard one_step(stepping);
+  // The write that this has waited for is still in doubt.
+  if (had_quorum && !group_.is_quorum(members())) return group_.raise(Errno::notconn);
   const Counters step = words_of(type, group_.random_step());
   const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
   const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,

@@ -118,7 +118,7 @@ class HeldLock : public SharedLock {
   /// Records a new size without a write. store_size() sends it to the bricks.
   void resized(std::uint64_t size) { size_ = size; }
   void clear_stale_tail() { has_stale_tail_ = false; }
-  /// Rolls back an atomic write that only `done`, too few bricks, have.
+  /// Rolls back an atomic write that only `done`, too few bricks, have. Needs `stepping`.
   /// cost  1 round trip. Suspends. errors  io: a brick could not roll back
   Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
   /// Excludes bricks on which a failed write has left some of its data.
@@ -133,6 +133,9 @@ class HeldLock : public SharedLock {
   /// Held during a change of the data. Changes run one at a time, so that a brick that misses one
   /// is behind.
   Mutex writing;
+  /// Held from sending an atomic write or a version bump until its outcome is recorded. A brick can
+  /// roll back only its last change, so only one may be in doubt. No other mutex is taken under it.
+  Mutex stepping;
   /// The writes that GroupCommit is sending or has yet to send, the oldest first.
   std::vector<QueuedWrite*> queued_writes;
 

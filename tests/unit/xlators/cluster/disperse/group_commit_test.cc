@@ -338,6 +338,39 @@ TEST_F(GroupCommitTest, TheGroupOfADeadClientStaysOrGoesAsAWhole) {
     });
 }
 
+/// Two bricks are behind, and a third is lost during the version bump of a setattr.
+TEST_F(GroupCommitTest, AQueuedWriteDoesNotFollowAVersionBumpThatIsInDoubt) {
+  with_scene([](Scene& scene) {
+    scene.group.stop(0);
+    scene.group.stop(1);
+    settle();
+    scene.write({{0, noise(stripe_bytes)}});
+    bool is_lost = false;
+    scene.gate(2).before = [&](std::string_view name) {
+      if (is_lost) return Errno::notconn;
+      const bool is_bump = name.ends_with("xattrop");
+      is_lost = is_bump;
+      this_fiber::sleep_for(is_bump ? 100ms : 10ms);
+      return is_bump ? Errno::notconn : Errno::ok;
+    };
+    Nursery other;
+    other.spawn([&] {
+      this_fiber::sleep_for(5ms);
+      EXPECT_FALSE(scene.client.send(
+          Fsetattr{.fd = scene.fd, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode}));
+    });
+    for (const auto& reply : scene.send(scattered(2))) EXPECT_FALSE(reply);
+    other.join();
+    settle();
+    scene.group.stop(2);
+    scene.gate(2).before = {};
+    scene.group.start_all();
+    const Result<std::string> content = read_anew(scene.group);
+    ASSERT_TRUE(content) << describe(content.error());
+    EXPECT_TRUE(*content == scene.content);
+  });
+}
+
 TEST_F(GroupCommitTest, FsyncReportsThatTooManyFragmentsWereTorn) {
   with_scene([](Scene& scene) {
     for (std::size_t brick = 0; brick < 3; ++brick) {
