@@ -1,4 +1,4 @@
-"""Quota, the recycle bin, snapshots, geo-replication and WORM apply to objects as they do to files."""
+"""Quota, the recycle bin, snapshots, geo-replication, WORM and all volume types work with objects as with files."""
 
 import os
 
@@ -104,3 +104,34 @@ def test_root_squash_applies_to_keys_and_leaves_multipart_uploads_working(box):
     assert client.get("/bucket/a") == b"data"
     assert {(brick / "bucket").stat().st_uid for brick in volume.bricks} == {1000}
     gateway.client(gateway.add_key("root", 0)).expect(403, "GET", "/bucket/a")
+
+
+def check_large_listing(box, form, bricks, dead_brick=None):
+    """Beyond 2,000 entries the gateway reads plain names, among which are those of linkto files."""
+    volume, mount = box.mounted_volume(form=form, bricks=bricks)
+    _, client = s3.with_bucket(volume)
+    keys = [f"{number:04}" for number in range(2100)]
+    for key in keys[:-20]:
+        os.mknod(mount / "bucket" / key, 0o644)
+    if dead_brick is not None:
+        volume.kill_brick(index=dead_brick)
+    for key in keys[-20:]:
+        os.mknod(mount / "bucket/old", 0o644)
+        os.rename(mount / "bucket/old", mount / "bucket" / key)
+    client.put("/bucket/directory/a")
+    assert list(client.listing("/bucket")) == [*keys, "directory/a"]
+
+
+@timeout(300)
+def test_a_large_listing_of_a_distributed_replicated_volume_with_a_brick_down(box):
+    check_large_listing(box, ("replica", "3"), 6, dead_brick=0)
+
+
+@timeout(300)
+def test_a_large_listing_of_a_distributed_dispersed_volume_with_a_brick_down(box):
+    check_large_listing(box, ("disperse", "3", "redundancy", "1"), 6, dead_brick=3)
+
+
+@timeout(300)
+def test_a_large_listing_of_a_distributed_striped_volume(box):
+    check_large_listing(box, ("stripe", "2"), 4)
