@@ -27,12 +27,7 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
     namespace http = boost::beast::http;
     if (input.view().empty()) return false;
     ErrorCode error;
-    try {
-      input.consume(
-          put(boost::asio::const_buffer(input.view().data(), input.view().size()), error));
-    } catch (const std::length_error&) {  // Boost 1.74 has a fixed buffer for a folded header
-      error = http::error::header_limit;
-    }
+    input.consume(put(boost::asio::const_buffer(input.view().data(), input.view().size()), error));
     if (error == http::error::need_more) return false;
     if (error == http::error::header_limit) return too_large();
     if (error)

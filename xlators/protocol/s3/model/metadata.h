@@ -1,5 +1,5 @@
-// What the gateway records about an object, and the xattrs that hold it (docs/internals/s3.md).
-// Users can write these xattrs through a mount, so every decoder treats them as untrusted.
+// What the gateway records about an object in an xattr (docs/internals/s3.md). Users can write the
+// xattr through a mount, so its decoder treats it as untrusted.
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,10 @@
 #include <vector>
 
 #include "core/iatt.h"
-#include "core/keys.h"
+#include "protocol/s3/stored_names.h"
 #include "xlators/protocol/s3/digest/checksum.h"
 
 namespace ashlar::s3 {
-
-namespace xattrs {
-inline constexpr KeyName metadata{"user.ashlar.s3"};
-inline constexpr KeyName tags{"user.ashlar.s3.tags"};
-inline constexpr KeyName cors{"user.ashlar.s3.cors"};
-/// On a directory that the gateway removes when it becomes empty.
-inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
-}  // namespace xattrs
 
 /// The standard headers that are stored with an object.
 inline constexpr std::string_view stored_header_names[] = {

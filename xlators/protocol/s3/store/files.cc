@@ -7,13 +7,13 @@
 #include "protocol/caller_flags.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "protocol/s3/stored_names.h"
 #include "xlators/protocol/s3/errors.h"
 
 namespace ashlar::s3 {
 namespace {
 
 constexpr std::uint32_t gateway_umask = 022;
-constexpr const char* lock_domain = "ashlar.s3";
 
 /// A brick reports ENOSPC both for a full disk and for xattrs that exceed ext4's one block.
 Result<Void> outcome_of_setxattr(const Result<XdataReply>& reply, const Dict& xattrs) {

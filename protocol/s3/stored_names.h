@@ -1,0 +1,19 @@
+// The xattrs and the lock domain that all S3 gateways of a volume share (docs/internals/s3.md).
+#pragma once
+
+#include "core/keys.h"
+
+namespace ashlar::s3 {
+
+namespace xattrs {
+inline constexpr KeyName metadata{"user.ashlar.s3"};
+inline constexpr KeyName tags{"user.ashlar.s3.tags"};
+inline constexpr KeyName cors{"user.ashlar.s3.cors"};
+/// On a directory that the gateway removes when it becomes empty.
+inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
+}  // namespace xattrs
+
+/// The domain of the entry locks on keys and on multipart uploads.
+inline constexpr const char* lock_domain = "ashlar.s3";
+
+}  // namespace ashlar::s3
