@@ -6,7 +6,7 @@ core_sources = files(
   'graph.cc', 'iatt.cc', 'inode.cc', 'io_profile.cc', 'iobuf.cc', 'keys.cc', 'leaf_offset.cc', 'lent_lane.cc',
   'loader.cc', 'log.cc', 'log_writer.cc', 'mount_identity.cc', 'options.cc', 'private_file.cc', 'process.cc',
   'processor_wait.cc', 'real_lane.cc', 'record_file.cc', 'result.cc', 'sim_lane.cc', 'sync.cc', 'wire_errno.cc',
-  'report.cc',
+  'network_transfers.cc', 'real_lane_threads.cc', 'report.cc',
   'xlator.cc',
   'xfs_xattrs.cc',
   'name_text.cc', 'units.cc', 'units_time.cc', 'files.cc', 'exit_cause.cc',

@@ -10,10 +10,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "core/check.h"
 #include "core/exit_cause.h"
 #include "core/processor_wait.h"
+#include "core/real_lane_threads.h"
+#include "core/transfer.h"
 
 namespace ashlar {
 namespace {
@@ -21,6 +24,9 @@ namespace {
 /// When all of these threads are blocked, the lane stalls. A frozen file system blocks one for each
 /// request that changes it, so the limit is far above that of the pool.
 constexpr std::size_t standbys_max = 1024;
+
+/// Transfers that are in the pools of this process.
+std::atomic<std::size_t> transfers_running{0};
 
 Nanos clock_value(clockid_t clock) {
   timespec time;
@@ -100,6 +106,7 @@ std::uint64_t RealLane::random() {
 void RealLane::run() {
   const exit_cause::SignalStack signal_stack;
   check(current_slot() == nullptr, "a thread runs one lane");
+  const LaneThread role(LaneThread::Role::lane);
   Runner runner{.thread = ::gettid()};
   {
     std::lock_guard lock(standby_mutex_);
@@ -167,6 +174,8 @@ void RealLane::loop(Runner& runner) {
 bool RealLane::busy_poll_finds_nothing() {
   constexpr int empty_polls_max = 8;  // in a row; then most waits are long and polling is wasted
   constexpr int pause_between = 32;   // sleeps before polling is tried again
+  // A transfer takes longer than a wake-up, and may need this processor.
+  if (transfers_running.load(std::memory_order_relaxed) > 0) return true;
   if (expects_news_ && !expects_news_()) return true;
   if (empty_polls_ >= empty_polls_max && ++empty_polls_ < empty_polls_max + pause_between)
     return true;
@@ -281,17 +290,36 @@ void RealLane::drain_inbox() {
 
 void RealLane::run_offloaded(Priority priority, Task& work) {
   Fiber& fiber = this_fiber::get();
-  {
-    std::lock_guard lock(pool_mutex_);
-    jobs_[static_cast<std::size_t>(priority)].push_back({.work = &work, .fiber = &fiber});
-    if (pool_idle_ == 0 && pool_.size() < threads_max) pool_.emplace_back([this] { serve_pool(); });
+  const Job job{.work = &work, .fiber = &fiber};
+  const bool is_transfer = priority == transfer_priority;
+  std::unique_lock lock(pool_mutex_);
+  // An idle thread may already have been woken for a queued job. A transfer must get a thread of
+  // its own, and no other job may count on that thread.
+  std::size_t claimed = jobs_.front().size();
+  if (is_transfer)
+    for (const auto& queue : jobs_ | std::views::drop(1)) claimed += queue.size();
+  if (pool_idle_ <= claimed) {
+    if (pool_.size() < threads_max) {
+      pool_.emplace_back([this] { serve_pool(); });
+    } else if (is_transfer) {
+      lock.unlock();
+      return work();
+    }
   }
+  if (is_transfer)
+    jobs_.front().push_front(job);
+  else
+    jobs_[static_cast<std::size_t>(priority)].push_back(job);
+  lock.unlock();
   pool_wakeup_.notify_one();
+  if (is_transfer) ++transfers_running;
   suspend(fiber);
+  if (is_transfer) --transfers_running;
 }
 
 void RealLane::serve_pool() {
   const exit_cause::SignalStack signal_stack;
+  const LaneThread role(LaneThread::Role::pool);
   std::unique_lock lock(pool_mutex_);
   for (;;) {
     auto queue = std::ranges::find_if(jobs_, [](const auto& q) { return !q.empty(); });
@@ -334,6 +362,7 @@ void RealLane::add_standby_locked() {
 
 void RealLane::stand_by() {
   const exit_cause::SignalStack signal_stack;
+  const LaneThread role(LaneThread::Role::standby);
   std::unique_lock lock(standby_mutex_);
   while (!standby_stop_) {
     if (has_watcher_) {

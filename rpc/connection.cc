@@ -7,6 +7,8 @@
 #include <array>
 
 #include "core/check.h"
+#include "core/transfer.h"
+#include "rpc/codec/payload_checksum.h"
 #include "rpc/codec/record_checksum.h"
 
 namespace ashlar {
@@ -119,10 +121,14 @@ void Connection::post(XdrWriter request, FlushPolicy policy) {
 }
 
 Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy policy) {
-  IoBuf head = message.take();
-  if (has_checksums_) head = record_checksum::add_to(head, payload);
-  Result<Void> sent =
-      outgoing_.send({.head = std::move(head), .payload = std::move(payload)}, policy);
+  SendQueue::Message record{.head = message.take(), .payload = std::move(payload)};
+  if (has_checksums_ && record.payload.size() >= transfer_bytes_min) {
+    record.head = record_checksum::add_to(record.head, {});
+    record.checksum = PayloadChecksum::of(record.payload);
+  } else if (has_checksums_) {
+    record.head = record_checksum::add_to(record.head, record.payload);
+  }
+  Result<Void> sent = outgoing_.send(std::move(record), policy);
   if (!sent) close(Error(Errno::notconn, "rpc", "sending failed: " + describe(sent.error())));
   return sent;
 }

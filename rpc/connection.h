@@ -40,7 +40,7 @@ struct ConnectionOptions {
 ///
 /// Cost of a round trip, each side: one sendmsg, one recv, one epoll_wait; no other thread; memory
 /// for the message from pools. Messages that become ready in the same turn of the lane leave with
-/// one sendmsg.
+/// one sendmsg. Only large payloads are copied in the thread pool, and run() waits for that work.
 class Connection {
  public:
   struct Reply {

@@ -1,7 +1,7 @@
 rpc_lib = shared_library('ashlar-rpc',
   'client.cc', 'connection.cc', 'send_queue.cc', 'server.cc',
   'codec/dict_codec.cc', 'codec/glfs4.cc', 'codec/onc.cc', 'codec/record.cc', 'codec/record_checksum.cc',
-  'codec/xdr.cc',
+  'codec/payload_checksum.cc', 'codec/xdr.cc',
   'rdma/load_module.cc', 'rdma/stream.cc',
   'shm/link.cc', 'shm/memory.cc', 'shm/rings.cc',
   'tls/context.cc', 'tls/diagnosis.cc', 'tls/openssl.cc', 'tls/options.cc', 'tls/secure_access.cc', 'tls/tls.cc',

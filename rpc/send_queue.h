@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <vector>
 
 #include "core/iobuf.h"
@@ -9,6 +10,8 @@
 #include "rpc/transport/transport.h"
 
 namespace ashlar {
+
+class PayloadChecksum;
 
 /// The latest time at which a message is sent.
 enum class FlushPolicy {
@@ -19,7 +22,8 @@ enum class FlushPolicy {
 
 /// The outgoing messages of one connection, in order. The sender tries the socket at once. The
 /// writer fiber sends what does not fit and what is held back for batching. A peer that does not
-/// read blocks only the senders on its own connection.
+/// read blocks only the senders on its own connection. While a large payload is queued, only the
+/// writer fiber sends, and it does so in the thread pool (docs/internals/many-cores.md).
 /// cost  1 system call for a single message, or for up to batch_messages_max that become ready in
 ///       the same turn of the lane
 class SendQueue {
@@ -36,6 +40,9 @@ class SendQueue {
   struct Message {
     IoBuf head;
     Payload payload;
+    /// If set, the checksum in `head` does not cover the payload yet.
+    std::shared_ptr<PayloadChecksum> checksum = {};
+    bool needs_transfer = false;  ///< Set by the queue.
   };
 
   /// Sends the message or queues it. Does not suspend. errors  those of Transport::try_send
@@ -45,7 +52,7 @@ class SendQueue {
   /// Sends what is queued, for the life of the connection; the writer fiber. Suspends.
   /// errors  canceled, notconn after shut(), what try_send gives
   Result<Void> run();
-  /// Drops what is queued and ends run().
+  /// Drops what is queued and ends run(). A transfer keeps its buffers until it has ended.
   void shut();
 
   std::size_t queued_bytes() const { return queued_bytes_; }
@@ -54,6 +61,7 @@ class SendQueue {
 
  private:
   Result<Void> flush();
+  Result<Void> transfer();
   void sent(std::size_t bytes);
 
   Transport& transport_;
@@ -62,6 +70,8 @@ class SendQueue {
   std::size_t queued_bytes_ = 0;
   std::uint64_t bytes_sent_ = 0;
   std::uint64_t system_calls_ = 0;
+  std::size_t transfer_messages_ = 0;  ///< Queued messages that need a transfer.
+  bool is_transferring_ = false;
   bool is_full_ = false;  ///< The socket took no more; the writer waits for it.
   bool is_shut_ = false;
   bool is_due_ = true;       ///< The writer sends what is queued, without further waiting.

@@ -45,6 +45,7 @@ MAY_LOCK = {
     "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
     "xlators/features/index/": "offloaded reads of an index directory share its stream",
     "glusterd/services/creation_journal.": "all its methods run in offloaded work",
+    "rpc/codec/payload_checksum.": "transfers to several replicas share one checksum, which the first computes",
     "rpc/rdma/": "all lanes of a process share a device and its registered memory",
     "rpc/shm/": "buffers in shared memory are released on any thread",
 }

@@ -7,9 +7,12 @@
 #include <cstring>
 #include <vector>
 
+#include "core/network_transfers.h"
+#include "protocol/crc32c.h"
 #include "rpc/codec/onc.h"
 #include "rpc/codec/record_checksum.h"
 #include "rpc/shm/memory.h"
+#include "rpc/transport/transfer_io.h"
 
 namespace ashlar {
 namespace {
@@ -106,26 +109,71 @@ Result<IoBuf> RecordReader::take(std::size_t count) {
     return part;
   }
   IoBuf whole = IoBuf::allocate(count);
-  TRY_VOID(read_into(whole.bytes()));
+  TRY_VOID(read_into(whole.bytes(), false));
   return whole;
 }
 
-Result<Void> RecordReader::read_into(std::span<std::byte> target) {
+void RecordReader::add_to_checksum(std::span<const std::byte> bytes) {
+  if (has_seen_checksums_) crc_ = crc32c(bytes, crc_);
+}
+
+/// What follows `target` in the stream goes into the buffer, which saves a system call.
+std::array<iovec, 2> RecordReader::pieces_for(std::span<std::byte> target) const {
+  return {{{target.data(), target.size()}, {buffer_.data() + end_, buffer_.size() - end_}}};
+}
+
+/// `count` bytes were received into pieces_for(target). Returns how many are in `target`.
+std::size_t RecordReader::received(std::size_t count, std::span<std::byte> target) {
+  const std::size_t mine = std::min(count, target.size());
+  end_ += count - mine;
+  return mine;
+}
+
+/// Fills `target` in the pool with what has arrived, and returns how much that was. Suspends.
+Result<std::size_t> RecordReader::transfer(TransferIo& io, std::span<std::byte> target) {
+  Result<std::size_t> last = 0;
+  std::size_t filled = 0;
+  network_transfers::note();
+  io.transfer([&] {
+    do {
+      const std::span<std::byte> rest = target.subspan(filled);
+      last = io.receive_now(pieces_for(rest));
+      const std::size_t mine = received(last.value_or(0), rest);
+      add_to_checksum(rest.first(mine));
+      filled += mine;
+    } while (last.value_or(0) > 0 && filled < target.size());
+  });
+  TRY_VOID(last);
+  return filled;
+}
+
+// A transfer starts only when enough has arrived to repay it. A payload that trickles in is
+// received on the lane, which then has time to spare.
+Result<Void> RecordReader::read_into(std::span<std::byte> target, bool is_payload) {
+  const auto advance = [&](std::size_t count) {
+    if (is_payload) add_to_checksum(target.first(count));
+    target = target.subspan(count);
+  };
   const std::size_t early = std::min(available(), target.size());
   if (early > 0) std::memcpy(target.data(), buffer_.data() + begin_, early);
   begin_ += early;
-  target = target.subspan(early);
+  advance(early);
   while (!target.empty()) {
     make_room(1);
-    const iovec pieces[] = {{target.data(), target.size()},
-                            {buffer_.data() + end_, buffer_.size() - end_}};
-    TRY(const std::size_t got, transport_.receive(pieces));
+    const bool is_large = is_payload && target.size() > transfer_bytes_min;
+    TransferIo* const io = is_large ? transport_.transfer_io() : nullptr;
+    if (io && io->receivable_bytes() >= transfer_bytes_min) {
+      TRY(const std::size_t filled, transfer(*io, target));
+      target = target.subspan(filled);
+      if (filled > 0) continue;
+    }
+    // If much arrives during this wait, most of it is left to the next transfer.
+    const auto pieces = pieces_for(io ? target.first(transfer_bytes_min) : target);
+    TRY(const std::size_t got, transport_.receive(std::span(pieces).first(io ? 1 : 2)));
     if (got == 0)
       return fail(Errno::connreset, "rpc",
                   "the peer closed the connection in the middle of a record");
-    const std::size_t mine = std::min(got, target.size());
-    end_ += got - mine;
-    target = target.subspan(mine);
+    advance(received(got, target));
   }
   return Void{};
 }
@@ -134,7 +182,7 @@ Result<Payload> RecordReader::read_payload(std::size_t count) {
   Payload payload;
   while (count > 0) {
     IoBuf piece = IoBuf::allocate(std::min(count, payload_piece_bytes));
-    TRY_VOID(read_into(piece.bytes()));
+    TRY_VOID(read_into(piece.bytes(), true));
     count -= piece.size();
     payload.append(std::move(piece));
   }
@@ -164,8 +212,9 @@ Result<RecordReader::Record> RecordReader::next_with_checksums(RecordSplitter& s
   const std::uint32_t expected = in.u32();
   begin_ += header_bytes;
   if (bytes > limit_) return long_record(bytes, limit_);
+  crc_ = ~0u;
   TRY(Record record, read_record(splitter, bytes, false));
-  if (record_checksum::of(record.body.bytes(), record.payload) != expected) return damaged_record();
+  if (~crc_ != expected) return damaged_record();
   return record;
 }
 
@@ -177,6 +226,7 @@ Result<RecordReader::Record> RecordReader::read_record(RecordSplitter& splitter,
     return bad_record(fmt::format("a message of {} bytes without its payload", body_bytes));
   Record record;
   TRY(record.body, take(body_bytes));
+  add_to_checksum(record.body.bytes());
   if (is_lent) {
     TRY(const IoBuf places, take(bytes - body_bytes));
     TRY(record.payload, transport_.borrower()->borrow(places.bytes()));

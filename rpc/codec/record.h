@@ -1,7 +1,9 @@
 // Splits a byte stream into RPC records, with bulk data in buffers of its own.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <span>
 
 #include "core/iobuf.h"
@@ -33,7 +35,8 @@ class RecordSplitter {
 /// arrived: long payloads are allocated piece by piece.
 /// cost  one system call gets many small records, or a payload with the head of the next record;
 ///       payload bytes go straight into their page-aligned buffer but for those (at most
-///       buffer_bytes) that came along with the head; buffers come from pools
+///       buffer_bytes) that came along with the head; buffers come from pools; a large
+///       payload is received and checked in the thread pool (docs/internals/many-cores.md)
 class RecordReader {
  public:
   static constexpr std::size_t buffer_bytes = 16 * 1024;
@@ -70,7 +73,11 @@ class RecordReader {
   void make_room(std::size_t count);
   Result<std::size_t> find_payload(RecordSplitter& splitter, std::size_t record_bytes);
   Result<IoBuf> take(std::size_t count);
-  Result<Void> read_into(std::span<std::byte> target);
+  Result<Void> read_into(std::span<std::byte> target, bool is_payload);
+  std::array<iovec, 2> pieces_for(std::span<std::byte> target) const;
+  std::size_t received(std::size_t count, std::span<std::byte> target);
+  Result<std::size_t> transfer(TransferIo& io, std::span<std::byte> target);
+  void add_to_checksum(std::span<const std::byte> bytes);
   Result<Payload> read_payload(std::size_t count);
   Result<Record> next_with_checksums(RecordSplitter& splitter);
   Result<Record> read_record(RecordSplitter& splitter, std::size_t bytes, bool is_lent);
@@ -79,6 +86,7 @@ class RecordReader {
   Transport& transport_;
   std::size_t limit_ = record_bytes_max;
   bool accepts_checksums_ = false, has_seen_checksums_ = false;
+  std::uint32_t crc_ = 0;  ///< Of what has been read of the current record, if it has a checksum.
   IoBuf buffer_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;

@@ -197,6 +197,7 @@ Result<bool> TlsTransport::pull() {
   check(buffers_.read == buffers_.end, "the session has read all there was");
   const iovec piece{.iov_base = buffers_.in.data(), .iov_len = buffers_.in.size()};
   TRY(const std::size_t count, below_->receive({&piece, 1}));
+  await_session();
   buffers_.read = 0;
   buffers_.end = count;
   return count > 0;
@@ -206,7 +207,8 @@ Result<bool> TlsTransport::flush() {
   while (buffers_.sent < buffers_.out.size()) {
     const iovec piece{.iov_base = buffers_.out.data() + buffers_.sent,
                       .iov_len = buffers_.out.size() - buffers_.sent};
-    TRY(const std::size_t count, below_->try_send({&piece, 1}));
+    TRY(const std::size_t count,
+        below_io_ ? below_io_->send_now({&piece, 1}) : below_->try_send({&piece, 1}));
     if (count == 0) return false;
     buffers_.sent += count;
   }
@@ -215,11 +217,10 @@ Result<bool> TlsTransport::flush() {
   return true;
 }
 
-Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
+std::size_t TlsTransport::decrypt(std::span<const iovec> into) {
   std::size_t done = 0;
   for (const iovec& piece : into) {
-    for (std::size_t at = 0; at < piece.iov_len;) {
-      if (broken_) return std::unexpected(*broken_);
+    for (std::size_t at = 0; at < piece.iov_len && !broken_;) {
       ERR_clear_error();
       std::size_t count = 0;
       if (SSL_read_ex(session_, static_cast<char*>(piece.iov_base) + at, piece.iov_len - at,
@@ -230,27 +231,47 @@ Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
         continue;
       }
       const int state = SSL_get_error(session_, 0);
-      if (state != SSL_ERROR_WANT_READ && state != SSL_ERROR_ZERO_RETURN) broken_ = trouble();
-      if (done > 0) return done;  // the next call reports the error or the end
-      if (broken_) return std::unexpected(*broken_);
-      if (state == SSL_ERROR_ZERO_RETURN) return std::size_t{0};
-      TRY_VOID(flush());  // an answer of the session's own, if any
-      const Result<bool> goes_on = pull();
-      if (goes_on && *goes_on) continue;
-      // In TLS 1.3 a client learns only now that its certificate did not pass.
-      const bool is_cut = goes_on || goes_on.error() == Errno::connreset;
-      if (is_cut && !has_heard_ && SSL_is_server(session_) == 0)
-        return std::unexpected(broken_off());
-      if (!goes_on) return std::unexpected(goes_on.error());
-      return std::size_t{0};
+      has_ended_ = state == SSL_ERROR_ZERO_RETURN;
+      if (state != SSL_ERROR_WANT_READ && !has_ended_) broken_ = trouble();
+      return done;
     }
   }
   return done;
 }
 
+Result<std::size_t> TlsTransport::receive(std::span<const iovec> into) {
+  if (std::ranges::all_of(into, [](const iovec& piece) { return piece.iov_len == 0; })) return 0;
+  await_session();
+  for (;;) {
+    // If there is data, the next call reports the error or the end.
+    if (const std::size_t done = decrypt(into); done > 0) return done;
+    if (broken_) return std::unexpected(*broken_);
+    if (has_ended_) return std::size_t{0};
+    TRY_VOID(flush());  // an answer of the session's own, if any
+    const Result<bool> goes_on = pull();
+    if (goes_on && *goes_on) continue;
+    await_session();
+    // In TLS 1.3 a client learns only now that its certificate did not pass.
+    const bool is_cut = goes_on || goes_on.error() == Errno::connreset;
+    if (is_cut && !has_heard_ && SSL_is_server(session_) == 0) return std::unexpected(broken_off());
+    if (!goes_on) return std::unexpected(goes_on.error());
+    return std::size_t{0};
+  }
+}
+
+Result<std::size_t> TlsTransport::try_send(std::span<const iovec> pieces) {
+  return is_transferring_ ? 0 : send_now(pieces);
+}
+
+Wake TlsTransport::wait_sendable() {
+  if (!is_transferring_) return below_->wait_sendable();
+  await_session();
+  return Wake::signaled;
+}
+
 // Data must not be encrypted twice. Ciphertext that does not fit into the socket is kept, and its
 // plaintext bytes are reported as sent once it has left.
-Result<std::size_t> TlsTransport::try_send(std::span<const iovec> pieces) {
+Result<std::size_t> TlsTransport::send_now(std::span<const iovec> pieces) {
   TRY(bool is_sent, flush());
   if (!is_sent) return std::size_t{0};
   const std::size_t before = std::exchange(owed_, 0);
@@ -282,10 +303,45 @@ Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::si
 }
 
 void TlsTransport::shut_down() {
-  ERR_clear_error();
-  SSL_shutdown(session_);
-  (void)flush();  // the close_notify alert is best effort
+  // The close_notify alert is best effort.
+  if (!is_transferring_) {
+    ERR_clear_error();
+    SSL_shutdown(session_);
+    (void)flush();
+  }
   below_->shut_down();
+}
+
+// --- Transfers ----------------------------------------------------------------------------------
+
+void TlsTransport::await_session() {
+  if (!is_transferring_) return;
+  turn_.lock();
+  turn_.unlock();
+}
+
+std::size_t TlsTransport::receivable_bytes() const {
+  return below_io_->receivable_bytes() + (is_transferring_ ? 0 : buffers_.end - buffers_.read);
+}
+
+void TlsTransport::transfer(Task work) {
+  turn_.lock();
+  is_transferring_ = true;
+  below_io_->transfer(std::move(work));
+  is_transferring_ = false;
+  turn_.unlock();
+}
+
+Result<std::size_t> TlsTransport::receive_now(std::span<const iovec> into) {
+  for (;;) {
+    if (const std::size_t done = decrypt(into); done > 0 || broken_ || has_ended_) return done;
+    check(buffers_.read == buffers_.end, "the session has read all there was");
+    const iovec piece{.iov_base = buffers_.in.data(), .iov_len = buffers_.in.size()};
+    TRY(const std::size_t count, below_io_->receive_now({&piece, 1}));
+    if (count == 0) return count;
+    buffers_.read = 0;
+    buffers_.end = count;
+  }
 }
 
 }  // namespace ashlar

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "core/sync.h"
 #include "rpc/tls/context.h"
+#include "rpc/transport/transfer_io.h"
 #include "rpc/transport/transport.h"
 
 struct ssl_st;
@@ -22,7 +24,9 @@ struct TlsBuffers {
   std::size_t sent = 0;
 };
 
-class TlsTransport final : public Transport {
+/// Both directions use the same OpenSSL session, which only one thread may use at a time. While a
+/// transfer has it, the fibers of the other direction wait.
+class TlsTransport final : public Transport, private TransferIo {
  public:
   enum class Side : std::uint8_t { client, server };
 
@@ -36,8 +40,9 @@ class TlsTransport final : public Transport {
 
   Result<std::size_t> receive(std::span<const iovec> into) override;
   Result<std::size_t> try_send(std::span<const iovec> pieces) override;
-  Wake wait_sendable() override { return below_->wait_sendable(); }
+  Wake wait_sendable() override;
   void shut_down() override;
+  TransferIo* transfer_io() override { return below_io_ ? this : nullptr; }
 
   /// SHA-256 of the peer's public key, in hexadecimal digits: it stays when the certificate is
   /// renewed.
@@ -64,15 +69,28 @@ class TlsTransport final : public Transport {
   Result<bool> flush();
   /// Encrypts what comes after the first `skip` bytes, up to batch_bytes of it. Gives how much.
   Result<std::size_t> encrypt(std::span<const iovec> pieces, std::size_t skip);
+  /// Decrypts what has been received, and returns how much. Sets broken_ or has_ended_ if the
+  /// stream ends after that.
+  std::size_t decrypt(std::span<const iovec> into);
+  /// After this the caller may use the session until it suspends. Suspends during a transfer.
+  void await_session();
+
+  std::size_t receivable_bytes() const override;
+  void transfer(Task work) override;
+  Result<std::size_t> send_now(std::span<const iovec> pieces) override;
+  Result<std::size_t> receive_now(std::span<const iovec> into) override;
 
   const std::unique_ptr<Transport> below_;
+  TransferIo* const below_io_ = below_->transfer_io();
+  Mutex turn_;  ///< Lets the two directions have the session in turn.
+  bool is_transferring_ = false;
   const std::shared_ptr<const TlsContext> context_;
   ssl_st* const session_;
   TlsBuffers buffers_;
   std::size_t owed_ = 0;  // the caller's bytes that are encrypted, and not reported as sent yet
   std::string refused_;   // whose certificate did not pass
   std::optional<Error> broken_;
-  bool has_heard_ = false;
+  bool has_heard_ = false, has_ended_ = false;
   std::string peer_key_;
   bool is_certified_ = false;
 };

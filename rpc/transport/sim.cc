@@ -9,6 +9,7 @@
 
 #include "core/check.h"
 #include "core/sync.h"
+#include "rpc/transport/transfer_io.h"
 
 namespace ashlar {
 namespace {
@@ -52,7 +53,8 @@ struct SimLink {
   }
 };
 
-class SimTransport final : public Transport {
+/// Its transfers are safe only because a SimLane runs offloaded work on the calling fiber.
+class SimTransport final : public Transport, private TransferIo {
  public:
   SimTransport(SimNetwork& network, std::shared_ptr<SimLink> link, bool is_server,
                std::uint16_t port)
@@ -107,8 +109,22 @@ class SimTransport final : public Transport {
   }
 
   void shut_down() override { link_->shut(); }
+  TransferIo* transfer_io() override { return this; }
 
  private:
+  std::size_t receivable_bytes() const override {
+    std::size_t bytes = 0;
+    for (const Pipe::Piece& piece : in_.pieces) {
+      if (link_->broken || piece.arrives > network_.lane_.now()) break;
+      bytes += piece.bytes.size();
+    }
+    return bytes;
+  }
+  Result<std::size_t> send_now(std::span<const iovec> pieces) override { return try_send(pieces); }
+  Result<std::size_t> receive_now(std::span<const iovec> into) override {
+    return receivable_bytes() > 0 ? take(into) : 0;
+  }
+
   std::size_t take(std::span<const iovec> into) {
     std::string& bytes = in_.pieces.front().bytes;
     std::size_t limit = bytes.size();

@@ -1,6 +1,7 @@
 // The transport over a connected socket, including the switch to a local link.
 #include "rpc/transport/socket_stream.h"
 
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -13,10 +14,26 @@ namespace {
 
 constexpr std::size_t iovecs_max = 1024;  // IOV_MAX of Linux
 
+Result<std::size_t> send_to_socket(int fd, std::span<const iovec> pieces) {
+  msghdr message{};
+  message.msg_iov = const_cast<iovec*>(pieces.data());
+  message.msg_iovlen = std::min(pieces.size(), iovecs_max);
+  for (;;) {
+    const ssize_t sent = ::sendmsg(fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (sent >= 0) return static_cast<std::size_t>(sent);
+    if (errno == EINTR) continue;
+    if (errno == EAGAIN) return 0;
+    return fail(last_errno(), "transport");
+  }
+}
+
 }  // namespace
 
 SocketStream::SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side)
-    : lane_(lane), side_(side), line_(std::make_unique<Line>(lane, std::move(socket))) {
+    : lane_(lane),
+      side_(side),
+      first_fd_(socket.fd()),
+      line_(std::make_unique<Line>(lane, std::move(socket))) {
   peer_ = std::move(peer);
 }
 
@@ -44,17 +61,7 @@ Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
 }
 
 Result<std::size_t> SocketStream::try_send(std::span<const iovec> pieces) {
-  if (rings_) return rings_->try_send(pieces);
-  msghdr message{};
-  message.msg_iov = const_cast<iovec*>(pieces.data());
-  message.msg_iovlen = std::min(pieces.size(), iovecs_max);
-  for (;;) {
-    const ssize_t sent = ::sendmsg(line_->socket.fd(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent >= 0) return static_cast<std::size_t>(sent);
-    if (errno == EINTR) continue;
-    if (errno == EAGAIN) return 0;
-    return fail(last_errno(), "transport");
-  }
+  return rings_ ? rings_->try_send(pieces) : send_to_socket(line_->socket.fd(), pieces);
 }
 
 Wake SocketStream::wait_sendable() {
@@ -71,6 +78,28 @@ void SocketStream::shut_down() {
                         ::connect(first.fd(), &nowhere, sizeof nowhere) == 0;
   if (!is_reset) ::shutdown(first.fd(), SHUT_RDWR);
   if (first_) ::shutdown(line_->socket.fd(), SHUT_RDWR);
+}
+
+// --- Transfers ----------------------------------------------------------------------------------
+
+std::size_t SocketStream::receivable_bytes() const {
+  int bytes = 0;
+  // After an error the lane receives by itself, and learns the cause.
+  return ::ioctl(first_fd_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+Result<std::size_t> SocketStream::send_now(std::span<const iovec> pieces) {
+  return send_to_socket(first_fd_, pieces);
+}
+
+Result<std::size_t> SocketStream::receive_now(std::span<const iovec> into) {
+  for (;;) {
+    const ssize_t got = ::readv(first_fd_, into.data(), static_cast<int>(into.size()));
+    if (got >= 0) return static_cast<std::size_t>(got);
+    if (errno == EINTR) continue;
+    if (errno == EAGAIN) return 0;
+    return fail(last_errno(), "transport");
+  }
 }
 
 // --- Local links --------------------------------------------------------------------------------

@@ -6,12 +6,13 @@
 #include "core/real_lane.h"
 #include "rpc/shm/rings.h"
 #include "rpc/transport/socket.h"
+#include "rpc/transport/transfer_io.h"
 #include "rpc/transport/transport.h"
 
 namespace ashlar {
 
 /// A connected socket, tcp or unix: non-blocking, edge-triggered.
-class SocketStream final : public Transport {
+class SocketStream final : public Transport, private TransferIo {
  public:
   enum class Side : std::uint8_t { connecting, accepting };
   SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side);
@@ -20,6 +21,8 @@ class SocketStream final : public Transport {
   Result<std::size_t> try_send(std::span<const iovec> pieces) override;
   Wake wait_sendable() override;
   void shut_down() override;
+  /// A local link has none, because it passes large payloads in shared memory.
+  TransferIo* transfer_io() override { return has_local_link() ? nullptr : this; }
 
   bool is_same_host() const override;
   Result<msg::LocalLink> offer_local_link() override;
@@ -40,8 +43,14 @@ class SocketStream final : public Transport {
     FdWatch watch;
   };
 
+  std::size_t receivable_bytes() const override;
+  Result<std::size_t> send_now(std::span<const iovec> pieces) override;
+  Result<std::size_t> receive_now(std::span<const iovec> into) override;
+
   RealLane& lane_;
   const Side side_;
+  /// The original socket, which stays open as long as this object. Transfers use nothing else.
+  const int first_fd_;
   std::unique_ptr<Line> line_;   ///< In use.
   std::unique_ptr<Line> first_;  ///< The original TCP socket, after a switch to a local link.
   Socket link_end_;              ///< This side's end of the local link, until it is used.

@@ -48,6 +48,7 @@ enum class AddressFamily : std::uint8_t { any, inet, inet6 };
 class ShmBorrower;
 class ShmLender;
 class TlsCredentials;
+class TransferIo;
 
 /// How sockets are set up.
 struct TransportOptions {
@@ -117,6 +118,8 @@ class Transport {
   /// Ends the stream in both directions: receive gives 0 or an error from now on, and the peer
   /// reads no more of what was lent to it.
   virtual void shut_down() = 0;
+  /// How other threads can send and receive (transfer_io.h). Null if only the lane can.
+  virtual TransferIo* transfer_io() { return nullptr; }
 
   // Local links (rpc/shm/link.h). errors  opnotsupp: wrong transport, or the peer is on another
   // host

@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "core/private_file.h"
+#include "core/real_lane_threads.h"
 
 namespace ashlar::front {
 namespace {
@@ -44,6 +45,9 @@ Result<Void> write_statedump(const std::string& directory, const std::string& pr
   out.section("global");
   out.value("pid", ::getpid());
   out.value("graph-id", graph.id());
+  const LaneThread::CpuTimes times = LaneThread::cpu_times();
+  out.value("lane-cpu-time-us", times.lane / std::chrono::microseconds(1));
+  out.value("pool-cpu-time-us", times.pool / std::chrono::microseconds(1));
   dump_inodes(out, graph);
   more(out);
   graph.dump(out);

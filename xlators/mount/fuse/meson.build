@@ -1,7 +1,7 @@
 # A library, not a translator: the glusterfs program links it and runs it above the graph.
 fuse3_dep = dependency('fuse3', version: '>=3.13')
 fuse_bridge_lib = static_library('ashlar-fuse-bridge',
-  files('atime_flags.cc', 'fuse_bridge.cc', 'graph_switch.cc', 'node_table.cc', 'request.cc', 'session.cc',
+  files('atime_flags.cc', 'fuse_bridge.cc', 'graph_switch.cc', 'node_table.cc', 'request.cc', 'request_reader.cc', 'session.cc',
     'cache/coherence.cc', 'cache/invalidate.cc', 'cache/invalidator.cc', 'cache/kernel_cache.cc',
     'cache/path_retries.cc',
     'identity/caller.cc', 'identity/credentials.cc',

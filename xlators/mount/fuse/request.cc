@@ -7,6 +7,8 @@
 #include <algorithm>
 
 #include "core/check.h"
+#include "core/network_transfers.h"
+#include "core/transfer.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/front/setid.h"
 
@@ -19,6 +21,20 @@ constexpr std::size_t name_bytes_max = 255;
 int kernel_errno(Errno code) {
   const int value = static_cast<int>(code);
   return value >= 0 && value < 512 ? value : EIO;
+}
+
+/// Any thread.
+void reply_with(fuse_req_t request, const Payload& payload) {
+  const std::vector<IoBuf>& buffers = payload.buffers();
+  if (buffers.size() <= 1) {
+    fuse_reply_buf(request,
+                   buffers.empty() ? nullptr : reinterpret_cast<const char*>(buffers[0].data()),
+                   payload.size());
+    return;
+  }
+  std::vector<iovec> segments;
+  payload.append_iovecs(segments);
+  fuse_reply_iov(request, segments.data(), static_cast<int>(segments.size()));
 }
 
 }  // namespace
@@ -248,16 +264,12 @@ void Request::opened(const fuse_file_info& info) {
 
 void Request::data(const Payload& payload) {
   replied_ = true;
-  const std::vector<IoBuf>& buffers = payload.buffers();
-  if (buffers.size() <= 1) {
-    fuse_reply_buf(request_,
-                   buffers.empty() ? nullptr : reinterpret_cast<const char*>(buffers[0].data()),
-                   payload.size());
-    return;
-  }
-  std::vector<iovec> segments;
-  payload.append_iovecs(segments);
-  fuse_reply_iov(request_, segments.data(), static_cast<int>(segments.size()));
+  // A request that is alone would only wait longer, because the lane has nothing else to do.
+  if (payload.size() >= transfer_bytes_min && bridge_.requests_.size() > 1 &&
+      network_transfers::are_recent())
+    offload_transfer([&] { reply_with(request_, payload); });
+  else
+    reply_with(request_, payload);
 }
 
 void Request::bytes(std::string_view text) {

@@ -112,6 +112,7 @@ class Request {
   bool reply_from_recent_parents(fuse_ino_t id);
   /// With the handle `info.fh`.
   void opened(const fuse_file_info& info);
+  /// Suspends if the payload is large.
   void data(const Payload& payload);
   void bytes(std::string_view text);
   /// For replies that have no function here: calls fuse_reply_…(raw(), …).

@@ -15,6 +15,7 @@
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
+#include "xlators/mount/fuse/request_reader.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -226,36 +227,16 @@ void Bridge::on_init(fuse_conn_info& connection) {
 
 // libfuse processes each request on its own fiber, so an operation can suspend anywhere while its
 // arguments stay in the receive buffer.
-//
-// A single program waits for each reply before it sends the next request, so an immediate second
-// read usually finds nothing. It is tried after every eighth request, and repeated while it
-// succeeds.
 void Bridge::read_requests() {
-  constexpr unsigned extra_read_interval = 8;
-  FdWatch watch(lane_, fuse_session_fd(session_), FdWatch::Trigger::level);
-  ReceiveBuffers buffers(request_bytes_max);
-  bool are_queued = true;
-  unsigned read = 0;
-  while (!fuse_session_exited(session_)) {
-    if (!are_queued && watch.wait_readable() == Wake::canceled) break;
-    fuse_buf buffer{};
-    buffer.mem = buffers.space();
-    const int got = fuse_session_receive_buf(session_, &buffer);
-    if (got == -EAGAIN) {
-      are_queued = false;
-      continue;
-    }
-    if (got == -EINTR) continue;
-    if (got <= 0) break;
-    requests_.spawn([this, request = buffers.take(static_cast<std::size_t>(got))] {
+  RequestReader(lane_, session_, request_bytes_max, [this](IoBuf bytes) {
+    requests_.spawn([this, request = std::move(bytes)] {
       fuse_buf one{};
       one.mem = request.data();
       one.size = request.size();
       current_request_ = &request;
       fuse_session_process_buf(session_, &one);
     });
-    are_queued = are_queued || ++read % extra_read_interval == 0;
-  }
+  }).run();
   is_over_ = true;
   changed_.notify_all();
 }
