@@ -204,8 +204,8 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
   nursery_.spawn([this, connection, open] { await_locked_files(connection, open); });
 }
 
-/// Retries the files that hold locks and could not be reopened, so that a brick gets the locks of an
-/// idle file too once heal has created it. Suspends.
+/// Retries the files that hold locks and could not be reopened, so that a brick gets the locks of
+/// an idle file too once heal has created it. Suspends.
 void ProtocolClient::await_locked_files(const ConnectionPtr& connection,
                                         std::vector<RemoteFdPtr> files) {
   while (connection->is_open()) {
