@@ -59,6 +59,7 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
        {"address", "domain", "tls-certificate", "tls-key", "public-buckets"})
     if (const auto set = volume.options.find("s3." + key); set != volume.options.end())
       block.set(key, set->second);
+  if (is_enabled(volume, "features.worm")) block.set("worm", "on");
   if (!gateway.keys.empty())
     block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
   volfile.volumes.push_back(std::move(block));

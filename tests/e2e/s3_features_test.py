@@ -92,8 +92,10 @@ def test_objects_of_a_worm_volume_can_be_read_but_not_changed(box):
     assert "features.worm" in gateway.command("enable").stderr
     gateway.wait_until_online()
     client.expect(403, "PUT", "/bucket/a", b"other")
+    client.expect(403, "PUT", "/bucket/new/b", b"other")
     client.expect(403, "DELETE", "/bucket/a")
     assert client.get("/bucket/a") == b"kept"
+    assert [path.name for path in (volume.brick / "bucket").iterdir()] == ["a"]
 
 
 def test_root_squash_applies_to_keys_and_leaves_multipart_uploads_working(box):

@@ -20,6 +20,7 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
+    bool worm = false;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -34,6 +35,7 @@ class Gateway final : public Xlator {
             "The buckets that unsigned requests may read"),
         key(access_keys_option, &Options::access_keys,
             "The access keys with their secrets and identities"),
+        key("worm", &Options::worm, "The volume has features.worm, so uploads are refused"),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -103,6 +105,7 @@ class Gateway final : public Xlator {
  private:
   static Result<std::shared_ptr<const Settings>> settings_of(const Options& options) {
     Settings settings{.domain = lowercase(options.domain)};
+    settings.is_worm = options.worm;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))
       settings.public_buckets.emplace_back(bucket);

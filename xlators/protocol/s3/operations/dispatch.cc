@@ -24,6 +24,8 @@ enum RouteFlags : std::uint8_t {
   has_object_checksum = 8,
   takes_part_number = 16,
   has_copy_source = 32,
+  /// It writes to a temporary file.
+  is_upload = 64,
 };
 
 struct Route {
@@ -41,8 +43,9 @@ Result<Void> refuse_other_service(Exchange&) { return unsupported("IAM and STS")
 constexpr Route routes[] = {
     {"GetObject", "GET", Target::object, "", get_object, is_public | takes_part_number},
     {"HeadObject", "HEAD", Target::object, "", get_object, is_public | takes_part_number},
-    {"PutObject", "PUT", Target::object, "", put_object},
-    {"CopyObject", "PUT", Target::object, "", copy_object, has_copy_source | has_document},
+    {"PutObject", "PUT", Target::object, "", put_object, is_upload},
+    {"CopyObject", "PUT", Target::object, "", copy_object,
+     has_copy_source | has_document | is_upload},
     {"DeleteObject", "DELETE", Target::object, "", delete_object},
     {"GetObjectAcl", "GET", Target::object, "acl", get_acl},
     {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document},
@@ -50,12 +53,12 @@ constexpr Route routes[] = {
     {"PutObjectTagging", "PUT", Target::object, "tagging", put_tagging, has_document},
     {"DeleteObjectTagging", "DELETE", Target::object, "tagging", delete_tagging},
     {"CreateMultipartUpload", "POST", Target::object, "uploads", create_multipart_upload,
-     has_document | has_object_checksum},
-    {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number},
+     has_document | has_object_checksum | is_upload},
+    {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number | is_upload},
     {"UploadPartCopy", "PUT", Target::object, "uploadId", upload_part_copy,
-     takes_part_number | has_copy_source | has_document},
+     takes_part_number | has_copy_source | has_document | is_upload},
     {"CompleteMultipartUpload", "POST", Target::object, "uploadId", complete_multipart_upload,
-     has_document | has_object_checksum},
+     has_document | has_object_checksum | is_upload},
     {"AbortMultipartUpload", "DELETE", Target::object, "uploadId", abort_multipart_upload},
     {"ListParts", "GET", Target::object, "uploadId", list_parts},
 
@@ -66,7 +69,7 @@ constexpr Route routes[] = {
     {"HeadBucket", "HEAD", Target::bucket, "", head_bucket, is_public},
     {"CreateBucket", "PUT", Target::bucket, "", create_bucket, has_document},
     {"DeleteBucket", "DELETE", Target::bucket, "", delete_bucket},
-    {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned},
+    {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned | is_upload},
     {"DeleteObjects", "POST", Target::bucket, "delete", delete_objects, has_document},
     {"GetBucketAcl", "GET", Target::bucket, "acl", get_acl},
     {"PutBucketAcl", "PUT", Target::bucket, "acl", put_acl, has_document},
@@ -107,6 +110,13 @@ Result<const Route*> find_route(const Request& request) {
   return refuse(codes::method_not_allowed, "The method is not allowed for this resource.");
 }
 
+/// WORM forbids both the rename of a temporary file and its removal, so none may be created.
+Result<Void> check_worm(const Exchange& exchange, const Route& route) {
+  if (!exchange.settings->is_worm || (route.flags & is_upload) == 0) return Void{};
+  return refuse(codes::access_denied,
+                "The volume has features.worm, which forbids the rename that ends an upload.");
+}
+
 Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
   const AccessKey* key = exchange.authentication.key;
   if (key == nullptr &&
@@ -115,7 +125,7 @@ Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
     return refuse(codes::access_denied, "The request needs a signature.");
   if (key != nullptr && key->is_read_only && route.method != "GET" && route.method != "HEAD")
     return refuse(codes::access_denied, "The access key is read-only.");
-  return Void{};
+  return check_worm(exchange, route);
 }
 
 Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
@@ -124,7 +134,10 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   Result<const Route*> route = find_route(request);
   if (route) operation = (*route)->name;
   if (request.method != "OPTIONS") add_cors_headers(exchange);
-  if (route && ((*route)->flags & is_unsigned) != 0) return (*route)->run(exchange);
+  if (route && ((*route)->flags & is_unsigned) != 0) {
+    TRY_VOID(check_worm(exchange, **route));
+    return (*route)->run(exchange);
+  }
 
   const std::size_t headers_before = request.headers.size();
   TRY(exchange.authentication, authenticate(request, exchange.settings->keys, exchange.now_s()));

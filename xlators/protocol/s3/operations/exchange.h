@@ -19,6 +19,7 @@ struct Settings {
   std::vector<AccessKey> keys;
   std::string domain;
   std::vector<std::string> public_buckets;
+  bool is_worm = false;
 };
 
 struct SharedState {
