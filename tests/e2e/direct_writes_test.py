@@ -47,7 +47,7 @@ def test_a_mapping_and_a_writer_share_a_page_without_losing_a_change(box):
 
         def store():
             for offset in range(2048, 4096, 4):
-                mapping[offset : offset + 4] = b"mmmm"
+                mapping[offset:offset + 4] = b"mmmm"
                 os.sched_yield()
 
         thread = threading.Thread(target=store)

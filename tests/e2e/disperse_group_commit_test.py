@@ -21,7 +21,7 @@ def overwrite(fd, content, blocks):
     for block in blocks:
         data = os.urandom(BLOCK)
         assert os.pwrite(fd, data, block * BLOCK) == BLOCK
-        content[block * BLOCK : (block + 1) * BLOCK] = data
+        content[block * BLOCK:(block + 1) * BLOCK] = data
 
 
 @quick

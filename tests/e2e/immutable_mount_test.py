@@ -78,7 +78,7 @@ def test_an_open_file_works_as_on_any_mount_and_is_closed_when_idle(box):
         assert file.read(1000) == data[:1000]
         volume.set("performance.quick-read", "off")  # a new graph
         with mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapping:
-            assert mapping[4 << 20 : 5 << 20] == data[4 << 20 : 5 << 20]
+            assert mapping[4 << 20:5 << 20] == data[4 << 20:5 << 20]
         assert os.lseek(file.fileno(), 0, os.SEEK_DATA) == 0
         os.fsync(file.fileno())
         fcntl.flock(file, fcntl.LOCK_EX)

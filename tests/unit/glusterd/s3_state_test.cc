@@ -64,7 +64,7 @@ TEST_F(S3State, ANewVolumeDropsTheKeysThatACrashLeftOfADeletedOne) {
 }
 
 TEST_F(S3State, APeerOfPoolVersion3BlocksOnlyTheCommandsAndOptionsOfS3) {
-  state_.peers.push_back({.uuid = numbered_id(5), .hostnames = {"old"}, .pool_version = 3});
+  state_.peers.push_back({.uuid = Gfid::reserved(5), .hostnames = {"old"}, .pool_version = 3});
   for (const Command& command :
        std::vector<Command>{SwitchS3{"v", true}, add_key("\xff"), RemoveS3Key{"v", "anna"},
                             SetOptions{"v", {{"user.a", "\xff"}, {"s3.domain", "example.org"}}},

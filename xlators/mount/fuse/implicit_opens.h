@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/inode.h"
+#include "core/result.h"
 #include "core/sync.h"
 
 namespace ashlar::fuse {

@@ -22,6 +22,7 @@ void RequestReader::run() {
 }
 
 Result<IoBuf> RequestReader::receive() {
+  // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the flags are a bit set
   fuse_buf buffer{};
   buffer.mem = buffers_.space();
   int got = -EINTR;

@@ -149,7 +149,7 @@ Result<Void> Fetcher::complete_entries(const InodePtr& directory, std::vector<Di
   return Void{};
 }
 
-Result<Void> Fetcher::append_pages(Readdirp first, const std::function<bool()>& is_refused,
+Result<Void> Fetcher::append_pages(const Readdirp& first, const std::function<bool()>& is_refused,
                                    Pages& pages) {
   Call call = caller_flags::for_housekeeping();
   std::vector<DirEntry>& entries = *pages.entries;
@@ -179,7 +179,7 @@ Fetcher::Pages Fetcher::read_pages(const Gfid& directory, const Dict& acquire,
   attached::Request request{.acquire = acquire, .lookup = {}};
   if (!acquire.empty() && !has_attributes(cache_.object(directory))) request_xattrs(request.lookup);
   request.add_to(read.xdata);
-  if (outcome) outcome = append_pages(std::move(read), is_refused, pages);
+  if (outcome) outcome = append_pages(read, is_refused, pages);
   if (!outcome) pages.entries = std::unexpected(std::move(outcome).error());
   return pages;
 }

@@ -47,7 +47,8 @@ class Fetcher {
   Result<std::vector<DirEntry>> complete(const Gfid& directory, Pages pages);
 
  private:
-  Result<Void> append_pages(Readdirp first, const std::function<bool()>& is_refused, Pages& pages);
+  Result<Void> append_pages(const Readdirp& first, const std::function<bool()>& is_refused,
+                            Pages& pages);
   Result<Void> complete_entries(const InodePtr& directory, std::vector<DirEntry>& entries);
   Result<Void> complete_entry(const InodePtr& directory, DirEntry& entry);
   void read_content(const Gfid& gfid, std::uint64_t size);

@@ -48,7 +48,7 @@ Result<InodePtr> find_own_directory(const Files& own, const InodePtr& parent,
 Result<InodePtr> state_directory_of(const Bucket& bucket) {
   const Files own = bucket.files().housekeeping();
   TRY(const InodePtr root, find_own_directory(own, own.inodes().root(), state_root_name));
-  if (!root) return root;
+  if (!root) return InodePtr();
   return find_own_directory(own, root, bucket.node().stat.gfid.text());
 }
 
@@ -169,8 +169,8 @@ Result<std::string> Upload::create(const Bucket& bucket, const Key& key,
     return refuse(codes::metadata_too_large, "The headers of the upload are too large.");
   const FileTime now = own.lane().wall_time();
   // IDs sort by age, which is the order of ListMultipartUploads.
-  const std::string id = fmt::format("{:08x}{:08x}{:016x}", static_cast<std::uint32_t>(now.sec),
-                                     now.nsec, own.lane().random());
+  std::string id = fmt::format("{:08x}{:08x}{:016x}", static_cast<std::uint32_t>(now.sec), now.nsec,
+                               own.lane().random());
   InodePtr directory;
   Result<Void> outcome = create_state(bucket, id, text, directory);
   // Another gateway may have removed the directory because it was empty.

@@ -25,7 +25,7 @@ class Pipeline : public StreamTest {
     };
   }
   /// Calls `act` for the first write that begins at or after `offset`.
-  static void once_from(Gate& gate, std::uint64_t offset, std::function<Errno()> act) {
+  static void once_from(Gate& gate, std::uint64_t offset, const std::function<Errno()>& act) {
     gate.on_bytes = [=, is_done = false](std::string_view fop, std::uint64_t at,
                                          std::uint64_t) mutable {
       return fop == "write" && at >= offset && !std::exchange(is_done, true) ? act() : Errno::ok;

@@ -60,9 +60,10 @@ TEST(S3Http, LimitsEverythingThatItBuffers) {
   for (int i = 0; i < 200; ++i) many += "Name: " + std::string(100, 'x') + "\r\n";
   for (int i = 0; i < 60; ++i) folded += "\r\n " + std::string(100, 'x');
   const std::string large(40'000, '0'), put = "PUT /a HTTP/1.1\r\n";
+  const std::string texts[] = {"GET /" + large, put + many + "\r\n", put + folded + "\r\n\r\n",
+                               put + "Transfer-Encoding: chunked\r\n\r\n" + large};
   for (const std::size_t piece_bytes : {1000, 100'000})
-    for (const std::string& text : {"GET /" + large, put + many + "\r\n", put + folded + "\r\n\r\n",
-                                    put + "Transfer-Encoding: chunked\r\n\r\n" + large})
+    for (const std::string& text : texts)
       EXPECT_EQ(requests_in(text, piece_bytes), "RequestHeaderSectionTooLarge")
           << text.substr(0, 50);
 }
@@ -101,11 +102,9 @@ TEST(S3FormReader, StreamsTheFileAfterTheFields) {
   const std::string file =
       "\r\n--XX\r\ncontent-disposition: form-data; filename=\"C:\\d\\a;name=b\"; "
       "name=file\r\nContent-Type: a/b\r\n\r\n";
+  const std::string body = key + "k" + file + "one\r\n--X\r\n-two\r\n" + key + "late\r\n--XX--\r\n";
   for (const std::size_t piece_bytes : {1, 3, 1000})
-    EXPECT_EQ(
-        form_contents(key + "k" + file + "one\r\n--X\r\n-two\r\n" + key + "late\r\n--XX--\r\n",
-                      piece_bytes),
-        "key=k|a;name=b|one\r\n--X\r\n-two");
+    EXPECT_EQ(form_contents(body, piece_bytes), "key=k|a;name=b|one\r\n--X\r\n-two");
   EXPECT_EQ(form_contents(key + file + "\r\n--XX--"), "key=|a;name=b|");
   EXPECT_EQ(form_contents(key + "k" + file + "cut off"), "MalformedPOSTRequest");
   EXPECT_EQ(form_contents(key + "k\r\n--XX--\r\n"), "InvalidArgument");
@@ -127,7 +126,7 @@ TEST(S3Xml, ReadsWhatItWrites) {
 
 TEST(S3Xml, RefusesDoctypesAndExcess) {
   std::string deep, wide = "<A>", attributes = "<A";
-  for (int i = 0; i < 100; ++i) deep = "<A>" + deep + "</A>";
+  for (int i = 0; i < 100; ++i) deep.insert(0, "<A>").append("</A>");
   for (int i = 0; i < 90'000; ++i) wide += "<B/>";
   for (int i = 0; i < 2000; ++i) attributes += " a" + std::to_string(i) + "=''";
   for (const std::string& text : std::vector<std::string>{
