@@ -95,7 +95,8 @@ def test_objects_of_a_worm_volume_can_be_read_but_not_changed(box):
     client.expect(403, "PUT", "/bucket/new/b", b"other")
     client.expect(403, "DELETE", "/bucket/a")
     assert client.get("/bucket/a") == b"kept"
-    assert [path.name for path in (volume.brick / "bucket").iterdir()] == ["a"]
+    names = [path.name for path in (volume.brick / "bucket").iterdir()]
+    assert names == ["a"], names
 
 
 def test_root_squash_applies_to_keys_and_leaves_multipart_uploads_working(box):
