@@ -122,8 +122,9 @@ Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   return reply;
 }
 
-/// Asks one brick, because all bricks have the same holes.
-/// cost  1 round trip under a held lock. Suspends.
+/// A range is a hole only if it is one in all fragments. A fragment can be all zeros where the file
+/// is not, and a file system that compresses stores that as a hole.
+/// cost  1 round trip under a held lock; more to find a hole if the fragments differ. Suspends.
 /// errors  nxio: behind the end of the file, or there is no more data
 Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -134,16 +135,24 @@ Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   if (op.offset >= held->size()) return raise(Errno::nxio);
   Seek part = op;
   part.offset = group_.in_fragment(group_.align_down(op.offset));
-  Result<Seek::Reply> reply = raise(Errno::notconn);
-  for (const std::size_t child : held->members()) {
-    reply = group_.wind(child, call, part);
-    if (reply || !is_child_failure(reply.error().code)) break;
+  const std::uint64_t end = group_.fragment_bytes(held->size());
+  for (bool is_found = false; !is_found;) {
+    const Answers<Seek> answers = group_.wind_all(held->members(), call, part);
+    const ChildSet answered = succeeded(answers) | failed_with(answers, Errno::nxio);
+    if (!group_.is_enough(answered)) return std::unexpected(group_.relevant_error(answers));
+    std::uint64_t lowest = end, highest = part.offset;
+    for (const std::size_t child : answered) {
+      const std::uint64_t offset = *answers[child] ? (*answers[child])->offset : end;
+      lowest = std::min(lowest, offset);
+      highest = std::max(highest, offset);
+    }
+    is_found =
+        op.what == SeekWhat::data || highest == part.offset || lowest == highest || highest >= end;
+    part.offset = op.what == SeekWhat::data ? lowest : highest;
   }
-  if (!reply) return reply;
-  const std::uint64_t found = reply->offset * group_.needed();
+  const std::uint64_t found = part.offset * group_.needed();
   if (op.what == SeekWhat::data && found >= held->size()) return raise(Errno::nxio);
-  reply->offset = std::clamp(found, op.offset, held->size());
-  return reply;
+  return Seek::Reply{.offset = std::clamp(found, op.offset, held->size())};
 }
 
 }  // namespace ashlar::disperse

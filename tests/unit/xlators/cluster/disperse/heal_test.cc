@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
@@ -230,6 +231,25 @@ TEST_F(HealTest, AFragmentOfZerosIsNoHole) {
     const auto data =
         client.send(Seek{.fd = open_file(client, "f"), .offset = 0, .what = SeekWhat::data});
     EXPECT_TRUE(data && data->offset == 0) << describe(data.error());
+    graph->stop();
+  }));
+}
+
+/// A file system that compresses stores the first brick's fragment of this file as a hole.
+TEST_F(HealTest, AHoleInOneFragmentIsNoHoleInTheFile) {
+  REQUIRE_BRICKS(simulate(3, healed_by_command, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", std::string(32768, 'x'));
+    const std::string fragment = group.path(0) + "/f";
+    EXPECT_EQ(::truncate(fragment.c_str(), 0), 0);
+    EXPECT_EQ(::truncate(fragment.c_str(), 8192), 0);
+    const FdPtr fd = open_file(client, "f");
+    const auto data = client.send(Seek{.fd = fd, .offset = 0, .what = SeekWhat::data});
+    EXPECT_TRUE(data && data->offset == 0);
+    const auto hole = client.send(Seek{.fd = fd, .offset = 0, .what = SeekWhat::hole});
+    EXPECT_TRUE(hole && hole->offset == 32768);
     graph->stop();
   }));
 }
