@@ -109,6 +109,20 @@ def test_root_squash_applies_to_keys_and_leaves_multipart_uploads_working(box):
     gateway.client(gateway.add_key("root", 0)).expect(403, "GET", "/bucket/a")
 
 
+def test_an_upload_waits_until_its_directory_is_durable_on_every_subvolume(box):
+    """Lookups of a directory begin on one subvolume. If that one loses the directory, the object is out of reach."""
+    volume, mount = box.mounted_volume(bricks=2)
+    _, client = s3.with_bucket(volume)
+    for directory in ("used", "new"):
+        os.mkdir(mount / "bucket" / directory)
+        os.chown(mount / "bucket" / directory, 1000, 1000)
+    client.put("/bucket/used/first")
+    volume.kill_brick()
+    statuses = {directory: {client.request("PUT", f"/bucket/{directory}/{number}").status for number in range(20)}
+                for directory in ("used", "new")}
+    assert statuses == {"used": {200, 503}, "new": {503}}
+
+
 def check_large_listing(box, form, bricks, dead_brick=None):
     """Beyond 2,000 entries the gateway reads plain names, among which are those of linkto files."""
     volume, mount = box.mounted_volume(form=form, bricks=bricks)

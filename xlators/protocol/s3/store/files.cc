@@ -136,9 +136,9 @@ Result<Void> Files::sync(const InodePtr& inode) const {
 Result<Void> Files::sync_path_once(const InodePtr& directory) const {
   struct PathIsDurable final : Slot {};
   if (directory->slots().get<PathIsDurable>(gateway_->index()) != nullptr) return Void{};
-  Result<Void> synced = sync(directory);
-  if (synced) directory->slots().get_or_make<PathIsDurable>(gateway_->index());
-  return synced || synced.error() == Errno::notconn ? Void{} : synced;
+  TRY_VOID(sync(directory));
+  directory->slots().get_or_make<PathIsDurable>(gateway_->index());
+  return Void{};
 }
 
 Result<Void> Files::set_xattrs(const InodePtr& inode, const Dict& xattrs) const {

@@ -62,8 +62,9 @@ class Files {
   Result<Void> sync(const FdPtr& fd) const;
   /// Makes the attributes and xattrs of a file or directory, and a directory's names, durable.
   Result<Void> sync(const InodePtr& inode) const;
-  /// Makes the path to a directory durable on all reachable subvolumes, unless this gateway has
-  /// done so already. A file's own sync covers only its subvolume, but lookups begin on others.
+  /// Makes the path to a directory durable on all subvolumes, unless this gateway has done so
+  /// already. A file's own sync covers only its subvolume, but lookups begin on others.
+  /// errors  notconn: a subvolume is unreachable, and may have lost the directory
   Result<Void> sync_path_once(const InodePtr& directory) const;
 
   /// errors  MetadataTooLarge: the file system has no room for so many bytes of xattrs
