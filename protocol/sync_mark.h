@@ -28,6 +28,7 @@ struct SyncMark {
   std::optional<SyncPoint> synced;  ///< The fragment is durable in this state, and unchanged since.
   bool has_failed = false;          ///< The fragment may differ from what its version says.
   bool is_unreadable = false;       ///< A read failed; the other parts are still right.
+  bool is_rolled_back = false;      ///< `synced` is the content of `base` under a new version.
   /// The brick's recovery_keys::token at the first write after `base`; 0 if it was verified.
   std::uint64_t token = 0;
   /// By the brick's clock, all writes after `base` lie between these times.
@@ -41,7 +42,13 @@ struct SyncMark {
 
 namespace sync_mark_format {
 
-enum Flag : std::uint8_t { has_base = 1, is_synced = 2, has_failed = 4, is_unreadable = 8 };
+enum Flag : std::uint8_t {
+  has_base = 1,
+  is_synced = 2,
+  has_failed = 4,
+  is_unreadable = 8,
+  is_rolled_back = 16
+};
 
 inline void put(std::string& out, std::uint64_t number) {
   for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
@@ -83,7 +90,8 @@ inline std::string SyncMark::encode() const {
   const auto flag = [](bool is_set, format::Flag bit) { return is_set ? std::uint64_t{bit} : 0; };
   format::put(
       out, flag(base.has_value(), format::has_base) | flag(synced.has_value(), format::is_synced) |
-               flag(has_failed, format::has_failed) | flag(is_unreadable, format::is_unreadable));
+               flag(has_failed, format::has_failed) | flag(is_unreadable, format::is_unreadable) |
+               flag(is_rolled_back && synced, format::is_rolled_back));
   for (const std::uint64_t number : {token, first_write_s, last_write_s - first_write_s})
     format::put(out, number);
   if (base) out += base->encode();
@@ -104,6 +112,7 @@ inline SyncMark SyncMark::decode(std::string_view bytes) {
   mark.last_write_s += mark.first_write_s;
   mark.has_failed = (flags & format::has_failed) != 0;
   mark.is_unreadable = (flags & format::is_unreadable) != 0;
+  mark.is_rolled_back = (flags & format::is_rolled_back) != 0;
   return mark;
 }
 

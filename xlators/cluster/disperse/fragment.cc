@@ -31,6 +31,7 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
   } else if (mark.synced) {
     // GlusterFS's clients write without touching the mark.
     fragment.durable = mark.synced->size == claimed.size ? *mark.synced : claimed;
+    fragment.is_rolled_back = mark.is_rolled_back && mark.synced == claimed;
   } else {
     const std::uint64_t now_s = number(disperse_keys::brick_time);
     fragment.first_write_age_s = now_s - std::min(now_s, mark.first_write_s);

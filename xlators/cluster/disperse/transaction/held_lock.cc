@@ -240,28 +240,33 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
   if (targets.empty() || group_.is_enough(newest | unknown)) return false;
   group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
                     lock_.inode->gfid().text(), newest.size(), targets.size());
-  return !send_roll_back(newest, version(newest.front())).empty();
+  const Answers<Setxattr> answers = send_roll_back(newest, version(newest.front()));
+  return !(succeeded(answers) | with_disk_error(answers)).empty();
 }
 
-/// Returns the bricks that rolled back.
+/// A brick that reports a disk error may have marked its fragment as failed.
 /// cost  1 round trip
-ChildSet HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
+Answers<Setxattr> HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
   Dict dict;
   dict.set_bytes(keys::undo_last_write, encode(version));
-  return succeeded(group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
+  return group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
     if (lock_.fd) return group_.wind(child, lock_.call, Fsetxattr{.fd = lock_.fd, .dict = dict});
     return group_.wind(child, lock_.call, Setxattr{.loc = Loc::of(lock_.inode), .dict = dict});
-  }));
+  });
 }
 
 Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   // A brick that is down may have the write, so no other write may reach the same version.
   has_written_ = false;
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
-  const ChildSet rolled_back = send_roll_back(done, version);
+  const Answers<Setxattr> answers = send_roll_back(done, version);
+  const ChildSet rolled_back = succeeded(answers);
   if (rolled_back == done) return Void{};
   is_in_doubt_ = true;  // the write's pre-op has set the dirty counter
   exclude(done - rolled_back);
+  // The next lock holder rolls the file back to its last sync, and fsync must report that.
+  if (!with_disk_error(answers).empty() && !group_.is_enough(members()))
+    sync_error_ = group_.relevant_error(answers);
   return group_.raise(
       Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
 }

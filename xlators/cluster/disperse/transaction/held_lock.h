@@ -190,7 +190,7 @@ class HeldLock : public SharedLock {
   void admit_new_object();
   void admit(ChildSet members, const Replies& seen);
   bool roll_back_last_change(const Replies& seen);
-  ChildSet send_roll_back(ChildSet targets, const Counters& version);
+  Answers<Setxattr> send_roll_back(ChildSet targets, const Counters& version);
   bool needs_version_bump(ChangeType type) const;
   Result<Void> bump_version(ChangeType type);
 

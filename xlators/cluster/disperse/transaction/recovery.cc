@@ -115,7 +115,9 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
     }
     bool was_synced = false;
     for (const std::size_t child : known) {
-      if (fragments_[child].durable != point && fragments_[child].base != point) continue;
+      const Fragment& one = fragments_[child];
+      // A rollback that too few bricks have completed is repeated, which discards nothing.
+      if ((one.durable != point || one.is_rolled_back) && one.base != point) continue;
       ahead.add(child);
       was_synced = true;
     }

@@ -57,6 +57,7 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
   TRY_VOID(sync_fragment(file));
   mark.synced = SyncPoint{.version = version, .size = target.size, .length = target.length};
   mark.has_failed = false;
+  mark.is_rolled_back = true;
   TRY_VOID(store_mark_durably(file, mark));
   brick.undo_logs().remove(gfid);
   return Void{};
@@ -123,6 +124,7 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     if (mark.has_failed) return fail(Errno::io, {}, "an earlier sync of the fragment failed");
     TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(gfid));
     if (logged == synced) brick.undo_logs().remove(gfid);  // every write was rolled back
+    mark.is_rolled_back &= mark.synced == synced;
     mark.synced = synced;
     return store_mark_durably(file, mark);
   }

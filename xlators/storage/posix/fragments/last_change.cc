@@ -115,6 +115,16 @@ Errno restore_data(const DataFile& file, const ChangeRecord& record,
   return outcome == Errno::ok ? cut : outcome;
 }
 
+/// The version comes before the data, so that the next start finishes this if the brick is killed.
+Errno roll_back_data(const DataFile& file, const Node& node, const ChangeRecord& record,
+                     std::span<const std::byte> saved) {
+  Errno outcome = node.set_xattr(size_xattr, big_endian(record.size_before), 0);
+  if (outcome == Errno::ok) outcome = node.set_xattr(version_xattr, text_of(record.before), 0);
+  if (outcome != Errno::ok || restore_data(file, record, saved) == Errno::ok) return outcome;
+  const Result<Void> marked = mark_fragment_failed(node);
+  return marked ? Errno::io : marked.error().code;
+}
+
 Errno write_each_range(std::span<const write_ranges::Range> ranges, const Payload& data,
                        const RangeWriter& write) {
   std::uint64_t position = 0;
@@ -229,12 +239,11 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
     if (!mark) return mark.error().code;
     if (*mark && (*mark)->synced) return Errno::nodata;
     const Descriptor file = open_file(brick, gfid);
-    outcome =
-        file ? restore_data({brick, gfid, Node::of_fd(file.get())}, *record, saved) : last_errno();
-    if (outcome == Errno::ok)
-      outcome = node.set_xattr(size_xattr, big_endian(record->size_before), 0);
+    outcome = file ? roll_back_data({brick, gfid, Node::of_fd(file.get())}, node, *record, saved)
+                   : last_errno();
+  } else {
+    outcome = node.set_xattr(version_xattr, text_of(record->before), 0);
   }
-  if (outcome == Errno::ok) outcome = node.set_xattr(version_xattr, text_of(record->before), 0);
   if (outcome == Errno::ok) remove_change_record(brick, gfid);
   return outcome;
 }

@@ -414,6 +414,31 @@ TEST_F(DurabilityTest, ASyncThatFailsEverywhereReportsTheCauseAndRollsBack) {
   }));
 }
 
+/// The brick that is being healed might have had the version that the first rollback has left.
+TEST_F(DurabilityTest, ARollbackThatTooFewBricksCompletedIsRepeated) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(100, 5000);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    EXPECT_FALSE(scene.sync());
+    scene.stop_client();
+    Image rebuilding = Image::of(scene.path(2));
+    rebuilding.xattrs["trusted.ec.version"][0] = 0x40;
+    rebuilding.restore_xattrs(scene.path(2));
+
+    auto graph = group.start_client({{"background-heals", "0"}});
+    this_fiber::sleep_for(1s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view name) {
+      return name == "fxattrop" ? Errno::nospc : Errno::ok;
+    };
+    EXPECT_FALSE(GroupClient(*graph, 2).content("f"));
+    graph->stop();
+    EXPECT_TRUE(Image::of(scene.path(1)).data == scene.synced[1].data);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
   REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
     Scene scene(group);

@@ -201,6 +201,26 @@ TEST_F(GroupedWriteTest, IsCompleteOrAbsentAfterAKill) {
   }
 }
 
+TEST_F(GroupedWriteTest, IsCompleteOrAbsentAfterAKillDuringItsRollback) {
+  bool is_complete = false;
+  for (int call_number = 1; !is_complete; ++call_number) {
+    const std::string name = std::to_string(call_number);
+    serve([&] {
+      const FdPtr fd = make_fragment(name);
+      must(request(fd));
+      Fsetxattr undo{.fd = fd};
+      undo.dict.set_bytes(disperse_keys::undo_last_write, new_version);
+      changes.fail(call_number, INT_MAX, EIO);
+      is_complete = send(undo).has_value();
+    });
+    changes.reset();
+    serve([&] {
+      EXPECT_TRUE(is_old(name) || (!is_complete && is_new(name))) << name;
+      EXPECT_FALSE(is_marked_failed(name)) << name;
+    });
+  }
+}
+
 TEST_F(GroupedWriteTest, MarksAFragmentThatCannotBeRestored) {
   serve([&] {
     // The first call writes the change record, and the second the first range.
@@ -218,6 +238,19 @@ TEST_F(GroupedWriteTest, MarksAFragmentThatCannotBeRestored) {
       EXPECT_EQ(reply.error().xdata.contains(write_ranges::not_restored), is_torn);
       EXPECT_EQ(is_marked_failed(name), is_torn);
     }
+  });
+}
+
+TEST_F(GroupedWriteTest, MarksAFragmentWhoseRollbackFails) {
+  serve([&] {
+    const FdPtr fd = make_fragment("f");
+    must(request(fd));
+    Fsetxattr undo{.fd = fd};
+    undo.dict.set_bytes(disperse_keys::undo_last_write, new_version);
+    changes.spares_xattrs = true;
+    changes.fail(2, INT_MAX, ENOSPC);
+    EXPECT_EQ(error_of(undo), Errno::io);
+    EXPECT_TRUE(is_marked_failed("f"));
   });
 }
 
