@@ -103,8 +103,9 @@ Answers::Answer<Access> Answers::answer(const Call& call, const Access& op) {
 
 Answers::Answer<Readlink> Answers::answer(const Call&, const Readlink& op) {
   Object* link = current(op.loc.gfid());
-  if (!link || !link->stat.is_link() || !link->content || link->content->bytes.size() > op.size)
-    return {};
+  if (!link || !link->stat.is_link()) return {};
+  prefetcher_.link_read(link->parent);
+  if (!link->content || link->content->bytes.size() > op.size) return {};
   cache_.record_read(*link->content);
   return Readlink::Reply{.path = link->content->bytes, .stat = link->stat};
 }

@@ -145,7 +145,7 @@ void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entri
       directory.sorted_subdirectories.push_back(gfid);
   }
   directory.listing = changed.empty() ? std::move(listing) : nullptr;
-  directory.next_file = 0;
+  directory.next_file = directory.next_link = 0;
   directory.state = Directory::State::complete;
 }
 

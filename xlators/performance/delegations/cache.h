@@ -99,7 +99,7 @@ struct Directory {
 
   // For the prefetcher.
   std::vector<Gfid> subdirectories, sorted_subdirectories;
-  std::size_t next_subdirectory = 0, next_file = 0;
+  std::size_t next_subdirectory = 0, next_file = 0, next_link = 0;
   std::uint64_t reading_period = 0;
   Nanos visited_at = Nanos::min();
 };

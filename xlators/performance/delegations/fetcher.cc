@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <climits>
 #include <iterator>
 #include <span>
 #include <unordered_set>
@@ -109,6 +110,17 @@ void Fetcher::fetch_content(const Gfid& gfid, const std::string& name, bool is_p
   if (object) object->is_fetching = false;
   if (object && object->content && is_prefetch) cache_.set_unread(*object->content);
   fetched_.notify_all();
+}
+
+void Fetcher::fetch_target(const Gfid& gfid) {
+  if (!log_.wait_for(gfid)) return;
+  const Tick sent = cache_.activity.now();
+  Call call = caller_flags::for_housekeeping();
+  Readlink op{.loc = Loc::of(self_.inodes().intern(gfid, S_IFLNK)), .size = PATH_MAX};
+  Result<Readlink::Reply> reply = self_.next(call, op);
+  Object* object = cache_.fillable(gfid, sent);
+  if (reply && object && reply->path.size() < op.size)
+    cache_.set_content(*object, gfid, std::move(reply->path));
 }
 
 /// An entry that has vanished loses its name.

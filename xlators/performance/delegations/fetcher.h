@@ -26,6 +26,8 @@ class Fetcher {
   /// The same for the data of a small file. Waits if another fiber is fetching it.
   /// name  with the name, a lookup reaches only the subvolume that has the file
   void fetch_content(const Gfid& gfid, const std::string& name, bool is_prefetch);
+  /// Fetches the target of a symbolic link. After a failure it stays unknown.
+  void fetch_target(const Gfid& gfid);
 
   /// A whole directory, as the cluster translators have listed it.
   struct Pages {

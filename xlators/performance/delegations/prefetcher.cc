@@ -79,6 +79,14 @@ void Prefetcher::file_read(const Gfid& directory) {
   if (Directory* parent = cache_.complete_directory(directory)) visit(*parent);
 }
 
+// A program that only follows a link has not listed its directory, and needs no other link.
+void Prefetcher::link_read(const Gfid& directory) {
+  const Directory* parent = cache_.complete_directory(directory);
+  if (!parent || parent->visited_at < lane_.now() - walk_timeout) return;
+  link_read_at_ = lane_.now();
+  schedule();
+}
+
 /// Adds the subdirectories from `first` on and all below them. Returns false if the window is full.
 bool Prefetcher::extend(Window& window, const Directory& directory, std::size_t first) {
   const std::vector<Gfid>& all = subdirectories(directory);
@@ -111,13 +119,17 @@ void Prefetcher::run() {
   for (std::size_t depth = 0; at && depth < window_directories; ++depth)
     at = extend(window, *at, at->next_subdirectory) ? visited_parent(*at) : nullptr;
   const bool is_reading = read_at_ > recently && files_read_ >= files_read_min;
-  if (is_reading) fetch_files(*current);
+  const auto fetch_contents = [&](Directory& directory) {
+    if (link_read_at_ > recently) fetch_links(directory);
+    if (is_reading) fetch_files(directory);
+  };
+  fetch_contents(*current);
   for (const Gfid& gfid : window.directories) {
     Directory* directory = cache_.complete_directory(gfid);
     if (!directory || !directory->listing || directories_.may_upgrade(*directory))
       fetch_directory(gfid);
-    else if (is_reading)
-      fetch_files(*directory);
+    else
+      fetch_contents(*directory);
   }
 }
 
@@ -160,6 +172,21 @@ void Prefetcher::fetch_files(Directory& directory) {
       fetcher_.fetch_content(gfid, name, true);
       --files_running_;
       bytes_running_ -= size;
+      schedule();
+    });
+  }
+}
+
+void Prefetcher::fetch_links(Directory& directory) {
+  while (directory.listing && directory.next_link < directory.listing->entries.size() &&
+         files_running_ < files_running_max) {
+    const Listing::Entry& entry = directory.listing->entries[directory.next_link++];
+    const Object* link = entry.d_type == DT_LNK ? cache_.stable_object(entry.gfid) : nullptr;
+    if (!link || link->content) continue;
+    ++files_running_;
+    nursery_.spawn([this, gfid = entry.gfid] {
+      fetcher_.fetch_target(gfid);
+      --files_running_;
       schedule();
     });
   }

@@ -13,7 +13,7 @@ namespace ashlar::delegation {
 
 /// Assumes a depth-first walk, either in the order of the listings or by name. It starts when a
 /// program lists a subdirectory of a directory that was listed shortly before, and it fetches
-/// contents too once the program has read several files.
+/// contents too once the program has read several files, or a symbolic link.
 class Prefetcher {
  public:
   Prefetcher(Lane& lane, Nursery& nursery, Cache& cache, Directories& directories, Fetcher& fetcher)
@@ -27,6 +27,8 @@ class Prefetcher {
   void listed(Directory& directory);
   /// A program reads a file of the directory that was not in the cache, or was prefetched.
   void file_read(const Gfid& directory);
+  /// A program reads a symbolic link of the directory.
+  void link_read(const Gfid& directory);
 
  private:
   struct Window {
@@ -46,6 +48,7 @@ class Prefetcher {
   void run();
   void fetch_directory(const Gfid& gfid);
   void fetch_files(Directory& directory);
+  void fetch_links(Directory& directory);
 
   Lane& lane_;
   Nursery& nursery_;
@@ -54,7 +57,7 @@ class Prefetcher {
   Fetcher& fetcher_;
   Gfid current_;
   bool is_sorted_ = false, is_scheduled_ = false;
-  Nanos descended_at_ = Nanos::min(), read_at_ = Nanos::min();
+  Nanos descended_at_ = Nanos::min(), read_at_ = Nanos::min(), link_read_at_ = Nanos::min();
   std::uint64_t reading_period_ = 0, files_read_ = 0;
   std::size_t typical_entries_ = 0;
   /// The directories that are being fetched, or could not be fetched during this walk.

@@ -14,6 +14,37 @@ using Names = std::vector<std::string>;
 class ReadTreeTest : public VolumeTest, public testing::WithParamInterface<const char*> {};
 INSTANTIATE_TEST_SUITE_P(Layouts, ReadTreeTest, testing::Values("replica3", "2x3", "4+2"));
 
+TEST_P(ReadTreeTest, AListingThatReadsLinksFetchesThemTogether) {
+  run(GetParam(), [&] {
+    App writer = mount("writer");
+    const auto make_link = [](App& app, const std::string& path, const std::string& target) {
+      Symlink op{.loc = app.name(path), .linkname = target};
+      op.xdata.set_gfid(keys::gfid_req, Lane::current().new_gfid());
+      app.send(op);
+    };
+    const auto target_of = [](App& app, const Loc& loc) {
+      return app.send(Readlink{.loc = Loc::of(loc.inode), .size = 4096}).path;
+    };
+    writer.mkdir(writer.name("d"));
+    for (int i = 0; i < 100; ++i)
+      make_link(writer, fmt::format("d/{}", i), fmt::format("to {}", i));
+    unmount(writer);
+    App lister = mount("lister"), follower = mount("follower");
+    const InodePtr directory = lister.at("d").inode;
+    const auto list = [&] {
+      return lister.walk(directory, [&](const Loc& loc, const Iatt&) {
+        EXPECT_EQ(target_of(lister, loc), "to " + loc.name);
+      });
+    };
+    EXPECT_LE(round_trips_per_entry(list), 0.2);
+    const Loc one = follower.at("d/7");
+    EXPECT_LE(fops_of([&] { EXPECT_EQ(target_of(follower, one), "to 7"); }), 12u);
+    follower.send(Unlink{.loc = follower.name("d/7")});
+    make_link(follower, "d/7", "elsewhere");
+    EXPECT_EQ(target_of(lister, lister.at("d/7")), "elsewhere");
+  });
+}
+
 TEST_P(ReadTreeTest, ATreeTakesFewRoundTripsAndThenNone) {
   run(GetParam(), [&] {
     App writer = mount("writer");
