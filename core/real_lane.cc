@@ -292,6 +292,7 @@ void RealLane::run_offloaded(Priority priority, Task& work) {
   Fiber& fiber = this_fiber::get();
   const Job job{.work = &work, .fiber = &fiber};
   const bool is_transfer = priority == transfer_priority;
+  if (is_transfer && keeps_transfers_when_busy_ && is_short_of_processors()) return work();
   std::unique_lock lock(pool_mutex_);
   // An idle thread may already have been woken for a queued job. A transfer must get a thread of
   // its own, and no other job may count on that thread.

@@ -98,6 +98,10 @@ class RealLane final : public Lane {
   /// Sets how long the lane busy-polls before it sleeps. The default is `busy_poll_time`.
   void set_busy_poll_time(Nanos time) { busy_poll_time_ = time; }
 
+  /// From now on transfers stay on the lane while threads wait for a processor. That suits a brick,
+  /// whose host runs other bricks: another thread would only add wake-ups.
+  void keep_transfers_when_busy() { keeps_transfers_when_busy_ = true; }
+
   /// Polls the source until the lane sleeps. Returns false if it is being polled already.
   bool add_polled_source(PolledSource& source);
   void forget(PolledSource& source);
@@ -162,6 +166,7 @@ class RealLane final : public Lane {
   std::uint64_t random_state_[2];
   std::function<bool()> expects_news_;
   Nanos busy_poll_time_ = busy_poll_time;
+  bool keeps_transfers_when_busy_ = false;
   int empty_polls_ = 0;  // since the last poll that found work
   std::vector<PolledSource*> polled_sources_;
   Runner* runner_ = nullptr;

@@ -108,7 +108,10 @@ int run(int argc, char** argv) {
   ::umask(0);
   int status = 1;
   RealLane lane;
-  if (arguments->is_brick()) lane.set_busy_poll_time(RealLane::server_busy_poll_time);
+  if (arguments->is_brick()) {
+    lane.set_busy_poll_time(RealLane::server_busy_poll_time);
+    lane.keep_transfers_when_busy();
+  }
   lane.spawn([&] {
     Service service(lane, *arguments, daemon);
     status = service.run();

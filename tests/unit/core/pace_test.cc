@@ -10,6 +10,7 @@
 #include "core/real_lane.h"
 #include "core/sim_lane.h"
 #include "core/sync.h"
+#include "core/transfer.h"
 
 namespace ashlar {
 namespace {
@@ -91,6 +92,15 @@ TEST(Pace, OnABusyProcessorAMiddlingDiskServesFromTheLane) {
     EXPECT_EQ(brief_ones_of(pace, 10), 10);
     for (int i = 0; i < 100; ++i) pace.took(microseconds(5000));
     EXPECT_EQ(brief_ones_of(pace, 10), 0) << "this disk is slow even so";
+    const auto is_transfer_on_lane = [] {
+      const pid_t own = ::gettid();
+      return offload_transfer([] { return ::gettid(); }) == own;
+    };
+    EXPECT_FALSE(is_transfer_on_lane());
+    lane.keep_transfers_when_busy();
+    while (!is_transfer_on_lane() && lane.now() < end)
+      while (!lane.is_short_of_processors() && lane.now() < end) continue;
+    EXPECT_LT(lane.now(), end) << "a brick keeps its transfers";
     lane.stop();
   });
   lane.run();
