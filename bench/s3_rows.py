@@ -171,6 +171,11 @@ def stalled_transfers(server: Ashlar, sizes: Sizes) -> Values:
         yield STALLED_MEMORY, max(peak_mib, resident_mib(server.gateway.pid()))
 
 
+_COMPARED = {"small": small_objects, "large": large_object, "multipart": multipart_upload}
+_OWN = {"stalled": stalled_transfers, "listing": large_listing}
+GROUPS = [*_COMPARED, *_OWN]
+
+
 def _table(results: Any, names: list[str]) -> str:
     lines = [f"{'row':<44} {'unit':<10}" + "".join(f"{name:>11}" for name in names)]
     for row in dict.fromkeys(row for row, _ in results.samples):
@@ -185,6 +190,7 @@ def measure(box: Any, options: argparse.Namespace) -> None:
     sizes = SIZES[options.size]
     options.sizes = sizes = dataclasses.replace(sizes, listed_files=options.listed_files or sizes.listed_files)
     options.round_trip_us = None
+    wanted = options.rows.split(",") if options.rows else GROUPS
     store, scratch = box.new_store(size_mib=65536, kind="xfs"), box.local("s3")
     ours, results = Ashlar(box, store, options.volume), report.Results()
     servers: list[Server] = [ours]
@@ -203,11 +209,11 @@ def measure(box: Any, options: argparse.Namespace) -> None:
             list(small_objects(server, SIZES["smoke"], f"{BUCKET}/warm-up", scratch))
         for number in range(options.rounds):
             shift = number % len(servers)
-            for group in (small_objects, large_object, multipart_upload):
+            for group in (_COMPARED[name] for name in wanted if name in _COMPARED):
                 for server in servers[shift:] + servers[:shift]:
                     print(f"round {number + 1}/{options.rounds}: {group.__name__} {server.name}", flush=True)
                     record(server, group(server, sizes, f"{BUCKET}/round{number}", scratch))
-        for own_group in (stalled_transfers, large_listing):
+        for own_group in (_OWN[name] for name in wanted if name in _OWN):
             print(f"once: {own_group.__name__}", flush=True)
             record(ours, own_group(ours, sizes))
     finally:

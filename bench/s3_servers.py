@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import time
 from pathlib import Path
 from typing import Any
 
@@ -49,7 +50,10 @@ class Peer(Server):
         try:
             self._start()
             self._wait_until_stored(BUCKET)
-            self._wait_until_stored(f"{BUCKET}/first", b"data")
+            # Uploads to SeaweedFS stall for some seconds while it creates the bucket's volumes.
+            for number in range(30):
+                self._wait_until_stored(f"{BUCKET}/first/{number}", bytes(4096))
+                time.sleep(0.1)
         except AssertionError as error:
             tail = self._log.read_text(errors="replace")[-2000:]
             raise AssertionError(f"{self.name} did not start; its log ends:\n{tail}") from error
