@@ -53,8 +53,9 @@ TEST(S3Listing, EqualsThatOfASortedList) {
     }
     ASSERT_GT(keys.size(), 50u);
     const Log log("test");
+    GfidSequence gfids;
     const s3::Bucket bucket =
-        s3::Bucket::find({gateway.site.client().top(), log, {.pid = 1}}, "bucket").value();
+        s3::Bucket::find({gateway.site.client().top(), log, gfids, {.pid = 1}}, "bucket").value();
     // With attributes; names only; cached; and cut into pieces of a few names.
     for (const auto& limits :
          std::vector<s3::DirectoryReader::Limits>{{}, {0}, {2, 3}, {0, 0, 60, 200}}) {
@@ -78,8 +79,10 @@ TEST(S3Listing, OnlyALaterPageUsesTheNamesOfADirectoryThatHasChanged) {
     for (const char* key : {"a", "b", "d"})
       EXPECT_EQ(gateway.request("PUT", std::string("/bucket/") + key).status, 200);
     const Log log("test");
+    GfidSequence gfids;
     const auto bucket = [&] {
-      return s3::Bucket::find({gateway.site.client().top(), log, {.pid = 1}}, "bucket").value();
+      return s3::Bucket::find({gateway.site.client().top(), log, gfids, {.pid = 1}}, "bucket")
+          .value();
     };
     s3::DirectoryReader reader(gateway.lane, {0, 0});
     const FileTime began = gateway.lane.wall_time();

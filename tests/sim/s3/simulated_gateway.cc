@@ -134,7 +134,8 @@ std::string SimulatedGateway::create_upload(const std::string& path) {
 
 std::vector<std::string> SimulatedGateway::entries() {
   const Log log("test");
-  const s3::Files files(site.client().top(), log, {.pid = 1});
+  GfidSequence gfids;
+  const s3::Files files(site.client().top(), log, gfids, {.pid = 1});
   std::vector<std::string> paths;
   const std::function<void(const InodePtr&, const std::string&, const std::string&)> walk =
       [&](const InodePtr& parent, const std::string& name, const std::string& path) {

@@ -12,6 +12,7 @@
 
 #include "core/graph.h"
 #include "core/real_lane.h"
+#include "protocol/names/gfid_sequence.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/sync_errors.h"
 #include "xlators/mount/fuse/cache/direct_writes.h"
@@ -118,9 +119,7 @@ class Bridge {
   bool is_unchanged_since(const Gfid& gfid, Nanos asked) const;
 
   struct stat to_stat(const Iatt& iatt, bool is_root = false) const;
-  /// Returns the gfid for a new object. Bricks create a directory on demand for the first two bytes
-  /// of each gfid, so a hundred consecutive gfids share those bytes.
-  Gfid new_gfid();
+  Gfid new_gfid() { return gfids_.next(lane_); }
 
   RealLane& lane_;
   const MountOptions options_;
@@ -169,8 +168,7 @@ class Bridge {
   /// The kernel drops pages of a file whose attributes changed.
   bool drops_changed_pages_ = false;
   bool is_over_ = true;
-  Gfid last_gfid_;
-  unsigned gfids_left_ = 0;     ///< How many more gfids get the prefix of last_gfid_.
+  GfidSequence gfids_;
   Mutex revoking_;              ///< Held while a lock revokes the kernel's caches.
   Nanos awaited_others_at_{0};  ///< When the lane was last idle with a request in flight.
   Condition changed_;           ///< Signals a change of is_initialised_ or is_over_.

@@ -290,17 +290,6 @@ void Request::bytes(std::string_view text) {
 
 // --- Bridge: state that requests share ----------------------------------------------------------
 
-Gfid Bridge::new_gfid() {
-  constexpr unsigned alike = 100;
-  Gfid gfid = lane_.new_gfid();
-  if (gfids_left_ == 0)
-    gfids_left_ = alike;
-  else
-    std::copy_n(last_gfid_.bytes.begin(), 2, gfid.bytes.begin());
-  --gfids_left_;
-  return last_gfid_ = gfid;
-}
-
 namespace {
 
 /// Whether a descriptor that is open with `has` can stand in for one that is open with `wanted`.

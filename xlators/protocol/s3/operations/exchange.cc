@@ -20,7 +20,7 @@ Files SharedState::files_of(const AccessKey* key) const {
     call.gid = key->gid;
     call.groups = key->groups;
   }
-  return {gateway, log, std::move(call)};
+  return {gateway, log, gfids, std::move(call)};
 }
 
 Result<Void> check_expected_owner(const Bucket& bucket, std::optional<std::string_view> uid) {

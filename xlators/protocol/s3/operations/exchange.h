@@ -31,6 +31,7 @@ struct SharedState {
   Xlator& gateway;
   const Log& log;
   std::shared_ptr<const Settings> settings;
+  mutable GfidSequence gfids;
   MemoryBudget budget{gateway.lane(), 256 << 20};
   DirectoryReader directories{gateway.lane(), {}};
   RecentMarkers markers{gateway.lane()};

@@ -32,7 +32,7 @@ Result<Void> outcome_of_setxattr(const Result<XdataReply>& reply, const Dict& xa
 }  // namespace
 
 Files Files::housekeeping() const {
-  return {*gateway_, *log_, caller_flags::for_housekeeping(call_)};
+  return {*gateway_, *log_, *gfids_, caller_flags::for_housekeeping(call_)};
 }
 
 Files Files::unchecked() const {
@@ -42,7 +42,7 @@ Files Files::unchecked() const {
 }
 
 Dict Files::with_new_gfid(Dict xdata) const {
-  xdata.set_gfid(keys::gfid_req, lane().new_gfid());
+  xdata.set_gfid(keys::gfid_req, gfids_->next(lane()));
   return xdata;
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "core/xlator.h"
+#include "protocol/names/gfid_sequence.h"
 
 namespace ashlar::s3 {
 
@@ -19,8 +20,8 @@ struct Node {
 /// Every function that returns a Result suspends. None follows a symbolic link.
 class Files {
  public:
-  Files(Xlator& gateway, const Log& log, Call call)
-      : gateway_(&gateway), log_(&log), call_(std::move(call)) {}
+  Files(Xlator& gateway, const Log& log, GfidSequence& gfids, Call call)
+      : gateway_(&gateway), log_(&log), gfids_(&gfids), call_(std::move(call)) {}
 
   const Call& call() const { return call_; }
   Lane& lane() const { return gateway_->lane(); }
@@ -93,6 +94,7 @@ class Files {
 
   Xlator* gateway_;
   const Log* log_;
+  GfidSequence* gfids_;
   Call call_;
 };
 

@@ -33,9 +33,8 @@ Result<Void> check_name(const Files& files, const InodePtr& directory, const Key
   return condition.check(current ? &*current : nullptr);
 }
 
-Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& object) {
-  // A write that arrived after the mtime was set would invalidate the metadata.
-  TRY_VOID(files.send(Flush{.fd = fd}));
+/// Returns whether the synced file still has the mtime for which the metadata is valid.
+Result<bool> stamp_and_sync(const Files& files, const FdPtr& fd, NewObject& object) {
   const FileTime now = files.lane().wall_time();
   TRY(const Fsetattr::Reply changed,
       files.send(Fsetattr{.fd = fd, .stbuf = {.mtime = now}, .valid = setattr_valid::mtime}));
@@ -44,7 +43,16 @@ Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& ob
   values.set_bytes(xattrs::metadata, object.metadata.encode());
   if (!object.tags.empty()) values.set_bytes(xattrs::tags, object.tags.to_record());
   TRY_VOID(files.set_xattrs(fd, values));
-  return files.sync(fd);
+  TRY(const Fsync::Reply synced, files.send(Fsync{.fd = fd}));
+  return synced.poststat.is_valid() && synced.poststat.mtime == object.metadata.mtime;
+}
+
+/// The data of a small object travels with its mtime, so no flush comes first. A write that was
+/// retried can then change the mtime, but only before the first sync.
+Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& object) {
+  TRY(const bool is_valid, stamp_and_sync(files, fd, object));
+  if (!is_valid) TRY_VOID(stamp_and_sync(files, fd, object));
+  return Void{};
 }
 
 Result<Void> rename_into_place(const Files& files, const Key& key, const TemporaryFile& file) {
