@@ -9,6 +9,7 @@ from lib import bitrot, copies
 from lib.brick_check import assert_sound
 from lib.case import as_user, expect_errno, quick, timeout
 from lib.disks import FORMS, DiskVolume
+from lib.pairs.workload import sync
 from lib.request_counts import RequestCounts
 from lib.shell import wait_for
 from lib.snapshots import mount_snapshot, take
@@ -37,14 +38,6 @@ def content(number):
 def create(directory, numbers):
     for number in numbers:
         (directory / str(number)).write_bytes(content(number))
-
-
-def sync(directory):
-    fd = os.open(directory, os.O_RDONLY)
-    try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)
 
 
 def assert_created(directory, numbers):
