@@ -47,6 +47,8 @@ class Worker {
   void list();
   void open();
   void truncate();
+  bool note_truncation(const Result<PrePostReply>& outcome, const Gfid& gfid, std::size_t blocks,
+                       const std::string& what);
   void set_mode();
   void set_xattr();
   void use(Opened& file);

@@ -29,19 +29,25 @@ void Worker::truncate() {
   const auto place = session_->find(path);
   if (!place || !place->stat || !place->stat->is_regular()) return;
   const std::size_t blocks = draw(Object::blocks_max + 1);
+  const auto outcome =
+      session_->send(Truncate{.loc = Loc::of(place->loc.inode), .offset = blocks * block_bytes()});
+  note_truncation(outcome, place->stat->gfid, blocks, path);
+}
+
+/// Returns whether the truncation succeeded.
+bool Worker::note_truncation(const Result<PrePostReply>& outcome, const Gfid& gfid,
+                             std::size_t blocks, const std::string& what) {
   const auto how = [=](Object& object) {
     std::fill(object.content.begin() + static_cast<std::ptrdiff_t>(std::min(blocks, object.blocks)),
               object.content.end(), 0);
     object.blocks = blocks;
   };
-  const Gfid gfid = place->stat->gfid;
-  const auto outcome =
-      session_->send(Truncate{.loc = Loc::of(place->loc.inode), .offset = blocks * block_bytes()});
-  // The pieces of a file go one by one, and its size last.
+  // Shards are removed one by one, and the size is lowered last (docs/guide/sharding.md, Limits).
   if (!outcome && cluster_.shape().is_sharded && is_uncertain(outcome.error().code))
     for (std::size_t i = blocks; i < Object::blocks_max; ++i)
       domain_->unknown(steps::change(gfid, [=](Object& object) { object.content[i] = 0; }));
-  note(outcome, gfid, steps::change(gfid, how), fmt::format("truncate {} to {}", path, blocks));
+  return note(outcome, gfid, steps::change(gfid, how),
+              fmt::format("truncate {} to {}", what, blocks));
 }
 
 void Worker::set_mode() {

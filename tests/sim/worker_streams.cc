@@ -7,15 +7,9 @@
 namespace ashlar::sim {
 
 void Worker::stream(const Opened& file) {
-  if (draw(2) == 0) {
-    const auto empty = [](Object& object) {
-      object.content.fill(0);
-      object.blocks = 0;
-    };
-    if (!note(session_->send(Ftruncate{.fd = file.fd}), file.gfid, steps::change(file.gfid, empty),
-              "empty " + file.what))
-      return;
-  }
+  if (draw(2) == 0 &&
+      !note_truncation(session_->send(Ftruncate{.fd = file.fd}), file.gfid, 0, file.what))
+    return;
   const std::size_t old_blocks = blocks_at_most(file.gfid);
   const std::uint64_t number = owner_ * 1000 + ++numbers_;
   bool is_writing = true;
