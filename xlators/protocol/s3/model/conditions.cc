@@ -93,6 +93,29 @@ Result<Void> WriteCondition::check(const ObjectMetadata* current) const {
   return Void{};
 }
 
+Result<DeleteCondition> DeleteCondition::parse(std::optional<std::string_view> etags,
+                                               std::optional<std::string_view> size_text,
+                                               std::optional<std::string_view> date) {
+  DeleteCondition condition;
+  if (etags) condition.if_match = *etags;
+  if (size_text) condition.size = parse_number(trim(*size_text));
+  if (size_text && !condition.size)
+    return refuse(codes::invalid_argument, "The size in a condition must be a number of bytes.");
+  if (!date) return condition;
+  condition.mtime_s = parse_http_date(trim(*date));
+  if (!condition.mtime_s) condition.mtime_s = parse_iso_date(trim(*date));
+  if (condition.mtime_s) return condition;
+  return refuse(codes::invalid_argument,
+                "The time in a condition must have the form Thu, 31 Jan 2030 12:00:00 GMT.");
+}
+
+Result<Void> DeleteCondition::check(const ObjectMetadata& current) const {
+  if ((if_match && !etag_matches(*if_match, current.etag)) || (size && *size != current.size) ||
+      (mtime_s && *mtime_s != current.mtime.sec))
+    return condition_failed();
+  return Void{};
+}
+
 Result<std::optional<ByteRange>> parse_range(std::string_view header, std::uint64_t size) {
   const std::optional<RangeEnds> ends = parse_range_ends(header);
   if (!ends) return std::nullopt;

@@ -31,6 +31,21 @@ struct WriteCondition {
   Result<Void> check(const ObjectMetadata* current) const;
 };
 
+/// What must be true of the object that a request deletes.
+struct DeleteCondition {
+  std::optional<std::string> if_match;
+  std::optional<std::uint64_t> size;
+  std::optional<std::int64_t> mtime_s;
+
+  /// The arguments are the values of headers or XML elements. errors  InvalidArgument
+  static Result<DeleteCondition> parse(std::optional<std::string_view> etags,
+                                       std::optional<std::string_view> size_text,
+                                       std::optional<std::string_view> date);
+  bool is_set() const { return if_match || size || mtime_s; }
+  /// errors  PreconditionFailed
+  Result<Void> check(const ObjectMetadata& current) const;
+};
+
 /// Returns the bytes that a Range header selects. Returns nothing if the header is malformed or has
 /// several ranges, in which case the whole object is sent. errors  InvalidRange
 Result<std::optional<ByteRange>> parse_range(std::string_view header, std::uint64_t size);

@@ -15,19 +15,20 @@ using PathSet = std::set<std::vector<std::string>>;
 /// A key that cannot exist counts as deleted.
 /// emptied  gets the path that may need pruning
 Result<Void> delete_key(const Bucket& bucket, std::string_view text,
-                        std::optional<std::string_view> if_match, PathSet& emptied) {
+                        const DeleteCondition& condition, PathSet& emptied) {
   const Result<Key> key = Key::parse(text);
   if (!key) return Void{};
-  TRY_VOID(remove_object(bucket, *key, if_match));
+  TRY_VOID(remove_object(bucket, *key, condition));
   emptied.insert(prune_path(*key));
   return Void{};
 }
 
 Result<Void> delete_listed(const Bucket& bucket, const XmlElement& object, PathSet& emptied) {
   TRY_VOID(check_version_id(object.text_of("VersionId")));
-  if (object.child("Size") != nullptr || object.child("LastModifiedTime") != nullptr)
-    return unsupported("conditions on times and sizes");
-  return delete_key(bucket, *object.text_of("Key"), object.text_of("ETag"), emptied);
+  TRY(const DeleteCondition condition,
+      DeleteCondition::parse(object.text_of("ETag"), object.text_of("Size"),
+                             object.text_of("LastModifiedTime")));
+  return delete_key(bucket, *object.text_of("Key"), condition, emptied);
 }
 
 Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root) {
@@ -49,9 +50,12 @@ Result<Void> delete_object(Exchange& exchange) {
   const Fields& headers = exchange.request.headers;
   TRY(const Bucket bucket, exchange.bucket());
   if (headers.has("if-none-match") || headers.has("if-unmodified-since"))
-    return unsupported("conditions other than If-Match on a deletion");
+    return unsupported("If-None-Match and If-Unmodified-Since on a deletion");
+  TRY(const DeleteCondition condition,
+      DeleteCondition::parse(headers.find("if-match"), headers.find("x-amz-if-match-size"),
+                             headers.find("x-amz-if-match-last-modified-time")));
   PathSet emptied;
-  TRY_VOID(delete_key(bucket, exchange.request.key, headers.find("if-match"), emptied));
+  TRY_VOID(delete_key(bucket, exchange.request.key, condition, emptied));
   for (const auto& path : emptied) bucket.prune(path);
   return exchange.response.send_empty(204);
 }

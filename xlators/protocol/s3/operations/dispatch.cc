@@ -148,7 +148,7 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   const int flags = (*route)->flags;
   TRY_VOID(check_permitted(exchange, **route));
   exchange.on_authenticated();
-  TRY_VOID(check_headers_supported(request.headers));
+  TRY_VOID(check_headers_supported(request.headers, operation));
   if ((flags & has_document) != 0)
     TRY_VOID(exchange.read_document((flags & has_object_checksum) == 0));
   return (*route)->run(exchange);

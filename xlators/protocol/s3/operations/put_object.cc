@@ -38,8 +38,8 @@ Result<FormPolicy> admit_form(Exchange& exchange, Form& form) {
   if (exchange.authentication.key->is_read_only)
     return refuse(codes::access_denied, "The access key is read-only.");
   if (fields.has("acl")) fields.combine("x-amz-acl", std::string(fields.get("acl")));
-  TRY_VOID(check_headers_supported(fields));
-  TRY_VOID(check_headers_supported(exchange.request.headers));
+  TRY_VOID(check_headers_supported(fields, "PostObject"));
+  TRY_VOID(check_headers_supported(exchange.request.headers, "PostObject"));
   return policy;
 }
 

@@ -68,6 +68,8 @@ struct FeatureHeader {
   std::string_view missing_feature;
   /// The values that ask for what the gateway does anyway, in lowercase and separated by commas.
   std::string_view harmless_values = {};
+  /// The operation that does have the feature, if there is one.
+  std::optional<std::string_view> supported_by = {};
 };
 
 constexpr FeatureHeader feature_headers[] = {
@@ -75,7 +77,8 @@ constexpr FeatureHeader feature_headers[] = {
     {"x-amz-bucket-object-lock-enabled", "object lock", "false"},
     {"x-amz-copy-source-server-side-encryption", "server-side encryption"},
     {"x-amz-grant-", "grants"},
-    {"x-amz-if-match-", "conditions on times and sizes"},
+    {"x-amz-if-match-initiated-time", "conditions on the age of an upload"},
+    {"x-amz-if-match-", "this condition except in DeleteObject", "", "DeleteObject"},
     {"x-amz-mfa", "multi-factor authentication"},
     {"x-amz-object-lock-", "object lock"},
     {"x-amz-object-ownership", "ownership controls", "objectwriter"},
@@ -86,6 +89,17 @@ constexpr FeatureHeader feature_headers[] = {
     {"x-amz-website-redirect-location", "websites"},
     {"x-amz-write-offset-bytes", "appends"},
 };
+
+Result<Void> check_canned_acl(std::string_view name) {
+  constexpr std::string_view names[] = {
+      "authenticated-read", "aws-exec-read",      "bucket-owner-full-control",
+      "bucket-owner-read",  "log-delivery-write", "private",
+      "public-read",        "public-read-write"};
+  if (name.empty() || std::ranges::count(names, lowercase(name)) != 0) return Void{};
+  return refuse(codes::invalid_argument,
+                "x-amz-acl is not the name of a canned ACL. This gateway accepts private and "
+                "bucket-owner-full-control.");
+}
 
 }  // namespace
 
@@ -105,11 +119,12 @@ Result<std::string_view> subresource_of(const Fields& query) {
   return chosen;
 }
 
-Result<Void> check_headers_supported(const Fields& headers) {
+Result<Void> check_headers_supported(const Fields& headers, std::string_view operation) {
+  TRY_VOID(check_canned_acl(headers.get("x-amz-acl")));
   for (const Field& header : headers) {
     if (!header.name.starts_with("x-amz-") || header.value.empty()) continue;
     for (const FeatureHeader& row : feature_headers)
-      if (header.name.starts_with(row.prefix) &&
+      if (header.name.starts_with(row.prefix) && row.supported_by != operation &&
           std::ranges::count(list_items(row.harmless_values), lowercase(header.value)) == 0)
         return unsupported(fmt::format("{} ({})", row.missing_feature, header.name));
   }

@@ -11,7 +11,7 @@ namespace ashlar::s3 {
 /// errors  NotImplemented · InvalidArgument: there are several
 Result<std::string_view> subresource_of(const Fields& query);
 
-/// errors  NotImplemented
-Result<Void> check_headers_supported(const Fields& headers);
+/// errors  NotImplemented · InvalidArgument: S3 has no such canned ACL
+Result<Void> check_headers_supported(const Fields& headers, std::string_view operation);
 
 }  // namespace ashlar::s3

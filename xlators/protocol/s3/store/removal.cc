@@ -3,7 +3,6 @@
 
 #include "protocol/entry_keys.h"
 #include "xlators/protocol/s3/errors.h"
-#include "xlators/protocol/s3/model/conditions.h"
 #include "xlators/protocol/s3/store/upload.h"
 
 namespace ashlar::s3 {
@@ -20,14 +19,14 @@ Result<Void> drop_directory_object(const Files& files, const Node& directory) {
 }
 
 Result<Void> remove_in(const Files& files, const InodePtr& directory, const Key& key,
-                       std::optional<std::string_view> if_match) {
+                       const DeleteCondition& condition) {
   TRY(const std::optional<Node> node,
       files.find(directory, key.name(), {xattrs::metadata, xattrs::implicit}));
   if (!node || node->stat.type() != (key.is_directory() ? S_IFDIR : S_IFREG)) return Void{};
-  if (if_match) {
+  if (condition.is_set()) {
     const std::optional<ObjectMetadata> metadata = metadata_of(*node);
     if (!metadata) return Void{};
-    if (!etag_matches(*if_match, metadata->etag)) return condition_failed();
+    TRY_VOID(condition.check(*metadata));
   }
   if (key.is_directory()) return drop_directory_object(files, *node);
   Unlink op{.loc = Loc::of(directory, key.name())};
@@ -73,14 +72,13 @@ Result<Leftovers> find_leftovers(const Bucket& bucket) {
 
 }  // namespace
 
-Result<Void> remove_object(const Bucket& bucket, const Key& key,
-                           std::optional<std::string_view> if_match) {
+Result<Void> remove_object(const Bucket& bucket, const Key& key, const DeleteCondition& condition) {
   TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
   if (!directory) return Void{};
   const auto remove = [&](const Files& files) {
-    return remove_in(files, directory->inode, key, if_match);
+    return remove_in(files, directory->inode, key, condition);
   };
-  Result<Void> outcome = if_match || key.is_directory()
+  Result<Void> outcome = condition.is_set() || key.is_directory()
                              ? bucket.files().with_lock(directory->inode, key.name(), remove)
                              : remove(bucket.files());
   if (!outcome && is_gone(outcome.error())) return Void{};

@@ -37,7 +37,8 @@ void append_xml_escaped(std::string& out, std::string_view text) {
 }  // namespace
 
 XmlWriter::XmlWriter(std::string_view root) {
-  open(root, root == "Error" ? "" : R"(xmlns="http://s3.amazonaws.com/doc/2006-03-01/")");
+  const bool has_namespace = root != "Error" && root != "PostResponse";
+  open(root, has_namespace ? R"(xmlns="http://s3.amazonaws.com/doc/2006-03-01/")" : "");
 }
 
 void XmlWriter::open(std::string_view name, std::string_view attributes) {

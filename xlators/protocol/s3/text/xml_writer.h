@@ -13,7 +13,7 @@ inline constexpr std::string_view xml_declaration = "<?xml version=\"1.0\" encod
 /// Builds one element with its contents. The names of elements must outlive the writer.
 class XmlWriter {
  public:
-  /// The root is in S3's namespace, unless it is `Error`.
+  /// The root is in S3's namespace, unless it is `Error` or `PostResponse`.
   explicit XmlWriter(std::string_view root);
 
   /// attributes  inserted without escaping
