@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 from e2e.s3_protocol_test import post_form
 from lib import s3
 from lib.s3_wire import entries, gateway_and_mount, refused
+from lib.shell import run
 
 LONG_AGO = "Sat, 01 Jan 2000 00:00:00 GMT"
 
@@ -70,3 +71,22 @@ def test_a_download_keeps_its_object_when_that_is_replaced_or_deleted(box):
         remove()
         assert first + response.read() == data
         connection.close()
+
+
+def test_a_refusal_by_the_volume_names_the_remedy(box):
+    gateway, client, _ = gateway_and_mount(box)
+    other = gateway.client(gateway.add_key("ben", 1001))
+    assert b"create-buckets" in refused(other, 403, "AccessDenied", "PUT", "/other").body
+    assert b"through a mount" in refused(other, 403, "AccessDenied", "PUT", "/bucket/a").body
+    assert b"s3.public-buckets" in refused(gateway.client(None), 403, "AccessDenied", "GET", "/bucket").body
+    gateway.volume.kill_brick()
+    assert b"gluster health" in refused(client, 503, "ServiceUnavailable", "PUT", "/bucket/a").body
+
+
+def test_curl_signs_a_query_in_the_form_that_the_guide_gives(box):
+    _, client, _ = gateway_and_mount(box)
+    client.create_upload("/bucket/d/a")
+    output = run(["curl", "--silent", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
+                  "--user", f"{client.key.access}:{client.key.secret}", "-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD",
+                  f"{client.url}/bucket?delimiter=%2F&uploads="]).stdout
+    assert "<CommonPrefixes><Prefix>d/</Prefix>" in output, output

@@ -9,6 +9,23 @@ namespace {
 constexpr KeyName code_key{"s3-code"};
 constexpr KeyName status_key{"s3-status"};
 
+/// Returns what the client can do about a failed fop.
+std::string_view remedy_for(const Error& error) {
+  const Code code = code_of(error);
+  if (error == Errno::rofs) return " The volume is read-only, WORM or a secondary.";
+  if (code == codes::access_denied)
+    return " The owners, modes and ACLs of the files must admit the user of the access key. Change "
+           "them through a mount.";
+  if (code == codes::quota_exceeded)
+    return " Delete objects or unfinished uploads, or have the limit raised. An object that is "
+           "being replaced counts until its upload ends.";
+  if (code == codes::insufficient_storage) return " Delete objects, or have bricks added.";
+  if (code == codes::service_unavailable)
+    return " Try again. If the error persists, 'gluster health' on a server shows the cause.";
+  if (code == codes::internal_error) return " The gateway's log has details under the RequestId.";
+  return "";
+}
+
 }  // namespace
 
 std::unexpected<Error> refuse(const Code& code, std::string_view message) {
@@ -54,9 +71,7 @@ Code code_of(const Error& error) {
 // The detail of a failed fop may name bricks and gfids, so it goes only to the log.
 std::string message_of(const Error& error) {
   if (error.xdata.contains(code_key)) return error.detail;
-  const bool is_temporary = code_of(error) == codes::service_unavailable;
-  return fmt::format("The volume reports: {}.{}", describe(error.code),
-                     is_temporary ? " Try again." : "");
+  return fmt::format("The volume reports: {}.{}", describe(error.code), remedy_for(error));
 }
 
 }  // namespace ashlar::s3

@@ -25,8 +25,10 @@ Result<const AccessKey*> find_access_key(std::span<const AccessKey> keys, std::s
 }
 
 std::unexpected<Error> wrong_signature() {
-  return refuse(codes::signature_mismatch,
-                "The signature does not match the request. Check the secret key.");
+  return refuse(
+      codes::signature_mismatch,
+      "The signature does not match the request. Check the secret key, that the client signs a "
+      "sorted and percent-encoded query, and that no proxy changes the path or the Host header.");
 }
 
 std::unexpected<Error> url_expired() { return refuse(codes::access_denied, "Request has expired"); }

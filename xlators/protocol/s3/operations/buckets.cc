@@ -80,6 +80,10 @@ Result<Void> create_bucket(Exchange& exchange) {
     const Files creator =
         exchange.authentication.key->may_create_buckets ? files.unchecked() : files;
     const Result<Node> made = creator.make_directory(root, name, 0700);
+    if (!made && made.error() == Errno::acces)
+      return refuse(codes::access_denied,
+                    "To create a bucket, the access key needs the flag create-buckets, or its user "
+                    "needs write permission on the root of the volume.");
     if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
     TRY(existing, files.find(root, name));
     if (made) TRY_VOID(files.sync(root));

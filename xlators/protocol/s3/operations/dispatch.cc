@@ -122,7 +122,9 @@ Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
   if (key == nullptr &&
       ((route.flags & is_public) == 0 ||
        std::ranges::count(exchange.settings->public_buckets, exchange.request.bucket) == 0))
-    return refuse(codes::access_denied, "The request needs a signature.");
+    return refuse(codes::access_denied,
+                  "The request needs a signature. Without one, it can only read and list the "
+                  "buckets in s3.public-buckets.");
   if (key != nullptr && key->is_read_only && route.method != "GET" && route.method != "HEAD")
     return refuse(codes::access_denied, "The access key is read-only.");
   return check_worm(exchange, route);

@@ -23,9 +23,9 @@ Result<Void> outcome_of_setxattr(const Result<XdataReply>& reply, const Dict& xa
   for (const auto& [name, value] : xattrs) bytes += on_disk(value).size();
   if (reply.error() == Errno::toobig || reply.error() == Errno::range ||
       (reply.error() == Errno::nospc && bytes > always_fitting_bytes))
-    return refuse(
-        codes::metadata_too_large,
-        "The metadata, tags or rules do not fit into the xattrs of the bricks' file system.");
+    return refuse(codes::metadata_too_large,
+                  "The metadata, tags or rules do not fit into the xattrs of the bricks' file "
+                  "system. Send fewer or shorter ones.");
   return std::unexpected(reply.error());
 }
 
