@@ -34,7 +34,7 @@ inline bool is_bin(const Gfid& directory) {
 inline constexpr KeyName keep_key{"ashlar.recycle.keep"};
 /// In the reply to such a request, within the client: the new name, if distribute has changed it.
 inline constexpr KeyName name_key{"ashlar.recycle.name"};
-/// In an UNLINK, within the client: the name is the old name of a rename.
+/// In an UNLINK or RMDIR, within the client: the name is temporary, or the old name of a rename.
 inline constexpr KeyName bypass_key{"ashlar.recycle.bypass"};
 /// The xattr with a Record. A long record is the content of its file instead.
 inline constexpr KeyName record_xattr{"user.ashlar.recycle"};

@@ -17,6 +17,7 @@ inline constexpr const char* private_dir = ".glusterfs";
 inline constexpr const char* landfill = ".landfill";
 inline constexpr const char* trash = ".trashcan";
 inline constexpr const char* georep = ".georep";
+inline constexpr const char* s3_uploads = ".glusterfs-s3";
 inline constexpr std::string_view anonymous_prefix = ".glusterfs-anonymous-inode-";
 inline constexpr std::string_view stripe_piece_prefix = ".glusterfs-stripe-piece-";
 }  // namespace root_names
@@ -58,6 +59,8 @@ inline constexpr std::array reserved_names = {
                  .stays_on_primary = true},
     ReservedName{
         .name = root_names::stripe_piece_prefix, .is_prefix = true, .stays_on_primary = true},
+    // On a secondary, the state of an upload could list parts whose data has not arrived.
+    ReservedName{.name = root_names::s3_uploads, .stays_on_primary = true},
     // No feature uses these names yet, so an existing object is a user's.
     ReservedName{.name = ".glusterfs-", .is_prefix = true, .is_reported = true},
     ReservedName{.name = shard::directory_name,

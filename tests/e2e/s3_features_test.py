@@ -83,6 +83,41 @@ def test_the_secondary_of_geo_replication_serves_the_same_objects(box):
     assert reader.expect(403, "PUT", "/bucket/new", b"data").code() == "AccessDenied"
 
 
+@timeout(300)
+def test_a_promoted_secondary_has_no_unfinished_uploads(box):
+    """Their state and their data arrive in any order, so a completion could make an object with holes."""
+    session = georep.Session.between_new_sites(box)
+    _, client = s3.with_bucket(session.primary)
+    upload = client.create_upload("/bucket/a")
+    client.put_part("/bucket/a", upload, 1, b"data")
+    session.wait_until_synced()
+    georep.gluster(session.secondary, "promote", "force")
+    gateway = s3.Gateway.enabled(session.secondary)
+    client = gateway.client(gateway.add_key("anna", 1000))
+    assert client.request("GET", "/bucket/a", query={"uploadId": upload}).texts("Code") == ["NoSuchUpload"]
+    upload = client.create_upload("/bucket/a")
+    client.complete_upload("/bucket/a", upload, [client.put_part("/bucket/a", upload, 1, b"again")])
+    assert client.get("/bucket/a") == b"again"
+
+
+@timeout(180)
+def test_the_state_of_uploads_stays_out_of_glusterfind_and_the_recycle_bin(box):
+    volume, mount = box.mounted_volume(volume_options=recycle.ON, bricks=2)
+    volume.node.run(["glusterfind", "create", "nightly", volume.name])
+    (mount / ".s3").mkdir()  # a user's, which the gateway leaves alone
+    _, client = s3.with_bucket(volume)
+    client.create_upload("/bucket/a")
+    volume.node.run(["glusterfind", "pre", "nightly", volume.name, "/run/changes"])
+    lines = volume.node.file("/run/changes").read_text().splitlines()
+    assert {line.split(" ")[1].split("/")[0] for line in lines} == {".s3", "bucket"}
+    assert os.listdir(mount / ".s3") == []
+
+    client.delete("/bucket")
+    assert recycle.listed(mount, "--all") == []
+    recycle.recycle(mount, "restore", "--user", "1000", mount / "bucket")
+    assert client.listing("/bucket") == {}
+
+
 def test_objects_of_a_worm_volume_can_be_read_but_not_changed(box):
     volume, _ = box.mounted_volume()
     gateway, client = s3.with_bucket(volume)

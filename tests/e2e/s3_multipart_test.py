@@ -101,7 +101,7 @@ def check_three_gateways(box, *form):
     check_orders_and_sizes(clients, bucket)
     check_late_part(clients, bucket)
     assert entries(bucket) == ["d", "d/equal", "d/late", "d/repeated", "d/unequal"]
-    assert len(entries(bucket.parent / ".s3")) == 1
+    assert len(entries(bucket.parent / ".glusterfs-s3")) == 1
 
 
 @timeout(300)

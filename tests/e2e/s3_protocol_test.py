@@ -132,7 +132,7 @@ def test_no_key_leaves_its_bucket_or_exceeds_its_users_rights(box):
         assert exchange(client, signed_head(client, "DELETE", f"/bucket/{key}", {})).status == 204
     refused(client, 400, "InvalidArgument", "PUT", "/bucket/../other/new")
     refused(client, 409, "ObjectParentIsFile", "PUT", "/bucket/link/new")
-    for name in ("alias", "..", ".s3"):
+    for name in ("alias", "..", ".glusterfs-s3"):
         refused(client, 404, "NoSuchBucket", "GET", f"/{name}")
     assert [client.listing("/bucket", prefix) for prefix in ("../", "link/")] == [{}, {}]
     assert list(client.listing("/bucket")) == ["own"] and list(client.listing("/other")) == ["secret"]

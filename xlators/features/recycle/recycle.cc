@@ -364,7 +364,7 @@ void Recycle::discard_link(const Loc& name) {
 
 /// The record comes first, because without it the files that were in the directory have no path.
 Result<Rmdir::Reply> Recycle::fop(Call& call, Rmdir& op) {
-  if (!keeps(call, op.loc)) return next(call, op);
+  if (op.xdata.erase(bypass_key) || !keeps(call, op.loc)) return next(call, op);
   TRY(FullRecord record, directories_.describe_removal(call, op.loc));
   Iatt& stat = record.open.stat;
   const InodePtr directory = inodes().intern(stat), parent = op.loc.parent;

@@ -140,12 +140,13 @@ Result<Void> Bucket::in_directory(Path path,
 }
 
 // The lock keeps a PUT from making the directory an object between the lookup and the removal.
-Result<Void> Bucket::remove_directory(const InodePtr& parent, std::string_view name) const {
+Result<Void> Bucket::remove_directory(const InodePtr& parent, std::string_view name,
+                                      const Dict& xdata) const {
   Result<Void> outcome = files_.with_lock(parent, name, [&](const Files& locked) -> Result<Void> {
     TRY(const std::optional<Node> node, locked.find(parent, name, {xattrs::metadata}));
     if (!node) return Void{};
     if (!node->stat.is_dir() || metadata_of(*node)) return fail(Errno::notempty, "s3");
-    TRY_VOID(locked.send(Rmdir{.loc = Loc::of(parent, name, node->inode)}));
+    TRY_VOID(locked.send(Rmdir{.loc = Loc::of(parent, name, node->inode), .xdata = xdata}));
     return Void{};
   });
   if (!outcome && is_gone(outcome.error())) return Void{};

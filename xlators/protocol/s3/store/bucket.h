@@ -61,7 +61,9 @@ class Bucket {
   /// logs a failure, because no request depends on it.
   void prune(Path path) const;
   /// Removes an empty directory unless it is an object. errors  notempty, also for an object
-  Result<Void> remove_directory(const InodePtr& parent, std::string_view name) const;
+  /// xdata  of the RMDIR
+  Result<Void> remove_directory(const InodePtr& parent, std::string_view name,
+                                const Dict& xdata = {}) const;
 
  private:
   Result<Void> try_prune(Path path) const;

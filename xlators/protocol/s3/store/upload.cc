@@ -11,6 +11,7 @@
 
 #include "core/check.h"
 #include "protocol/entry_keys.h"
+#include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/new_object.h"
@@ -19,7 +20,7 @@
 namespace ashlar::s3 {
 namespace {
 
-constexpr std::string_view state_root_name = ".s3";
+constexpr std::string_view state_root_name = root_names::s3_uploads;
 constexpr std::size_t description_bytes = 32 << 10;
 /// It divides the size of a sector, so a power loss cannot tear a record.
 constexpr std::size_t slot_bytes = 256;
@@ -54,8 +55,9 @@ Result<InodePtr> state_directory_of(const Bucket& bucket) {
 
 std::unexpected<Error> state_not_private() {
   return refuse(codes::internal_error,
-                "Multipart uploads need /.s3 in the volume to be a directory that only root can "
-                "write to. Remove or rename it through a mount.");
+                fmt::format("Multipart uploads need /{} in the volume to be a directory that only "
+                            "root can write to. Remove or rename it through a mount.",
+                            state_root_name));
 }
 
 Result<Node> ensure_own_directory(const Files& own, const InodePtr& parent, std::string_view name) {
@@ -139,7 +141,9 @@ Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root, std::int6
     if (!removed && code_of(removed.error()) != codes::no_such_upload) return removed;
     if (!removed) TRY_VOID(files.remove_own(directory, id));  // its creation was interrupted
   }
-  const Result<Void> removed = own.remove_directory(root, name);
+  Dict xdata;
+  xdata.set_int(recycle::bypass_key, 1);
+  const Result<Void> removed = own.remove_directory(root, name, xdata);
   return removed || removed.error() == Errno::notempty ? Void{} : removed;
 }
 
@@ -216,10 +220,9 @@ std::string Upload::file_name(std::uint64_t part, std::uint64_t attempt) const {
 }
 
 std::unexpected<Error> Upload::damaged() const {
-  return refuse(
-      codes::internal_error,
-      fmt::format("The state of the upload is damaged. Remove /.s3/{}/{} through a mount.",
-                  bucket_.node().stat.gfid.text(), id_));
+  return refuse(codes::internal_error,
+                fmt::format("The state of the upload is damaged. Remove /{}/{}/{} through a mount.",
+                            state_root_name, bucket_.node().stat.gfid.text(), id_));
 }
 
 Result<std::string> Upload::read_slot(std::uint64_t slot) const {

@@ -1,4 +1,5 @@
-// The state of multipart uploads, in the files /.s3/BUCKET-GFID/UPLOAD-ID (docs/internals/s3.md).
+// The state of multipart uploads, in the files /.glusterfs-s3/BUCKET-GFID/UPLOAD-ID
+// (docs/internals/s3.md).
 #pragma once
 
 #include <map>
