@@ -43,9 +43,9 @@ inline constexpr KeyName brick_time{"ashlar.brick-time"};
 /// In the xdata of an atomic write: the SyncPoint to which the brick must be able to roll back.
 inline constexpr KeyName write_base{"ashlar.write-base"};
 /// Requests in the xdata of an FXATTROP, each with a SyncPoint. `mark_synced`: an fsync has
-/// succeeded in this state. `mark_failed`: the fragment may be wrong, but can return to this state
-/// (an empty value: to none). `mark_unreadable`: a read has failed in this state. `roll_back`:
-/// return to this state, and take the data version `new_version`.
+/// succeeded in this state (empty: take that back). `mark_failed`: the fragment may be wrong, but
+/// can return to this state (empty: to none). `mark_unreadable`: a read has failed in this state.
+/// `roll_back`: return to this state, and take the data version `new_version`.
 inline constexpr KeyName mark_synced{"ashlar.mark-synced"};
 inline constexpr KeyName mark_failed{"ashlar.mark-failed"};
 inline constexpr KeyName mark_unreadable{"ashlar.mark-unreadable"};

@@ -204,6 +204,7 @@ class HeldLock : public SharedLock {
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
   void record_failed_sync(const Answers<Fsync>& answers);
+  void withdraw_marks(ChildSet children);
 
   // recovery.cc
   ChildSet sound() const;

@@ -96,6 +96,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   record_failed_sync(answers);
   const ChildSet done = succeeded(answers);
   if (!group_.is_enough(done)) {
+    withdraw_marks(done);
     if (const ChildSet broken = with_disk_error(answers); !broken.empty()) {
       leave_in_doubt(ChangeType::data);
       exclude(broken);
@@ -133,6 +134,19 @@ void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   }
   // A brick that cannot store the mark becomes unverified at its next checkpoint.
   (void)mark_failed(at_risk);
+}
+
+/// After a sync that too few bricks completed. Together with a brick whose state is unknown, their
+/// marks would look like an acknowledged sync, which a rollback must not undo.
+void HeldLock::withdraw_marks(ChildSet children) {
+  if (!has_atomic_writes_ || base_ == current_point()) return;
+  // A mark from before this sync stays.
+  ChildSet marked;
+  for (const std::size_t child : children)
+    if (unsynced_since_ || (!base_ && !fragments_[child].durable)) marked.add(child);
+  Dict xdata;
+  xdata.set_bytes(keys::mark_synced, "");
+  group_.log_disk_errors("withdrawing a sync mark", lock_.inode->gfid(), request(marked, xdata));
 }
 
 /// After the data is durable: makes the mark that says so durable, and the versions with it.

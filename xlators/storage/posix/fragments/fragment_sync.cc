@@ -128,6 +128,12 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     mark.synced = synced;
     return store_mark_durably(file, mark);
   }
+  if (xdata.get_bytes(disperse_keys::mark_synced) == "") {
+    // Without a base, the mark is all that would vouch for the fragment after a power loss.
+    if (!mark.base || !mark.synced) return Void{};
+    mark.synced.reset();
+    return store_mark_durably(file, mark);
+  }
   if (xdata.contains(disperse_keys::mark_failed)) {
     mark.base = point(disperse_keys::mark_failed);
     mark.synced.reset();

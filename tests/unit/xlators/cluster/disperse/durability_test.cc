@@ -439,6 +439,22 @@ TEST_F(DurabilityTest, ARollbackThatTooFewBricksCompletedIsRepeated) {
   }));
 }
 
+/// If brick 0 kept its mark, it and the brick that is being healed might have acknowledged the sync.
+TEST_F(DurabilityTest, ASyncThatTooFewBricksCompletedDoesNotPreventTheRollback) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    scene.write(100, 5000);
+    scene.fail("fsync", 1, Errno::io);
+    scene.fail("fsync", 2, Errno::io);
+    EXPECT_EQ(scene.sync().error(), Errno::io);
+    scene.stop_client();
+    Image rebuilding = Image::of(scene.path(2));
+    rebuilding.xattrs["trusted.ec.version"][0] = 0x40;
+    rebuilding.restore_xattrs(scene.path(2));
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
   REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
     Scene scene(group);
