@@ -306,3 +306,12 @@ def test_a_restore_leaves_no_records_behind(box):
     assert recycle(mount, "restore", top, uid=ALICE.uid, check=False).returncode == 1
     assert sorted(os.listdir(top)) == ["three", "two"]
     assert "not a time" in recycle(mount, "list", "--since", "2030-02-30", top, check=False).stderr
+
+
+def test_a_bin_that_a_crash_left_without_a_gfid_is_adopted(box):
+    volume, mount = with_bin(box)
+    (volume.bricks[0] / BIN).mkdir()
+    time.sleep(1.1)  # the brick takes a younger object for one that is being created
+    expected = make_thesis(mount, 1)
+    remove(mount)
+    restore_thesis(mount, expected)

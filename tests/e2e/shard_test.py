@@ -5,6 +5,7 @@ import os
 import random
 import threading
 import time
+import uuid
 
 from lib import random_ops, workloads
 from lib.case import only_ashlar, quick, timeout
@@ -270,3 +271,24 @@ def test_removed_files_leave_nothing_though_the_client_dies(box):
     fresh = volume.node.mount(volume.node, volume.name, "acl")
     wait_for("the end of the pieces", lambda: not shards(volume), timeout_s=100)
     assert os.listdir(fresh.path) == []
+
+
+def test_names_that_a_crash_left_without_a_gfid_are_adopted(box):
+    """A brick sets the gfid after it has created the object. No application looks these names up."""
+    volume, mount = box.mounted_volume(FRESH, OPTIONS, bricks=1)
+    hidden = volume.bricks[0] / ".shard"
+    (mount / "image").write_bytes(b"start")
+    os.truncate(mount / "image", 9 * MIB)
+    gfid = uuid.UUID(bytes=os.getxattr(volume.bricks[0] / "image", "trusted.gfid"))
+    (hidden / ".remove_me").mkdir(parents=True)
+    for name in (f"{gfid}.1", f".remove_me/{gfid}"):
+        (hidden / name).touch()
+    time.sleep(1.1)  # the brick takes a younger object for one that is being created
+    other = volume.node.mount(volume.node, volume.name, FRESH)
+    assert (other / "image").read_bytes() == b"start".ljust(9 * MIB, b"\0")
+    with open(other / "image", "r+b") as file:
+        file.seek(4 * MIB)
+        file.write(b"shard")
+    assert (hidden / f"{gfid}.1").read_bytes() == b"shard"
+    os.unlink(other / "image")
+    wait_for("the removal of the shards", lambda: not shards(volume))

@@ -53,14 +53,15 @@ Result<Void> Bin::set_mode(const Iatt& stat, std::uint32_t mode) {
 
 /// Accepts a directory that another client has created.
 Result<InodePtr> Bin::make_directory(Call call, const Loc& name, std::uint32_t mode) {
+  Gfid gfid = owner_.lane().new_gfid();
+  std::ranges::copy(gfid_prefix, gfid.bytes.begin());
   const auto find = [&]() -> Result<Iatt> {
     Lookup look{.loc = name};
+    look.xdata.set_gfid(keys::gfid_req, gfid);  // a crash of the brick may have left it without one
     TRY(const Lookup::Reply found, owner_.next(call, look));
     return found.stat;
   };
   const auto make = [&]() -> Result<Iatt> {
-    Gfid gfid = owner_.lane().new_gfid();
-    std::ranges::copy(gfid_prefix, gfid.bytes.begin());
     Mkdir op{.loc = name, .mode = mode};
     op.xdata.set_gfid(keys::gfid_req, gfid);
     TRY(const Mkdir::Reply made, owner_.next(call, op));

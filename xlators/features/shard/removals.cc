@@ -185,7 +185,7 @@ Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::u
     TRY_VOID(make_directories(caller));
   }
   Call call = as_root(caller);
-  Lookup look{.loc = loc};
+  Lookup look = lookup_of(loc, owner_.lane().new_gfid());
   look.xdata.set_uint(sizes_key, 32);
   TRY(const Lookup::Reply found, owner_.next(call, look));
   const auto marked = Sizes::parse(found.xdata.get_bytes(sizes_key).value_or(""));
@@ -235,7 +235,7 @@ Result<std::vector<Gfid>> Removals::list() {
   std::vector<Gfid> files;
   Call call = caller_flags::for_housekeeping();
   // A lookup by name heals the directory on bricks that lack it.
-  Lookup look{.loc = Loc::of(store_.directory(), markers_name)};
+  Lookup look = lookup_of(Loc::of(store_.directory(), markers_name), markers_gfid);
   const Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return files;
   if (!found) return std::unexpected(found.error());

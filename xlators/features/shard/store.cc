@@ -25,6 +25,12 @@ Entrylk volume_lock(Xlator& owner, std::string domain, std::string name, Entrylk
   return op;
 }
 
+Lookup lookup_of(Loc loc, const Gfid& offer) {
+  Lookup op{.loc = std::move(loc)};
+  if (op.loc.is_named()) op.xdata.set_gfid(keys::gfid_req, offer);
+  return op;
+}
+
 std::string Store::removed_concurrently(const Gfid& file, std::uint64_t index, int attempts) {
   return fmt::format("{}/{}: other clients removed the shard during each of {} attempts",
                      directory_name, shard_name(file, index), attempts);
@@ -76,7 +82,7 @@ Result<bool> Store::has_directory(const Call& caller) {
   if (is_directory_seen_) return true;
   Call call = as_root(caller);
   for (const Loc& loc : {Loc::of(owner_.inodes().root(), directory_name), Loc::of(directory())}) {
-    Lookup look{.loc = loc};
+    Lookup look = lookup_of(loc, directory_gfid);
     const Result<Lookup::Reply> seen = owner_.next(call, look);
     if (!seen && !is_absent(seen.error().code)) return std::unexpected(seen.error());
     if (!seen || seen->stat.gfid != directory_gfid) continue;
@@ -115,7 +121,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   TRY(const bool may_exist, has_directory(caller));
   if (!may_exist) return InodePtr();
   Call call = as_root(caller);
-  Lookup look{.loc = Loc::of(directory(), shard_name(file, index))};
+  Lookup look = lookup_of(Loc::of(directory(), shard_name(file, index)), owner_.lane().new_gfid());
   const std::uint64_t forgotten_before = forgotten_;
   Result<Lookup::Reply> found = owner_.next(call, look);
   if (!found && is_absent(found.error().code)) return InodePtr();
@@ -197,6 +203,11 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
   op.xdata.set_int(keys::internal_fop, 1);
   const Result<Mkdir::Reply> made = owner_.next(call, op);
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+  if (!made) {
+    Lookup look = lookup_of(Loc::of(parent, name), gfid);
+    const Result<Lookup::Reply> found = owner_.next(call, look);
+    if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+  }
   // A subvolume that is down has not created the directory, so it has nothing to sync.
   const Result<Void> synced = sync_names(caller);
   return synced || synced.error() == Errno::notconn ? Void{} : synced;

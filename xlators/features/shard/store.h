@@ -23,6 +23,10 @@ Call as_root(const Call& call);
 /// have mounted.
 Entrylk volume_lock(Xlator& owner, std::string domain, std::string name, EntrylkCmd cmd);
 
+/// A lookup in /.shard. A crash of the brick can leave a new object without a gfid. It then gets
+/// `offer`, because no application's lookup would ever give it one.
+Lookup lookup_of(Loc loc, const Gfid& offer);
+
 /// The ordinary files in /.shard, with an LRU cache from file and block index to shard inode.
 class Store {
  public:
