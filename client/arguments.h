@@ -45,6 +45,15 @@ struct Arguments {
   std::string oom_score_adj;
   bool foreground = false;
 
+  // Restarts of a mount's client (docs/internals/client-restart.md).
+  bool is_supervised = false;
+  std::string restart, resume;  ///< The mount to take over, by its mount point or its id.
+  int device_fd = -1;           ///< /dev/fuse, for `resume`.
+  int report_fd = -1;  ///< A socket on which the parent waits for the outcome of the start.
+  /// See protocol/mount/epoch_keys.h. They are not command-line options.
+  std::string mount_token;
+  std::int64_t mount_epoch = 0;
+
   /// Text to print instead of running; empty otherwise.
   std::string answer;
   /// Options that are accepted and have no effect here, with the reason; for the log.

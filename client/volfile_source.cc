@@ -11,6 +11,7 @@
 #include "client/implicit_xlators.h"
 #include "client/report_sender.h"
 #include "client/span_xlators.h"
+#include "protocol/mount/epoch_keys.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -332,6 +333,9 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;
     // The handshake carries every option to the brick, which compares this one with its own.
     if (!volume_id.is_null()) one.options["volume-id"] = volume_id.text();
+    if (arguments.mount_token.empty()) continue;
+    one.options[std::string(mount_keys::token.text)] = arguments.mount_token;
+    one.options[std::string(mount_keys::epoch.text)] = std::to_string(arguments.mount_epoch);
   }
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)

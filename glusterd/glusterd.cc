@@ -103,6 +103,9 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
           },
           [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket) {
             pool_.serve(std::move(transport), std::move(ticket));
+          },
+          [this](std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket) {
+            provisioners_.serve(std::move(transport), std::move(ticket));
           }) {}
 
 // In the order in which they close: a component comes before those that it starts processes with.

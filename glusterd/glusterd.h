@@ -15,6 +15,7 @@
 #include "glusterd/s3/gateway.h"
 #include "glusterd/server/cli_server.h"
 #include "glusterd/server/listener.h"
+#include "glusterd/server/provisioner_server.h"
 #include "glusterd/services/bricks.h"
 #include "glusterd/services/creation_journal.h"
 #include "glusterd/services/handshake_program.h"
@@ -84,6 +85,7 @@ class Glusterd {
   History history_;
   Services services_;
   CliServer cli_;
+  ProvisionerServer provisioners_{services_, cli_, history_};
   ManagementListener listener_;
   Nursery nursery_;
   bool is_ending_ = false;

@@ -15,6 +15,7 @@ glusterd_sources = files(
   'raft/codec.cc', 'raft/journal.cc', 'raft/raft.cc', 'raft/raft_leader.cc',
   'pool/contact.cc', 'pool/state_machine.cc',
   'state/snapshot_bricks.cc', 'state/snapshot_options.cc',
+  'state/apply_provisioners.cc',
 )
 glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
@@ -77,6 +78,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'events/process_events.cc', 'snapshots/capture_events.cc',
   'services/process_supervisor.cc',
   's3/gateway.cc', 's3/volume_s3.cc', 'monitor/s3_facts.cc', 'doctor/check_s3.cc',
+  'commands/volume_provisioner.cc', 'server/provisioner_server.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

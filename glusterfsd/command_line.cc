@@ -87,6 +87,16 @@ Apply port(std::uint16_t Arguments::* member) {
   };
 }
 
+Apply descriptor(int Arguments::* member) {
+  return [member](Arguments& a, const std::string& value) -> Result<Void> {
+    const Result<std::int64_t> parsed = option_text::parse_int(value);
+    if (!parsed || *parsed < 0 || *parsed > std::numeric_limits<int>::max())
+      return fail(Errno::inval, {}, "the number of an open file descriptor");
+    a.*member = static_cast<int>(*parsed);
+    return Void{};
+  };
+}
+
 Apply answer(std::string text) {
   return [text = std::move(text)](Arguments& a, const std::string&) -> Result<Void> {
     a.answer = text + "\n";
@@ -199,6 +209,25 @@ Result<Void> check_secure_management(Arguments&, const std::string& value) {
   return fail(Errno::opnotsupp, {},
               fmt::format("{} {}/secure-access instead, on every host",
                           is_wanted ? "make" : "remove", secure_access_directory));
+}
+
+std::vector<Row> restart_rows() {
+  constexpr int none = no_argument, one = required_argument;
+  return {
+      {"supervise", 0, none, "", "Start a new client if the mount's client crashes",
+       [](Arguments& a, const std::string&) -> Result<Void> {
+         a.is_supervised = true;
+         return Void{};
+       }},
+      {"restart", 0, one, "MOUNT-POINT", "Take a mount over from its client, without unmounting",
+       text(&Arguments::restart)},
+      {"resume", 0, one, "MAJOR:MINOR", "Take over a mount whose client has ended; for holders",
+       text(&Arguments::resume)},
+      {"device-fd", 0, one, "N", "With --resume: the holder's descriptor of /dev/fuse",
+       descriptor(&Arguments::device_fd)},
+      {"report-fd", 0, one, "N", "", descriptor(&Arguments::report_fd)},
+      {"fuse-resend", 0, one, "BOOL", "", flag(&MountOptions::uses_resend)},
+  };
 }
 
 const std::vector<Row>& rows() {
@@ -329,12 +358,22 @@ const std::vector<Row>& rows() {
   return table;
 }
 
+const std::vector<Row>& all_rows() {
+  static const std::vector<Row> table = [] {
+    std::vector<Row> all = restart_rows();
+    all.insert(all.begin(), rows().begin(), rows().end());
+    return all;
+  }();
+  return table;
+}
+
 std::string help_text(const std::string& program) {
   std::string out = fmt::format(
       "Usage: {0} [OPTION...] --volfile-server=SERVER [MOUNT-POINT]\n"
-      "  or:  {0} [OPTION...] --volfile=VOLFILE [MOUNT-POINT]\n\n",
+      "  or:  {0} [OPTION...] --volfile=VOLFILE [MOUNT-POINT]\n"
+      "  or:  {0} --restart MOUNT-POINT\n\n",
       program);
-  for (const Row& row : rows()) {
+  for (const Row& row : all_rows()) {
     if (!*row.doc) continue;
     std::string form = row.letter ? fmt::format("  -{}, --{}", row.letter, row.name)
                                   : fmt::format("      --{}", row.name);
@@ -381,8 +420,32 @@ Result<Void> apply_immutable(Arguments& arguments, const std::set<std::string_vi
   return Void{};
 }
 
-Result<Void> check_together(const Arguments& arguments) {
+/// A process that takes a mount over has the options of the mount's first client.
+Result<Void> check_takeover(const Arguments& arguments, std::set<std::string_view> given) {
+  const bool resumes = given.erase("resume") > 0;
+  if (resumes && given.erase("device-fd") == 0)
+    return fail(Errno::inval, {}, "--resume needs a descriptor of /dev/fuse: give --device-fd=N");
+  if (!resumes) given.erase("restart");
+  given.erase("no-daemon");
+  given.erase("report-fd");
+  if (!given.empty())
+    return fail(Errno::inval, {},
+                fmt::format("--{} cannot be given here, because the mount keeps its options; "
+                            "unmount it to change them",
+                            *given.begin()));
+  if (!arguments.mount_point.empty() || (arguments.restart + arguments.resume).empty())
+    return fail(Errno::inval, {}, "name exactly one mount to take over");
+  return Void{};
+}
+
+Result<Void> check_together(const Arguments& arguments, const std::set<std::string_view>& given) {
   if (!arguments.answer.empty()) return Void{};
+  if (given.contains("restart") || given.contains("resume"))
+    return check_takeover(arguments, given);
+  if (given.contains("device-fd"))
+    return fail(Errno::inval, {}, "--device-fd needs --resume=MAJOR:MINOR");
+  if (arguments.is_supervised && arguments.mount_point.empty())
+    return fail(Errno::inval, {}, "--supervise needs a mount point");
   if (arguments.volfile.empty() && arguments.volfile_servers.empty())
     return fail(Errno::inval, {}, "no volfile: give --volfile-server=SERVER or --volfile=FILE");
   if (!arguments.volfile_servers.empty() && arguments.volfile.empty() &&
@@ -397,8 +460,8 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   std::vector<option> longs;
   std::string shorts = "?h";
   constexpr int long_only = 256;
-  for (std::size_t i = 0; i < rows().size(); ++i) {
-    const Row& row = rows()[i];
+  for (std::size_t i = 0; i < all_rows().size(); ++i) {
+    const Row& row = all_rows()[i];
     longs.push_back({row.name, row.argument, nullptr, long_only + static_cast<int>(i)});
     if (row.letter) shorts += row.letter, shorts += row.argument == required_argument ? ":" : "";
   }
@@ -414,10 +477,10 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
       arguments.answer = help_text(argv[0]);
       return arguments;
     }
-    auto row = got >= long_only
-                   ? rows().begin() + (got - long_only)
-                   : std::ranges::find_if(rows(), [&](const Row& r) { return r.letter == got; });
-    if (got == '?' || row == rows().end())
+    auto row = got >= long_only ? all_rows().begin() + (got - long_only)
+                                : std::ranges::find_if(
+                                      all_rows(), [&](const Row& r) { return r.letter == got; });
+    if (got == '?' || row == all_rows().end())
       return fail(Errno::inval, {}, fmt::format("see {} --help for what it understands", argv[0]));
     TRY_VOID(apply(*row, arguments, optarg));
     given.insert(row->name);
@@ -426,7 +489,7 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
     return fail(Errno::inval, {},
                 fmt::format("\"{}\": one mount point at most is expected", argv[optind + 1]));
   if (optind < argc) arguments.mount_point = argv[optind];
-  TRY_VOID(check_together(arguments));
+  TRY_VOID(check_together(arguments, given));
   TRY_VOID(apply_immutable(arguments, given));
   return arguments;
 }

@@ -18,7 +18,9 @@
 #include "core/io_slabs.h"
 #include "core/log_writer.h"
 #include "glusterfsd/command_line.h"
+#include "glusterfsd/restart/supervisor.h"
 #include "glusterfsd/service.h"
+#include "protocol/mount/message.h"
 
 namespace ashlar {
 namespace {
@@ -73,7 +75,90 @@ Result<Void> prepare(const Arguments& arguments) {
   return set_oom_score(arguments.oom_score_adj);
 }
 
+/// Replaces the arguments of `--restart` or `--resume` with those of the mount's first client.
+Result<Void> inherit_mount(Arguments& arguments, Service::Origin& origin) {
+  // An inherited descriptor or working directory inside the mount would keep it busy.
+  if (arguments.report_fd < 0 && arguments.device_fd < 0) ::closefrom(STDERR_FILENO + 1);
+  TRY(origin.succession, Succession::begin(arguments));
+  if (::chdir("/") != 0) return fail(last_errno(), "glusterfs", "cannot change the directory to /");
+  origin.description = origin.succession->description();
+  TRY(Arguments first, arguments_of(origin.description));
+  TRY_VOID(check_restartable(first));
+  first.foreground = arguments.foreground;
+  first.report_fd = arguments.report_fd;
+  first.is_supervised = false;
+  arguments = std::move(first);
+  return Void{};
+}
+
+/// Tells the process that has started this one whether it serves.
+class StartReport {
+ public:
+  explicit StartReport(int socket) : socket_(socket) {}
+
+  Daemon daemon;
+
+  void send(const Result<Void>& outcome) {
+    // A parent that is gone needs no report.
+    if (socket_ && outcome)
+      (void)mount_control::send_message(socket_.get(), mount_control::verbs::ok);
+    if (socket_ && !outcome) (void)mount_control::send_error(socket_.get(), outcome.error());
+    if (outcome)
+      daemon.ready();
+    else if (!socket_)
+      daemon.failed(describe(outcome.error()));
+    socket_ = {};
+  }
+
+ private:
+  Descriptor socket_;
+};
+
+/// The pid file of a successor is still locked by its predecessor, so it gets a new one.
+bool replace_pid_file(const std::string& path) {
+  ::unlink(path.c_str());
+  const Result<int> written = write_pid_file(path);
+  if (!written) Log("glusterfs").error("cannot write {}", describe(written.error()));
+  return written.has_value();
+}
+
+int serve(const Arguments& arguments, Service::Origin& origin, StartReport& report) {
+  bool has_pid_file = !arguments.pid_file.empty() && !origin.succession;
+  if (has_pid_file) {
+    if (const Result<int> written = write_pid_file(arguments.pid_file); !written) {
+      report.send(std::unexpected(written.error()));
+      return 1;
+    }
+  }
+  // The process does not fork after this point.
+  if (!arguments.is_brick()) io_slabs::share();
+  if (arguments.is_brick() && has_pid_file) exit_cause::enable(arguments.pid_file);
+  if (arguments.is_brick()) log_writer::start();
+  // Permissions come with each request, and the bricks apply the umask.
+  ::umask(0);
+  int status = 1;
+  RealLane lane;
+  if (arguments.is_brick()) {
+    lane.set_busy_poll_time(RealLane::server_busy_poll_time);
+    lane.keep_transfers_when_busy();
+  }
+  lane.spawn([&] {
+    Service service(lane, arguments, origin, [&](const Result<Void>& outcome) {
+      if (outcome && origin.succession && !arguments.pid_file.empty())
+        has_pid_file = replace_pid_file(arguments.pid_file);
+      report.send(outcome);
+    });
+    status = service.run();
+    if (service.is_handed_over()) has_pid_file = false;
+    lane.stop();
+  });
+  lane.run();
+  if (has_pid_file) ::unlink(arguments.pid_file.c_str());
+  return status;
+}
+
 int run(int argc, char** argv) {
+  const std::vector<std::string> command_line(argv, argv + argc);  // the parser reorders argv
   Result<Arguments> arguments = parse_arguments(argc, argv);
   if (!arguments) {
     std::fprintf(stderr, "%s: %s\n", argv[0], arguments.error().detail.c_str());
@@ -84,42 +169,26 @@ int run(int argc, char** argv) {
     return 0;
   }
   ::signal(SIGUSR2, SIG_IGN);  // GlusterFS monitoring scripts send it to request metrics
+  StartReport report(arguments->report_fd);
+  Service::Origin origin;
+  Result<Void> ready;
+  if (!arguments->restart.empty() || !arguments->resume.empty())
+    ready = inherit_mount(*arguments, origin);
+  else if (!arguments->mount_point.empty())
+    origin.description = describe_new_mount(command_line, arguments->mount_point);
+  arguments->mount_token = origin.description.token;
+  arguments->mount_epoch = origin.description.epoch;
   choose_address_family(*arguments);
-  Daemon daemon;
-  Result<Void> ready = prepare(*arguments);
-  if (ready) ready = daemon.start(arguments->foreground);
-  int pid_file = -1;
-  if (ready && !arguments->pid_file.empty()) {
-    Result<int> written = write_pid_file(arguments->pid_file);
-    if (written)
-      pid_file = *written;
-    else
-      ready = std::unexpected(written.error());
-  }
+  if (ready) ready = prepare(*arguments);
+  if (ready) ready = report.daemon.start(arguments->foreground);
   if (!ready) {
-    daemon.failed(describe(ready.error()));
+    report.send(ready);
     return 1;
   }
-  // The process does not fork after this point.
-  if (!arguments->is_brick()) io_slabs::share();
-  if (arguments->is_brick() && pid_file >= 0) exit_cause::enable(arguments->pid_file);
-  if (arguments->is_brick()) log_writer::start();
-  // Permissions come with each request, and the bricks apply the umask.
-  ::umask(0);
-  int status = 1;
-  RealLane lane;
-  if (arguments->is_brick()) {
-    lane.set_busy_poll_time(RealLane::server_busy_poll_time);
-    lane.keep_transfers_when_busy();
-  }
-  lane.spawn([&] {
-    Service service(lane, *arguments, daemon);
-    status = service.run();
-    lane.stop();
-  });
-  lane.run();
-  if (pid_file >= 0) ::unlink(arguments->pid_file.c_str());
-  return status;
+  // The supervisor starts the client with the same command line, and with --report-fd.
+  if (arguments->is_supervised && arguments->report_fd < 0)
+    return supervise(command_line, *arguments, [&](const auto& outcome) { report.send(outcome); });
+  return serve(*arguments, origin, report);
 }
 
 }  // namespace

@@ -13,10 +13,13 @@ glusterfsd_lib = static_library('ashlar-glusterfsd',
   'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
   'admin/lost_brick.cc', 'admin/quota_ops.cc', 'admin/snapshot_ops.cc',
   'admin/brick_monitor.cc', 'admin/brick_qos.cc',
+  'restart/control_server.cc', 'restart/description.cc', 'restart/state_files.cc', 'restart/succession.cc',
+  'restart/supervisor.cc',
   places_h,
   override_options: jumbo,
-  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, json_bytes_dep])
-glusterfsd_dep = declare_dependency(link_with: glusterfsd_lib, dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep])
+  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, json_bytes_dep, mount_control_dep])
+glusterfsd_dep = declare_dependency(link_with: glusterfsd_lib,
+  dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, mount_control_dep])
 
 glusterfs = executable('glusterfs', 'main.cc', dependencies: glusterfsd_dep, cpp_args: pic_args,
   install: true, install_dir: get_option('sbindir'), install_rpath: get_option('prefix') / get_option('libdir'))

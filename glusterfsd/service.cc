@@ -12,6 +12,7 @@
 #include "core/check.h"
 #include "core/exit_cause.h"
 #include "glusterfsd/statedump_directory.h"
+#include "protocol/mount/state_directory.h"
 #include "rpc/rdma/module.h"
 #include "xlators/mount/front/statedump.h"
 
@@ -43,10 +44,11 @@ std::string statedump_prefix(const Arguments& arguments) {
 
 }  // namespace
 
-Service::Service(RealLane& lane, const Arguments& arguments, Daemon& daemon)
+Service::Service(RealLane& lane, const Arguments& arguments, Origin& origin, Report report)
     : lane_(lane),
       arguments_(arguments),
-      daemon_(daemon),
+      origin_(origin),
+      report_(std::move(report)),
       loader_(places::xlator_dir),
       source_(lane, arguments),
       follower_(lane, arguments, loader_,
@@ -64,7 +66,7 @@ VolfileFollower::Hooks Service::hooks() {
   };
   made.reconfigured = [this] {
     follow_tracing();
-    if (bridge_) bridge_->forget_attributes();
+    if (bridge_) bridge_->reconfigured();
   };
   return made;
 }
@@ -75,13 +77,9 @@ int Service::run() {
     log_.info("without effect here: {}", option);
   listen_to_signals();
   const Result<Void> up = bring_up();
-  if (up) {
-    daemon_.ready();
-    ended_.wait_until([this] { return ending_; });
-  } else {
-    log_.error("cannot start: {}", describe(up.error()));
-    daemon_.failed(describe(up.error()));
-  }
+  if (!up) log_.error("cannot start: {}", describe(up.error()));
+  report_(up);
+  if (up) ended_.wait_until([this] { return ending_; });
   shut_down();
   log_.info("ended");
   return up ? 0 : 1;
@@ -125,15 +123,49 @@ Result<Void> Service::mount() {
   // Remote bricks export the subdirectory as the root.
   if (find_type(graph.spec(), "protocol/client")) options.subdir.clear();
   if (arguments_.no_root_squash && !options.client_pid) options.client_pid = pids::no_root_squash;
+  std::optional<Succession>& succession = origin_.succession;
+  if (succession) TRY_VOID(succession->await_bricks(graph));
   bridge_ = std::make_unique<FuseBridge>(lane_, options);
   TRY_VOID(bridge_->use(graph));
-  TRY_VOID(bridge_->mount(arguments_.mount_point));
+  if (succession) {
+    TRY(StateFiles files, succession->take_over(*bridge_, [this] { return ending_; }));
+    log_.info("this process has taken over {}", origin_.description.mount_point);
+    accept_successors(std::move(files));
+  } else {
+    TRY_VOID(bridge_->mount(arguments_.mount_point));
+    accept_successors(create_state_files());
+  }
   nursery_.spawn([this] {
     bridge_->wait_unmounted();
     unmounted_ = true;
     end("unmounted");
   });
   return Void{};
+}
+
+Result<StateFiles> Service::create_state_files() {
+  MountDescription& description = origin_.description;
+  description.volume_id = source_.pinned_id();
+  description.handshake = bridge_->handshake();
+  return offload([&]() -> Result<StateFiles> {
+    TRY(const std::string mount_id, mount_control::find_mount(description.mount_point));
+    TRY(StateFiles files, StateFiles::create(mount_id));
+    TRY_VOID(write_description(files.directory(), description));
+    return files;
+  });
+}
+
+/// A mount works without its state directory, as it must for a user who cannot create one.
+void Service::accept_successors(Result<StateFiles> files) {
+  const Result<Void> announced =
+      files ? offload([&] { return files->announce(); }) : std::unexpected(files.error());
+  if (!announced)
+    return log_.warning("this mount cannot be restarted: {}", describe(announced.error()));
+  control_ = std::make_unique<ControlServer>(
+      *bridge_, *std::move(files),
+      ControlServer::Process{.graph = [this]() -> const Graph& { return *follower_.graph(); },
+                             .end = [this](const char* why) { end(why); },
+                             .restartable = check_restartable(arguments_)});
 }
 
 void Service::follow_tracing() {
@@ -177,6 +209,7 @@ void Service::end(const char* why) {
 void Service::shut_down() {
   Shield shield;
   if (arguments_.is_brick()) source_.sign_out();
+  if (control_) control_->stop();
   source_.stop();
   if (bridge_) {
     if (!unmounted_) bridge_->unmount(unmount_grace);

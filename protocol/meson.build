@@ -34,3 +34,9 @@ recycle_protocol_dep = declare_dependency(link_with: recycle_protocol_lib, depen
 s3_protocol_lib = static_library('ashlar-s3-protocol', 's3/access_key.cc', 's3/status.cc', override_options: jumbo,
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 s3_protocol_dep = declare_dependency(link_with: s3_protocol_lib, dependencies: core_dep)
+
+# The control socket of a FUSE mount, and the requests of those who hold or restart one.
+mount_control_lib = static_library('ashlar-mount-control',
+  'mount/holder.cc', 'mount/message.cc', 'mount/state_directory.cc', 'mount/successor.cc',
+  override_options: off_data_path, dependencies: core_dep)
+mount_control_dep = declare_dependency(link_with: mount_control_lib, dependencies: core_dep)

@@ -23,6 +23,7 @@ MAY_INCLUDE = {
     "glusterfsd": ["core", "protocol", "rpc", "volfiles", "xlators/mount", "client"],
     "glusterd": ["core", "protocol", "rpc", "volfiles"],
     "cli": ["core", "protocol"],
+    "csi": ["core", "protocol", "rpc"],
 }
 SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/",
                      "xlators/features/common/")
@@ -39,6 +40,9 @@ THREAD_LOCK = re.compile(
 # Exempt from both patterns: the runtime itself, the program that has no lane, and the library that threads call.
 THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/")
 THREADED += ("client/recycle/restore.cc",)  # gluster-recycle has no lane either
+THREADED += ("glusterfsd/restart/supervisor.cc",)  # nor has the parent of a supervised mount
+THREADED += ("xlators/mount/fuse/cache/notifier_thread.cc",)  # this thread must not share the lane's descriptors
+THREADED += ("csi/",)  # gRPC calls the driver on threads, and libgfapi blocks
 # Folders that may use thread-level locks, with the reason.
 MAY_LOCK = {
     "core/report.cc": "all lanes of a process share the table of sinks",

@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 """Runs the linters on the new files, which are those that were added after the checks were introduced.
 
-    tools/lint_new.py [--all] CLANG-TIDY-COMMAND... -- COMPILER-FLAG...
+    tools/lint_new.py [--all] [--except=FOLDER/] CLANG-TIDY-COMMAND... -- COMPILER-FLAG...
 
 Python files get flake8, and mypy unless they are tests. Shell scripts get shellcheck. C++ sources and headers, tests
-included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case.
-Prints one PASS or FAIL line for each linter.
+included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case. The C++
+files in the folder that --except names are left out. Prints one PASS or FAIL line for each linter.
 """
 
 import functools
 import hashlib
+import itertools
 import os
 import re
 import subprocess
@@ -173,8 +174,10 @@ class ClangTidy:
 
 
 def main() -> int:
-    wants_all = sys.argv[1] == "--all"
-    words = sys.argv[2 if wants_all else 1:]
+    options = list(itertools.takewhile(lambda word: word.startswith("--"), sys.argv[1:]))
+    words = sys.argv[1 + len(options):]
+    wants_all = "--all" in options
+    left_out = tuple(word.removeprefix("--except=") for word in options if word.startswith("--except="))
     command, flags = words[:words.index("--")], words[words.index("--") + 1:]
     if not git_answer("rev-parse", "--verify", f"{BASELINE}^{{commit}}"):
         report("linters on new files: the clone lacks its history; run git fetch --unshallow", False)
@@ -188,7 +191,7 @@ def main() -> int:
     old = origins(BASELINE)
     new = sorted(path for path in listed if path not in old and os.path.isfile(path))
     python = [path for path in new if is_script(path, ".py", "python3")]
-    cpp = [path for path in new if path.endswith((".cc", ".h"))]
+    cpp = [path for path in new if path.endswith((".cc", ".h")) and not path.startswith(left_out)]
     outcomes = [
         lint(["flake8"], python),
         lint(["mypy", "--strict", "--cache-dir=/dev/null"], [path for path in python if not path.startswith("tests/")]),

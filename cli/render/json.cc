@@ -62,6 +62,7 @@ constexpr List lists[] = {
     {"volProfile/brick/intervalStats/fopStats/fop"},
     {"volQos/rule"},
     {"volQos/silentBrick"},
+    {"volProvisioners/provisioner"},
     {"volQuota/limit"},
     {"volRebalance/node"},
     {"volRemoveBrick/node"},

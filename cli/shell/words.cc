@@ -22,7 +22,7 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 /// letters. Such an abbreviation keeps its meaning: "volume a" is "volume add-brick".
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
-    "volume audit", "volume qos",   "volume s3",     "volume spare"};
+    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner"};
 
 }  // namespace
 
@@ -104,6 +104,7 @@ WordTree::WordTree() {
                                                volume_view_commands(),
                                                volume_quota_commands(),
                                                volume_s3_commands(),
+                                               volume_provisioner_commands(),
                                                volume_qos_commands()})
     for (const Command& command : group) commands_.push_back(&command);
 }

@@ -37,6 +37,8 @@ Json drop_own_options(ClusterState& state) {
     if (is_changed) update_op_versions(record);
     if (state.settings.s3_gateways.erase(name) > 0)
       dropped.push_back({{"volume", name}, {"option", "the S3 gateway with its keys"}});
+    if (state.settings.provisioners.erase(name) > 0)
+      dropped.push_back({{"volume", name}, {"option", "the provisioners with their tokens"}});
   }
   for (const auto& option : state.options)
     if (is_own_option(option.first))

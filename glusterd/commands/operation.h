@@ -95,6 +95,7 @@ std::span<const Operation> volume_quota_operations();
 std::span<const Operation> georep_operations();
 std::span<const Operation> volume_qos_operations();
 std::span<const Operation> volume_s3_operations();
+std::span<const Operation> volume_provisioner_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> peer_setting_operations();

@@ -12,6 +12,7 @@ const Operation* find_operation(std::string_view name) {
       heal_progress_operations,
       volume_qos_operations,
       volume_s3_operations,
+      volume_provisioner_operations,
       volume_lifecycle_operations,
       volume_option_operations,
       volume_get_operations,

@@ -52,6 +52,8 @@ class Pool {
   std::optional<Node> find_host(const std::string& host) const;
   /// Whether the configuration can be changed: the node is standalone or knows a leader.
   bool has_majority() const { return !consensus_.is_member() || !consensus_.leader().is_null(); }
+  /// This node's certificate. It is null until the pool has been opened.
+  const std::shared_ptr<const TlsContext>& identity() const { return links_.identity(); }
   /// The UUID of the leader, which a standalone node is itself. Null if no leader is known.
   Gfid leader() const;
   bool is_leader() const { return leader() == cluster_.state().node; }

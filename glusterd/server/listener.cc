@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "glusterd/pool/links.h"
+#include "protocol/provisioner/login.h"
 #include "rpc/tls/secure_access.h"
 
 namespace ashlar::glusterd {
@@ -97,6 +98,8 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport,
       std::make_unique<PrefixedTransport>(std::move(transport), std::span(first).first(*count));
   if (is_tls && head.contains(pool_protocol))
     return serve_node_(std::move(prefixed), std::move(ticket));
+  if (is_tls && head.contains(provisioner::tls_protocol))
+    return serve_provisioner_(std::move(prefixed), std::move(ticket));
   const bool is_unix_socket = prefixed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
       is_unix_socket ? nullptr : management_credentials(working_directory_);

@@ -14,28 +14,30 @@
 namespace ashlar::glusterd {
 
 /// The first byte identifies the protocol: 0x80 or more for an ONC RPC record, 0x00 or 0x01 for a
-/// CLI frame (docs/internals/cli-protocol.md), 0x16 for TLS. Nodes of a pool always use TLS and
-/// name their protocol in the ClientHello. If the file secure-access exists, all other network
-/// connections must use TLS too.
+/// CLI frame (docs/internals/cli-protocol.md), 0x16 for TLS. Nodes of a pool and provisioners
+/// always use TLS and name their protocol in the ClientHello. If the file secure-access exists, all
+/// other network connections must use TLS too.
 class ManagementListener {
  public:
   /// Serves one CLI connection until it closes. `ticket` is released after the first request; it
   /// is null for the unix socket. Suspends.
   using ServeCli = std::function<void(Transport&, PendingConnections::TicketPtr ticket)>;
-  /// The same for another node.
+  /// The same for another node or a provisioner.
   using ServeNode =
       std::function<void(std::unique_ptr<Transport>, PendingConnections::TicketPtr ticket)>;
 
   /// working_directory  the directory that may contain the file secure-access
   /// remote_max         the maximum number of concurrent network connections
   ManagementListener(Lane& lane, TransportOptions options, std::string working_directory,
-                     std::size_t remote_max, ServeCli serve_cli, ServeNode serve_node)
+                     std::size_t remote_max, ServeCli serve_cli, ServeNode serve_node,
+                     ServeNode serve_provisioner)
       : lane_(lane),
         options_(std::move(options)),
         remote_max_(remote_max),
         working_directory_(std::move(working_directory)),
         serve_cli_(std::move(serve_cli)),
-        serve_node_(std::move(serve_node)) {}
+        serve_node_(std::move(serve_node)),
+        serve_provisioner_(std::move(serve_provisioner)) {}
 
   /// Serves the program on all later connections. The program must outlive the listener.
   void add(Program& program) { programs_.push_back(&program); }
@@ -58,6 +60,7 @@ class ManagementListener {
   const std::string working_directory_;
   const ServeCli serve_cli_;
   const ServeNode serve_node_;
+  const ServeNode serve_provisioner_;
   const Log log_{"management"};
   std::vector<Program*> programs_;
   // All clients of a large pool may connect at once.

@@ -49,9 +49,13 @@ Outcome<Change> apply_command(ClusterState& state, const SetEventOption& command
 Outcome<Change> apply_command(ClusterState& state, const SwitchS3& command);
 Outcome<Change> apply_command(ClusterState& state, const AddS3Key& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveS3Key& command);
+Outcome<Change> apply_command(ClusterState& state, const AddProvisioner& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveProvisioner& command);
 
 /// The names of the volumes that have S3 settings but do not exist.
 std::vector<std::string> orphaned_s3_gateways(const ClusterState& state);
+/// The same for provisioners.
+std::vector<std::string> orphaned_provisioners(const ClusterState& state);
 
 /// Drops the spares of deleted volumes, and those whose directory overlaps a brick. Returns whether
 /// it changed the state.

@@ -175,6 +175,7 @@ using Command =
                  SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                  ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
                  SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
-                 ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key>;
+                 ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key,
+                 AddProvisioner, RemoveProvisioner>;
 
 }  // namespace ashlar::glusterd

@@ -46,12 +46,25 @@ struct S3Gateway {
   friend bool operator==(const S3Gateway&, const S3Gateway&) = default;
 };
 
+/// A caller that may set quota limits below `directory` and take snapshots of its volume.
+struct Provisioner {
+  std::string name;
+  std::string directory = {};
+  std::string token = {};
+
+  friend bool operator==(const Provisioner&, const Provisioner&) = default;
+};
+/// A login computes one digest for each provisioner of the volume.
+inline constexpr std::size_t provisioners_max = 64;
+
 struct PoolSettings {
   std::map<std::string, NodeSettings> nodes;         ///< By UUID.
   std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
   std::vector<Webhook> webhooks;
   std::map<std::string, std::string> event_options;   ///< Those that were set.
   std::map<std::string, S3Gateway> s3_gateways = {};  ///< By volume.
+  /// By volume.
+  std::map<std::string, std::vector<Provisioner>> provisioners = {};
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {
@@ -65,6 +78,10 @@ struct PoolSettings {
   S3Gateway s3_gateway_of(const std::string& volume) const {
     const auto found = s3_gateways.find(volume);
     return found == s3_gateways.end() ? S3Gateway{} : found->second;
+  }
+  std::vector<Provisioner> provisioners_of(const std::string& volume) const {
+    const auto found = provisioners.find(volume);
+    return found == provisioners.end() ? std::vector<Provisioner>{} : found->second;
   }
   friend bool operator==(const PoolSettings&, const PoolSettings&) = default;
 };
@@ -124,6 +141,17 @@ struct AddS3Key {
 };
 
 struct RemoveS3Key {
+  std::string volume;
+  std::string name;
+};
+
+/// Replaces a provisioner of the same name.
+struct AddProvisioner {
+  std::string volume;
+  Provisioner provisioner = {};
+};
+
+struct RemoveProvisioner {
   std::string volume;
   std::string name;
 };

@@ -66,7 +66,7 @@ bool needs_version_4(const Command& command) {
     });
   if (const auto* reset = std::get_if<ResetOptions>(&command))
     return is_key_in(keys_of_version_4, reset->key);
-  return is_one_of<SwitchS3, AddS3Key, RemoveS3Key>(command);
+  return is_one_of<SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner, RemoveProvisioner>(command);
 }
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {

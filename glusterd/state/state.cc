@@ -14,12 +14,16 @@ Outcome<Change> ClusterState::apply(const Command& command) {
   // A crash can separate the deletion of a volume from that of its keys. A new volume of the same
   // name must not inherit them.
   const std::vector<std::string> orphaned_before = orphaned_s3_gateways(*this);
+  const std::vector<std::string> tokens_before = orphaned_provisioners(*this);
   TRY(Change change,
       std::visit([this](const auto& one) { return apply_command(*this, one); }, command));
   if (drop_used_spares(*this)) change.settings = true;
   for (const std::vector<std::string>& orphaned : {orphaned_before, orphaned_s3_gateways(*this)})
     for (const std::string& volume : orphaned)
       if (settings.s3_gateways.erase(volume) > 0) change.settings = true;
+  for (const std::vector<std::string>& orphaned : {tokens_before, orphaned_provisioners(*this)})
+    for (const std::string& volume : orphaned)
+      if (settings.provisioners.erase(volume) > 0) change.settings = true;
   return change;
 }
 

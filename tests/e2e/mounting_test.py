@@ -98,7 +98,7 @@ ACCEPTED = """gid-timeout=5 direct-io-mode=enable direct-io-mode=auto fopen-keep
     atime diratime relatime strictatime dev exec suid auto_unmount rw defaults auto noauto _netdev
     x-systemd.automount comment=text nobootwait user nouser users owner group
     fetch-attempts=3 volfile-check=1 reader-thread-count=2 global-threading event-history=no io-engine=libaio
-    localtime-logging fuse-dev-eperm-ratelimit-ns=5 immutable=no immutable=yes,ro""".split()
+    localtime-logging fuse-dev-eperm-ratelimit-ns=5 immutable=no immutable=yes,ro supervise""".split()
 WARNED = "async sync dirsync mand nomand silent loud iversion noiversion nofail lazytime nolazytime mem-accounting".split()
 REFUSED = {"worm": "worm", "thin-client": "gfproxy", "dump-fuse=/x": "FUSE traces", "no-such-option": "Invalid option",
            "immutable": "must be read-only",

@@ -25,8 +25,23 @@ class Mount:
         except subprocess.TimeoutExpired:
             return False
 
+    def mount_id(self):
+        """MAJOR:MINOR, or None if nothing is mounted. It sends no request to the client."""
+        with open("/proc/self/mountinfo") as table:
+            ids = [line.split()[2] for line in table if line.split()[4] == str(self.path)]
+        return ids[-1] if ids else None
+
+    def state_directory(self):
+        return self.node.file(f"/run/gluster/mounts/{self.mount_id()}")
+
     def client_pid(self):
-        """The process that serves this mount: it has the mount point as last word."""
+        """The process that serves this mount. Without a state directory, it has the mount point as a word."""
+        try:
+            pid = int((self.state_directory() / "pid").read_text())
+            if is_alive(pid):
+                return pid
+        except OSError:
+            pass  # GlusterFS and earlier releases have none
         for pid in self.node.pids("glusterfs"):
             with open(f"/proc/{pid}/cmdline", "rb") as cmdline:
                 if str(self.path).encode() in cmdline.read().split(b"\0"):
@@ -56,7 +71,8 @@ class Mount:
             os.kill(self.client_pid(), signal.SIGKILL)
         except (AssertionError, ProcessLookupError):
             pass  # already gone
-        run(["umount", "-l", self.path], check=False)
+        # -f fails the requests that a holder of the mount would keep waiting.
+        run(["umount", "-f", "-l", self.path], check=False)
         self.node.sandbox.mounts.remove(self)
 
     def drop_caches(self):

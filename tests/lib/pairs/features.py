@@ -2,7 +2,7 @@
 
 import os
 
-from lib import bitrot, georep, quota, recycle, s3, snapshots, trees
+from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
 from lib.pairs import workload
 from lib.pairs.site import TREE
 from lib.shell import wait_for
@@ -154,8 +154,38 @@ class S3Gateway(Feature):
         assert (site.writer / "objects/before/the event").read_bytes() == data
 
 
+class Provisioner(Feature):
+    def switch_on(self, site):
+        if site.volume.get("features.quota") != "on":
+            quota.quota(site.volume, "enable")
+
+    def use(self, site):
+        (site.writer / "claims/one").mkdir(parents=True)
+        self.token = provisioner.add(site.volume, "pairs", "/claims")
+
+    def check(self, site):
+        with provisioner.Session(site.volume, self.token) as session:
+            assert session.limit("/claims/one", workload.MIB)["op_ret"] == 0
+        quota.fill(site.writer / "claims/one/file", 64 * workload.MIB)
+
+
 class RelayedWrites(Feature):
     options = (("cluster.relay-writes", "always"),)
+
+
+class ClientRestart(Feature):
+    """Another process takes the writer's mount over, with a file open."""
+
+    def use(self, site):
+        with open(site.writer / "open during the restart", "w+b", buffering=0) as file:
+            file.write(b"before ")
+            restarts.restart(site.writer)
+            file.write(b"after")
+            assert os.pread(file.fileno(), 100, 0) == b"before after"
+
+    def check(self, site):
+        restarts.restart(site.writer)
+        assert (site.writer / "open during the restart").read_bytes() == b"before after"
 
 
 FEATURES = {
@@ -168,6 +198,8 @@ FEATURES = {
     "georep": (GeoReplication,),
     "write-delegations": (WriteDelegations,),
     "s3": (S3Gateway,),
+    "provisioner": (Provisioner,),
     "relay": (RelayedWrites,),
+    "restart": (ClientRestart,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

@@ -186,6 +186,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
       "volume geo-replication <VOLNAME> promote [force]",
       "volume heal <VOLNAME> progress",
+      "volume provisioner <VOLNAME> {add <NAME> <DIRECTORY> | list | remove <NAME>}",
       "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
       "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
       "volume s3 <VOLNAME> {enable [port <PORT>] | disable | status | key list | "

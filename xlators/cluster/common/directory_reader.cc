@@ -6,6 +6,8 @@
 #include <tuple>
 #include <unordered_set>
 
+#include "core/graph.h"
+#include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "xlators/cluster/common/listing.h"
@@ -23,6 +25,15 @@ bool all_agree(const A& answers, ChildSet children, ValueOf value_of) {
   return true;
 }
 
+/// Returns the child whose brick is packed into a directory offset, if it is one of the group.
+std::optional<std::size_t> child_of_offset(const ChildGroup& group, std::uint64_t offset) {
+  const std::vector<const Xlator*> leaves = leaves_below(group.xlator().graph().top());
+  const Xlator* leaf = leaves[LeafOffsets(0, leaves.size()).leaf_of(offset)];
+  for (const std::size_t child : group.all())
+    if (std::ranges::count(leaves_below(*group[child].xlator), leaf) > 0) return child;
+  return std::nullopt;
+}
+
 }  // namespace
 
 template <class F>
@@ -35,8 +46,15 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   if constexpr (std::same_as<F, Readdirp>)
     if (op.offset == 0 && op.xdata.contains(delegation::id_key)) return acquire_and_list(call, op);
   if (op.offset == 0) return begin_listing(call, op);
-  if (!open || open->listed.empty()) return restart_listing(call, op, {});
   if (!may_list()) return group_.raise(Errno::notconn);
+  if (!open || open->listed.empty()) {
+    // The listing began through another descriptor. Its offset means nothing to the other children.
+    const std::optional<std::size_t> origin = child_of_offset(group_, op.offset);
+    if (!origin || never_listed().contains(*origin)) return restart_listing(call, op, {});
+    TRY(Readdir::Reply continued, group_.wind(*origin, call, op));
+    record_entries(*op.fd, call, *origin, continued.entries);
+    return continued;
+  }
   // Translators above drop entries, and the kernel drops those that do not fit. The reader may
   // therefore continue from an entry before the last one.
   const auto is_here = [&](const OpenFd::ListedEntry& one) { return one.offset == op.offset; };

@@ -58,13 +58,41 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
   return std::move(reply.fd);
 }
 
+Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd) {
+  Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
+  Fsync sync{.fd = fd};
+  sync.xdata.set_int(DictKey(last_fsync), 1);
+  TRY_VOID(graph.top().fop(call, sync));
+  return Void{};
+}
+
+Result<std::string> read_lockinfo(Graph& graph, const FdPtr& fd) {
+  Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
+  Fgetxattr get{.fd = fd, .name_ = std::string(lock_keys::lockinfo.text)};
+  const Result<Fgetxattr::Reply> info = graph.top().fop(call, get);
+  if (!info && info.error() == Errno::badfd) return std::unexpected(info.error());
+  return std::string(info ? info->dict.get_bytes(lock_keys::lockinfo).value_or("") : "");
+}
+
+void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, const Log& log) {
+  if (lockinfo.empty()) return;
+  Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
+  Fsetxattr set{.fd = fd};
+  set.dict.set_bytes(lock_keys::lockinfo, lockinfo);
+  if (const auto moved = graph.top().fop(call, set); !moved)
+    log.info("the bricks cannot move the POSIX locks on {}, so they are acquired again: {}",
+             fd->gfid().text(), describe(moved.error()));
+}
+
+Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record) {
+  return lock(graph, fd, record, record.type);
+}
+
 Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks) {
   const InodePtr inode = next_.inodes().intern(old->gfid(), old->inode()->type());
   Call call = caller_flags::for_housekeeping({.pid = old->pid()});
   if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
-    Fsync sync{.fd = old};
-    sync.xdata.set_int(DictKey(last_fsync), 1);
-    if (auto synced = from_.top().fop(call, sync); !synced) {
+    if (const Result<Void> synced = sync_for_handover(from_, old); !synced) {
       log_.warning("fsync of {} before the graph switch: {}", old->gfid().text(),
                    describe(synced.error()));
       sync_errors_.record(old->gfid(), synced.error().code);
@@ -86,26 +114,16 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
   return fd;
 }
 
-/// The bricks move the locks between the fds, so that no other client can take one in between. Each
-/// lock is then released on the old graph and requested on the new one. Where the bricks have moved
-/// it, that changes nothing there, but the new graph learns what to reclaim after a reconnect. It
-/// also brings the lock to the bricks that did not have it or could not move it.
+/// After the bricks have moved the locks, each is released on the old graph and requested on the
+/// new one. That brings it to the bricks that did not have it or could not move it.
 Result<Void> Handover::move_locks(const FdPtr& old, const FdPtr& fd,
                                   const std::vector<LockRecord>& locks) {
   if (locks.empty()) return Void{};
-  Call call = caller_flags::for_housekeeping({.pid = old->pid()});
-  Fgetxattr get{.fd = old, .name_ = std::string(lock_keys::lockinfo.text)};
-  Result<Fgetxattr::Reply> info = from_.top().fop(call, get);
-  if (!info && info.error() == Errno::badfd) return std::unexpected(info.error());  // lost before
-  if (info && info->dict.contains(lock_keys::lockinfo)) {
-    Fsetxattr set{.fd = fd, .dict = std::move(info->dict)};
-    if (const auto moved = next_.top().fop(call, set); !moved)
-      log_.info("the bricks cannot move the POSIX locks on {}, so they are acquired again: {}",
-                old->gfid().text(), describe(moved.error()));
-  }
+  TRY(const std::string lockinfo, read_lockinfo(from_, old));
+  move_locks_to(next_, fd, lockinfo, log_);
   for (const LockRecord& record : locks) {
     (void)lock(from_, old, record, Flock::unlock);  // a dead graph holds no locks
-    TRY_VOID(lock(next_, fd, record, record.type));
+    TRY_VOID(reclaim_lock(next_, fd, record));
   }
   return Void{};
 }

@@ -15,6 +15,22 @@ inline constexpr Nanos switch_timeout = std::chrono::seconds(5);
 Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std::int32_t flags,
                            bool is_dir);
 
+// The steps of a transfer. A restart of a mount takes them in two processes.
+
+/// Syncs what was written through `fd`, for the last time on its graph. Suspends.
+Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd);
+/// Returns the value with which the bricks move the locks of `fd`, or nothing if they cannot.
+/// Suspends.
+/// errors  badfd: the locks were lost earlier
+Result<std::string> read_lockinfo(Graph& graph, const FdPtr& fd);
+/// Has the bricks move those locks to `fd`, so that no other client can take one in between. A
+/// failure is only logged, because reclaim_lock() must follow in any case. Suspends.
+void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, const Log& log);
+/// Requests a lock that the application holds. Where the bricks have moved it, that changes nothing
+/// there, but the graph learns what to reclaim after a reconnect. Suspends.
+/// errors  again: another client has the lock · those of LK
+Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record);
+
 /// Transfers open files from one graph to the next.
 class Handover {
  public:

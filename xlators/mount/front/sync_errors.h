@@ -5,6 +5,8 @@
 #pragma once
 
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "core/gfid.h"
 #include "core/result.h"
@@ -25,6 +27,8 @@ class SyncErrors {
     if (found == errors_.end()) return Void{};
     return fail(errors_.extract(found).mapped(), {}, "earlier writes did not reach the disk");
   }
+  bool contains(const Gfid& file) const { return errors_.contains(file); }
+  std::vector<std::pair<Gfid, Errno>> all() const { return {errors_.begin(), errors_.end()}; }
 
  private:
   std::unordered_multimap<Gfid, Errno, GfidHash> errors_;

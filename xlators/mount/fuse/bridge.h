@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 
 #include <deque>
+#include <functional>
 #include <list>
 #include <memory>
 #include <span>
@@ -28,6 +29,11 @@
 #include "xlators/mount/fuse/node_table.h"
 #include "xlators/mount/fuse/ops/listing.h"
 #include "xlators/mount/fuse/receive_buffers.h"
+#include "xlators/mount/fuse/request_reader.h"
+#include "xlators/mount/fuse/restart/inheritance.h"
+#include "xlators/mount/fuse/restart/pause.h"
+#include "xlators/mount/fuse/restart/recorder.h"
+#include "xlators/mount/fuse/restart/takeover.h"
 
 namespace ashlar::fuse {
 
@@ -43,16 +49,29 @@ struct Handle {
   bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
   bool writes_directly = false;      ///< It is write-only, and the kernel bypasses its pages.
   std::shared_ptr<Listing> listing;  ///< Null until the directory is read.
-  /// The error that prevented a reopen after a graph switch; ok if there was none.
+  /// The error that prevented a reopen after a graph switch or a restart; ok if there was none.
   Errno broken = Errno::ok;
+  bool has_lost_writes = false;  ///< It is broken because a crash may have lost changes.
+  bool awaits_brick = false;     ///< It is broken until its brick is back, see Takeover.
+  /// An error that the sync before a restart has received in place of the application.
+  Errno write_error = Errno::ok;
+
+  /// The error of a request on a broken handle.
+  Errno refusal() const {
+    return has_lost_writes ? Errno::io : awaits_brick ? Errno::notconn : Errno::badfd;
+  }
 };
 
 using front::GraphUse;
 
-/// A blocked lock request. A graph switch repeats it on the new graph.
+/// A blocked lock request. A graph switch repeats it on the new graph, and a restart in the next
+/// process.
 struct WaitingLock {
   Fiber* fiber = nullptr;
   bool moved = false;
+  /// Asks the bricks to fail the request, which they do only if it has reached them.
+  std::function<void()> withdraw;
+  bool is_withdrawn = false;
 };
 
 /// The implementation of FuseBridge. The operations in ops/ work on it.
@@ -70,6 +89,20 @@ class Bridge {
   void unmount(Nanos grace);
   void close();
   void on_init(fuse_conn_info& connection);
+  /// Opens the session on the connection of an earlier client, without reading from it. Takes
+  /// ownership of `fd`.
+  Result<Void> adopt(int fd, const FuseHandshake& first);
+  /// Begins to read requests, after serving `unanswered`.
+  void begin_serving(const std::string& mount_point, const std::vector<std::string>& unanswered);
+  void start_reading();
+  /// Suspends.
+  void stop_reading();
+  /// Serves the requests that the kernel has queued, after stop_reading().
+  void read_queued() { request_reader_->read_queued(); }
+  int device() const { return fuse_session_fd(session_); }
+  const FuseHandshake& handshake() const { return handshake_; }
+  /// Whether the kernel will resend the unanswered requests after a crash.
+  bool uses_resend() const;
 
   // graph_switch.cc
   Result<Void> use(Graph& graph);
@@ -95,6 +128,17 @@ class Bridge {
   /// Registers an fd that was opened on `graph`. Suspends to move it if a graph switch has begun.
   Handle& add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& graph);
   void drop_handle(std::uint64_t id);
+  /// Adds the handles of an earlier client under their numbers, to a bridge that has none.
+  void restore_handles(std::vector<Handle> handles);
+  /// `visit` may drop the handle that it is given.
+  template <class Visit>
+  void for_each_handle(Visit visit) const {
+    for (const auto& handle : handles_)
+      if (handle) visit(*handle);
+  }
+  std::vector<front::LockRecord> locks_of(const Handle& handle) const;
+  /// Forgets the locks that were granted through the handle.
+  void drop_locks_of(const Handle& handle);
 
   // cache/coherence.cc
   //
@@ -141,17 +185,23 @@ class Bridge {
   /// the next one once a switch has begun to move them.
   InodeTable* inodes_ = nullptr;
   bool switching_ = false;
+  Mutex graph_change_;               ///< Held during a graph switch and during a Pause.
   std::uint64_t request_count_ = 0;  ///< Of the requests that get a reply.
   Condition switched_;
   front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;
+  Recorder recorder_{*this};
+  Pause pause_{*this};
+  Takeover takeover_{*this};
   Nursery requests_;
 
  private:
   Result<Void> open_session();
+  Result<Void> connect_session();
   Result<Void> begin();
   void complete_init_reply(std::span<iovec> segments);
-  void read_requests();
+  void serve(IoBuf bytes);
+  void count_open(Handle& handle);
   Result<InodePtr> find_root(Graph& graph);
   void move_nodes(Graph& next, const InodePtr& root);
   void move_handle(Graph& from, Handle& handle);
@@ -164,6 +214,8 @@ class Bridge {
   int attached_fd_ = -1;
   bool is_initialised_ = false;
   bool has_init_reply_ = false;
+  bool replays_init_ = false;  ///< The kernel has had its reply from an earlier client.
+  FuseHandshake handshake_;
   bool has_parallel_dirops_ = false;
   /// The kernel drops pages of a file whose attributes changed.
   bool drops_changed_pages_ = false;
@@ -172,6 +224,8 @@ class Bridge {
   Mutex revoking_;              ///< Held while a lock revokes the kernel's caches.
   Nanos awaited_others_at_{0};  ///< When the lane was last idle with a request in flight.
   Condition changed_;           ///< Signals a change of is_initialised_ or is_over_.
+  std::unique_ptr<RequestReader> request_reader_;
+  Fiber* reading_ = nullptr;  ///< Null while the bridge does not want to read.
   Nursery reader_;
 };
 

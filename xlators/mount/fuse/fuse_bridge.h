@@ -5,9 +5,11 @@
 #include <string>
 
 #include "core/event.h"
+#include "core/files.h"
 #include "core/graph.h"
 #include "core/real_lane.h"
 #include "xlators/mount/fuse/mount_options.h"
+#include "xlators/mount/fuse/restart/inheritance.h"
 
 namespace ashlar {
 
@@ -43,14 +45,38 @@ class FuseBridge {
   Result<Void> switch_to(Graph& next);
   /// Handles an event from the top of the graph by invalidating the kernel's caches.
   void notify(const Event& event);
-  /// Invalidates all attributes in the kernel. Called when the graph's options have changed.
-  void forget_attributes();
+  /// The graph's options have changed. Invalidates all attributes in the kernel.
+  void reconfigured();
   /// Suspends until the file system is unmounted.
   void wait_unmounted();
   /// Unmounts; files that are still open stay usable for `grace` at most. Suspends.
   void unmount(Nanos grace);
   /// Ends every request and closes the session. Suspends.
   void close();
+
+  // Passing the mount to another process (docs/internals/client-restart.md). `directory` is the
+  // mount's open state directory.
+
+  const FuseHandshake& handshake() const;
+  /// The descriptor from which the bridge reads requests.
+  int device() const;
+  /// Returns the descriptor for a holder, and from now on keeps the table up to date.
+  Result<Descriptor> hold(int directory);
+  /// Stops reading requests, completes those in progress and the acknowledged writes, and saves the
+  /// state. hand_over() or end_pause() must follow. After an error the bridge continues. Suspends.
+  /// errors  busy: something did not complete in time · those of writing the state
+  Result<Void> pause(int directory);
+  /// Continues to serve, after taking back the locks that a successor may have moved. Suspends.
+  void end_pause();
+  /// Leaves the mount to the successor. unmount() and close() then keep it mounted.
+  void hand_over();
+  /// Takes the place of mount(): restores the saved state, reopens the files and acquires the
+  /// locks. Neither the kernel nor the state directory sees a change yet. Suspends.
+  /// errors  mount_control::not_resumable · proto: the state is of a later release · in a planned
+  ///         restart also the error with which a file or lock would have been lost
+  Result<Void> prepare_takeover(const Inheritance& inheritance);
+  /// Begins to serve the mount that prepare_takeover() has restored. Suspends.
+  Result<Void> complete_takeover();
 
   /// Writes the statedump sections xlator.mount.fuse.itable and xlator.mount.fuse.priv.
   void dump(StateDump& out) const;

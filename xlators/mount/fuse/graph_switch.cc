@@ -1,4 +1,5 @@
 // Attaches the mount to its first graph, and switches it to another while files are open.
+#include <mutex>
 #include <span>
 
 #include "core/sync.h"
@@ -38,12 +39,17 @@ Result<Void> Bridge::use(Graph& graph) {
   nodes_.set_root(std::move(root));
   graph_ = std::make_unique<GraphUse>();
   graph_->graph = &graph;
+  recorder_.follow_options(graph);
   return Void{};
 }
 
 Result<Void> Bridge::switch_to(Graph& next) {
   TRY(InodePtr root, find_root(next));
   Shield shield;  // a switch must not stop halfway
+  const std::lock_guard turn(graph_change_);
+  if (pause_.is_handed_over())
+    return fail(Errno::canceled, "fuse", "another process has taken the mount over");
+  recorder_.follow_options(next);
   switching_ = true;
   for (WaitingLock& waiting : waiting_locks_) {
     waiting.moved = true;
@@ -90,21 +96,16 @@ void Bridge::move_nodes(Graph& next, const InodePtr& root) {
 
 void Bridge::move_handle(Graph& from, Handle& handle) {
   const FdPtr old = handle.fd;
-  const auto records = [&]() -> front::LockRecords* {
-    Node* node = nodes_.find(handle.node);
-    return node ? node->locks.get() : nullptr;
-  };
   if (handle.broken == Errno::ok) {
-    std::vector<front::LockRecord> locks;
-    if (const front::LockRecords* all = records()) locks = all->of_handle(handle.id);
     front::Handover handover(from, *next_graph_, sync_errors_, log_);
-    Result<FdPtr> fd = handover.file(old, handle.is_dir, locks);
+    Result<FdPtr> fd = handover.file(old, handle.is_dir, locks_of(handle));
     if (fd) {
       handle.fd = *std::move(fd);
       return;
     }
     handle.broken = fd.error().code;
-    if (front::LockRecords* all = records()) all->drop_handle(handle.id);
+    drop_locks_of(handle);
+    recorder_.handle_changed(handle);
   }
   const InodePtr inode = inodes_->intern(old->gfid(), old->inode()->type());
   handle.fd = FdPtr(new Fd(inode, old->flags(), old->pid()));

@@ -38,6 +38,8 @@ struct MountOptions {
   bool resolve_gids = false;  ///< Groups from the user database instead of the process.
   /// An interrupted close(2) ends with EINTR instead of waiting for the bricks.
   bool flush_handle_interrupt = false;
+  /// Off: a crash is handled as on a kernel that cannot resend requests. For tests.
+  bool uses_resend = true;
   /// Replaces the pid in every call; negative for an internal client.
   std::optional<std::int32_t> client_pid;
   std::int64_t gid_timeout_s = 300;  ///< How long groups of a process are remembered.

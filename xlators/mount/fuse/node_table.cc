@@ -14,6 +14,10 @@ Node& NodeTable::add(InodePtr inode) {
     id = free_.back();
     free_.pop_back();
   }
+  return add_at(id, std::move(inode));
+}
+
+Node& NodeTable::add_at(std::uint64_t id, InodePtr inode) {
   auto& place = nodes_[id - 1] = std::make_unique<Node>();
   place->id = id;
   // Nodeids are reused, but a pair of nodeid and generation never is.
@@ -22,6 +26,33 @@ Node& NodeTable::add(InodePtr inode) {
   ++count_;
   append(*place);
   return *place;
+}
+
+Node& NodeTable::count_lookup(Node& node) {
+  ++node.nlookup;
+  if (observer_) observer_->node_changed(node);
+  return node;
+}
+
+Node& NodeTable::restore(std::uint64_t id, InodePtr inode, bool is_root_alias) {
+  if (id > nodes_.size()) nodes_.resize(id);
+  Node& node = add_at(id, std::move(inode));
+  if (!node.inode) {
+    node.kind = Node::Kind::aux_gfid_dir;
+    aux_dir_ = id;
+  } else if (is_root_alias) {
+    root_alias_ = id;
+  } else {
+    by_gfid_.emplace(node.inode->gfid(), &node);
+  }
+  return node;
+}
+
+void NodeTable::end_restore(std::uint64_t generation) {
+  generation_ = generation;
+  free_.clear();
+  for (std::uint64_t id = nodes_.size(); id > 0; --id)
+    if (!nodes_[id - 1]) free_.push_back(id);
 }
 
 Node& NodeTable::enter(InodePtr inode) {
@@ -33,8 +64,7 @@ Node& NodeTable::enter(InodePtr inode) {
   } else {
     touch(*node);
   }
-  ++node->nlookup;
-  return *node;
+  return count_lookup(*node);
 }
 
 Node& NodeTable::set_root(InodePtr inode) {
@@ -59,8 +89,7 @@ Node& NodeTable::enter_aux_dir() {
     node->kind = Node::Kind::aux_gfid_dir;
     aux_dir_ = node->id;
   }
-  ++node->nlookup;
-  return *node;
+  return count_lookup(*node);
 }
 
 Node& NodeTable::enter_root_alias() {
@@ -69,8 +98,7 @@ Node& NodeTable::enter_root_alias() {
     node = &add(find(root_id)->inode);
     root_alias_ = node->id;
   }
-  ++node->nlookup;
-  return *node;
+  return count_lookup(*node);
 }
 
 Node* NodeTable::find(const Gfid& gfid) const {
@@ -101,7 +129,9 @@ void NodeTable::forget(std::uint64_t id, std::uint64_t count) {
   Node* node = find(id);
   if (!node || id == root_id) return;
   node->nlookup -= std::min(node->nlookup, count);
+  if (observer_ && node->nlookup > 0) observer_->node_changed(*node);
   if (node->nlookup > 0) return;
+  if (observer_) observer_->node_forgotten(*node);
   displace(*node);
   if (id == root_alias_)
     root_alias_ = 0;

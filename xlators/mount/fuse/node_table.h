@@ -43,10 +43,12 @@ struct Node {
   std::uint32_t open_handles = 0;
   std::uint32_t readable_handles = 0;  ///< Those of them that are not write-only.
   Kind kind = Kind::ordinary;
-  bool has_setid = false;       ///< The kernel was given a mode with a set-ID bit.
-  bool may_have_pages = false;  ///< It was read, or written through the page cache.
-  bool was_locked = false;      ///< A process of this mount has requested a lock on it.
-  bool has_new_size = false;    ///< The kernel may not have applied it yet, see KernelCache.
+  bool has_setid = false;        ///< The kernel was given a mode with a set-ID bit.
+  bool may_have_pages = false;   ///< It was read, or written through the page cache.
+  bool was_locked = false;       ///< A process of this mount has requested a lock on it.
+  bool has_new_size = false;     ///< The kernel may not have applied it yet, see KernelCache.
+  bool is_dirty = false;         ///< A crash could lose acknowledged changes, see Recorder.
+  bool has_lost_writes = false;  ///< A crash may have, and no fsync has reported that yet.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;
@@ -59,6 +61,18 @@ struct Node {
 class NodeTable {
  public:
   static constexpr std::uint64_t root_id = 1;
+
+  /// Learns of each change to the references of the kernel.
+  class Observer {
+   public:
+    virtual void node_changed(const Node& node) = 0;
+    /// The node is still in the table.
+    virtual void node_forgotten(const Node& node) = 0;
+
+   protected:
+    ~Observer() = default;
+  };
+  void set_observer(Observer* observer) { observer_ = observer; }
 
   /// Returns the inode's node, creating it if necessary, and counts one lookup by the kernel.
   Node& enter(InodePtr inode);
@@ -81,6 +95,14 @@ class NodeTable {
   void forget(std::uint64_t id, std::uint64_t count);
   void clear();
 
+  /// Adds a node of an earlier client under its number, which must be free. `inode` is null for the
+  /// directory of --aux-gfid-mount. end_restore() must follow the last call.
+  Node& restore(std::uint64_t id, InodePtr inode, bool is_root_alias);
+  void end_restore(std::uint64_t generation);
+  /// The highest generation that any node has had.
+  std::uint64_t generation() const { return generation_; }
+  bool is_root_alias(const Node& node) const { return node.id == root_alias_; }
+
   /// Returns the least recently used node.
   Node* oldest() const { return lru_first_; }
   void touch(Node& node);
@@ -94,6 +116,8 @@ class NodeTable {
  private:
   void displace(const Node& node);
   Node& add(InodePtr inode);
+  Node& add_at(std::uint64_t id, InodePtr inode);
+  Node& count_lookup(Node& node);
   void unlink(Node& node);
   void append(Node& node);
 
@@ -106,6 +130,7 @@ class NodeTable {
   std::uint64_t aux_dir_ = 0;
   std::uint64_t root_alias_ = 0;
   std::size_t count_ = 0;
+  Observer* observer_ = nullptr;
   Node* lru_first_ = nullptr;
   Node* lru_last_ = nullptr;
 };

@@ -42,6 +42,7 @@ void reply_with(fuse_req_t request, const Payload& payload) {
 Request::Request(fuse_req_t request)
     : request_(request),
       bridge_(*static_cast<Bridge*>(fuse_req_userdata(request))),
+      received_(*bridge_.current_request_),
       thread_(fuse_req_ctx(request)->pid),
       began_(bridge_.lane_.now()),
       asked_(began_) {
@@ -108,7 +109,7 @@ Result<FdPtr> Request::fd(const fuse_file_info* info) const {
   Handle* handle = info ? bridge_.find_handle(info->fh) : nullptr;
   // Of the requests for a file that the kernel has opened alone, only changes come here.
   if (!handle) return ashlar::fail(bridge_.skips_opens_ ? Errno::rofs : Errno::badf);
-  if (handle->broken != Errno::ok) return ashlar::fail(Errno::badfd);
+  if (handle->broken != Errno::ok) return ashlar::fail(handle->refusal());
   const Inode& inode = *handle->fd->inode();
   if (&inode.table() != &graph().inodes())
     return Fd::anonymous(graph().inodes().intern(inode.gfid(), inode.type()), handle->fd->flags());
@@ -171,7 +172,8 @@ double Request::record_attributes(Node& node, const Iatt& stat) const {
   const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
   node.pages.observe(stat);
   node.stat = stat;
-  node.has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
+  const bool has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
+  if (std::exchange(node.has_setid, has_setid) != has_setid) bridge_.recorder_.node_changed(node);
   return timeout_s;
 }
 
@@ -220,8 +222,10 @@ void Request::no_entry(fuse_ino_t parent, std::string_view name) {
 Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_view name, FdPtr fd,
                               fuse_file_info& info) {
   TRY(const fuse_entry_param entry, enter(stat, parent, name));
-  info.fh = bridge_.add_handle(entry.ino, std::move(fd), false, graph()).id;
+  const Handle& handle = bridge_.add_handle(entry.ino, std::move(fd), false, graph());
+  info.fh = handle.id;
   choose_caching(bridge_, info);
+  bridge_.recorder_.handle_changed(handle);
   replied_ = true;
   if (fuse_reply_create(request_, &entry, &info) != 0) {
     bridge_.drop_handle(info.fh);
@@ -269,6 +273,8 @@ void Request::attributes_of_removed(const Node& node) {
 }
 
 void Request::opened(const fuse_file_info& info) {
+  if (const Handle* handle = bridge_.find_handle(info.fh))
+    bridge_.recorder_.handle_changed(*handle);
   replied_ = true;
   if (fuse_reply_open(request_, &info) != 0) bridge_.drop_handle(info.fh);
 }
@@ -328,14 +334,43 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
   handles_[id - 1] = std::make_unique<Handle>(
       Handle{.id = id, .node = node, .fd = std::move(fd), .is_dir = is_dir});
   Handle& handle = *handles_[id - 1];
-  handle.is_readable = (handle.fd->flags() & O_ACCMODE) != O_WRONLY;
-  if (Node* opened = nodes_.find(node)) {
-    ++opened->open_handles;
-    if (handle.is_readable) ++opened->readable_handles;
-  }
+  count_open(handle);
   // A file that was opened during a graph switch moves to the new graph at once.
   if (&handle.fd->inode()->table() != inodes_) move_handle(graph, handle);
   return handle;
+}
+
+void Bridge::count_open(Handle& handle) {
+  handle.is_readable = (handle.fd->flags() & O_ACCMODE) != O_WRONLY;
+  if (Node* opened = nodes_.find(handle.node)) {
+    ++opened->open_handles;
+    if (handle.is_readable) ++opened->readable_handles;
+  }
+}
+
+void Bridge::restore_handles(std::vector<Handle> handles) {
+  for (Handle& handle : handles) {
+    const std::uint64_t id = handle.id;
+    if (id > handles_.size()) handles_.resize(id);
+    handles_[id - 1] = std::make_unique<Handle>(std::move(handle));
+    count_open(*handles_[id - 1]);
+  }
+  for (std::uint64_t id = handles_.size(); id > 0; --id)
+    if (!handles_[id - 1]) free_handles_.push_back(id);
+}
+
+std::vector<front::LockRecord> Bridge::locks_of(const Handle& handle) const {
+  const Node* node = nodes_.find(handle.node);
+  if (!node || !node->locks) return {};
+  return node->locks->of_handle(handle.id);
+}
+
+void Bridge::drop_locks_of(const Handle& handle) {
+  Node* node = nodes_.find(handle.node);
+  if (!node || !node->locks) return;
+  node->locks->drop_handle(handle.id);
+  if (node->locks->empty()) node->locks.reset();
+  recorder_.locks_changed(*node);
 }
 
 const Handle* Bridge::find_handle_of(std::uint64_t id, std::optional<int> flags) const {
@@ -354,6 +389,8 @@ void Bridge::drop_handle(std::uint64_t id) {
     --opened->open_handles;
     if (handle->is_readable) --opened->readable_handles;
   }
+  drop_locks_of(*handle);  // the kernel sends no unlock for those of an open file description
+  recorder_.handle_dropped(id);
   // Remove it from the table first, because destroying the fd's slots runs translator code.
   std::unique_ptr<Handle> gone = std::move(handles_[id - 1]);
   free_handles_.push_back(id);

@@ -34,6 +34,8 @@ class Request {
   /// The thread that made the system call.
   pid_t thread() const { return thread_; }
   fuse_req_t raw() const { return request_; }
+  /// The request as the kernel has sent it.
+  const IoBuf& received() const { return received_; }
   /// The time of arrival, in lane time.
   Nanos began() const { return began_; }
   /// Declares that the reply's attributes were requested at `asked`, before this request arrived.
@@ -181,6 +183,7 @@ class Request {
 
   const fuse_req_t request_;
   Bridge& bridge_;
+  const IoBuf& received_;
   const pid_t thread_;
   const Nanos began_;
   Nanos asked_;  ///< The earliest time at which the reply's attributes were requested.

@@ -18,7 +18,12 @@ constexpr int stream_pause_ms = 20;
 }  // namespace
 
 void RequestReader::run() {
-  while (read_on_lane() && read_in_pool()) continue;
+  is_stream_ending_ = false;
+  while (read_on_lane() && read_in_pool() && !this_fiber::stopping()) continue;
+}
+
+void RequestReader::read_queued() {
+  while (Result<IoBuf> request = receive()) serve_(*std::move(request));
 }
 
 Result<IoBuf> RequestReader::receive() {
@@ -63,7 +68,7 @@ bool RequestReader::read_in_pool() {
   const bool goes_on = offload_transfer([&] {
     if (this_fiber::exists()) return true;  // no thread was free, and the lane must not wait
     pollfd device{.fd = fuse_session_fd(session_), .events = POLLIN, .revents = 0};
-    while (::poll(&device, 1, stream_pause_ms) > 0) {
+    while (!is_stream_ending_ && ::poll(&device, 1, stream_pause_ms) > 0) {
       Result<IoBuf> request = receive();
       if (!request) return request.error() == Errno::again;
       const bool is_large = request->size() >= transfer_bytes_min;

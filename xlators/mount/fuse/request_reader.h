@@ -1,6 +1,7 @@
 // Reads the kernel's requests from /dev/fuse (docs/internals/many-cores.md).
 #pragma once
 
+#include <atomic>
 #include <functional>
 
 #include "core/real_lane.h"
@@ -22,6 +23,10 @@ class RequestReader {
 
   /// Returns when the session has ended or the fiber is asked to stop. Suspends.
   void run();
+  /// Ends a stream, which does not notice that the fiber is asked to stop.
+  void end_stream() { is_stream_ending_ = true; }
+  /// Serves the requests that the kernel has queued, while run() is not running.
+  void read_queued();
 
  private:
   /// errors  again: the kernel has no request · others: the session has ended
@@ -33,6 +38,7 @@ class RequestReader {
   fuse_session* const session_;
   ReceiveBuffers buffers_;
   const std::function<void(IoBuf)> serve_;
+  std::atomic<bool> is_stream_ending_ = false;
 };
 
 }  // namespace ashlar::fuse

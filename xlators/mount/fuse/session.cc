@@ -16,6 +16,7 @@
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
 #include "xlators/mount/fuse/request_reader.h"
+#include "xlators/mount/fuse/restart/device.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -148,14 +149,35 @@ void Bridge::complete_init_reply(std::span<iovec> segments) {
   auto* reply = static_cast<fuse_init_out*>(segments[1].iov_base);
   reply->flags |= FUSE_HANDLE_KILLPRIV_V2;
   if (has_parallel_dirops_) reply->flags |= FUSE_PARALLEL_DIROPS;
+  handshake_.reply.assign(static_cast<const char*>(segments[1].iov_base), segments[1].iov_len);
 }
 
-Result<Void> Bridge::begin() {
+Result<Void> Bridge::adopt(int fd, const FuseHandshake& first) {
+  attached_fd_ = fd;
+  TRY_VOID(open_session());
+  TRY_VOID(connect_session());
+  // libfuse answers every request with EIO until it has seen an INIT.
+  TRY(std::string init, init_request_to_replay(first));
+  fuse_buf buffer{};
+  buffer.mem = init.data();
+  buffer.size = init.size();
+  replays_init_ = true;
+  fuse_session_process_buf(session_, &buffer);
+  replays_init_ = false;
+  TRY_VOID(check_same_features(first, handshake_));
+  handshake_ = first;
+  return Void{};
+}
+
+bool Bridge::uses_resend() const { return options_.uses_resend && can_resend(handshake_); }
+
+Result<Void> Bridge::connect_session() {
   static const fuse_custom_io io = {
       .writev = [](int to, iovec* segments, int count, void* userdata) -> ssize_t {
         Bridge& bridge = bridge_of(userdata);
         if (bridge.is_initialised_ && !bridge.has_init_reply_)
           bridge.complete_init_reply({segments, static_cast<std::size_t>(count)});
+        if (bridge.replays_init_) return 0;
         return ::writev(to, segments, count);
       },
       .read = [](int from, void* space, std::size_t size, void*) -> ssize_t {
@@ -169,10 +191,19 @@ Result<Void> Bridge::begin() {
   if (::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK) != 0)
     return fail(static_cast<Errno>(errno), "fuse", "cannot make /dev/fuse non-blocking");
   ::fcntl(fd, F_SETFD, FD_CLOEXEC);
-  is_over_ = false;
   is_initialised_ = has_init_reply_ = false;
-  invalidator_.start(session_);
-  reader_.spawn([this] { read_requests(); });
+  return Void{};
+}
+
+void Bridge::begin_serving(const std::string& mount_point,
+                           const std::vector<std::string>& unanswered) {
+  mount_point_ = mount_point;
+  is_over_ = false;
+  invalidator_.start(device());
+  for (const std::string& request : unanswered) serve(IoBuf::copy_of(request));
+  request_reader_ = std::make_unique<RequestReader>(
+      lane_, session_, request_bytes_max, [this](IoBuf bytes) { serve(std::move(bytes)); });
+  start_reading();
   // Busy-poll while a brick's reply is due, or when recent requests were answered without a brick,
   // since the program's next request then follows quickly. Otherwise the program and the brick,
   // which also busy-polls, need the CPUs.
@@ -183,6 +214,11 @@ Result<Void> Bridge::begin() {
     }
     return lane_.now() - awaited_others_at_ > RealLane::busy_poll_time;
   });
+}
+
+Result<Void> Bridge::begin() {
+  TRY_VOID(connect_session());
+  begin_serving(mount_point_, {});
   Shield shield;  // the caller must learn whether the mount succeeded
   changed_.wait_until([this] { return is_initialised_ || is_over_; });
   if (!is_initialised_)
@@ -230,18 +266,33 @@ void Bridge::on_init(fuse_conn_info& connection) {
 
 // libfuse processes each request on its own fiber, so an operation can suspend anywhere while its
 // arguments stay in the receive buffer.
-void Bridge::read_requests() {
-  RequestReader(lane_, session_, request_bytes_max, [this](IoBuf bytes) {
-    requests_.spawn([this, request = std::move(bytes)] {
-      fuse_buf one{};
-      one.mem = request.data();
-      one.size = request.size();
-      current_request_ = &request;
-      fuse_session_process_buf(session_, &one);
-    });
-  }).run();
-  is_over_ = true;
-  changed_.notify_all();
+void Bridge::serve(IoBuf bytes) {
+  if (handshake_.request.empty())
+    handshake_.request.assign(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+  if (refuse_if_repeated(device(), bytes.bytes())) return;
+  requests_.spawn([this, request = std::move(bytes)] {
+    fuse_buf one{};
+    one.mem = request.data();
+    one.size = request.size();
+    current_request_ = &request;
+    fuse_session_process_buf(session_, &one);
+  });
+}
+
+void Bridge::start_reading() {
+  reading_ = &reader_.spawn([this] {
+    request_reader_->run();
+    if (std::exchange(reading_, nullptr) == nullptr) return;  // stop_reading() has ended it
+    is_over_ = true;
+    changed_.notify_all();
+  });
+}
+
+void Bridge::stop_reading() {
+  if (!reading_) return;
+  request_reader_->end_stream();
+  std::exchange(reading_, nullptr)->request_cancel();
+  reader_.join();
 }
 
 void Bridge::wait_unmounted() {
@@ -249,7 +300,7 @@ void Bridge::wait_unmounted() {
 }
 
 void Bridge::unmount(Nanos grace) {
-  if (!session_ || is_over_ || mount_point_.empty()) return;
+  if (!session_ || is_over_ || mount_point_.empty() || pause_.is_handed_over()) return;
   const int status = offload(
       [path = mount_point_] { return ::umount2(path.c_str(), MNT_DETACH) == 0 ? 0 : errno; });
   if (status != 0) log_.warning("cannot unmount {}: {}", mount_point_, std::strerror(status));
@@ -264,8 +315,12 @@ void Bridge::close() {
   lane_.busy_poll_while({});
   fuse_session_exit(session_);
   reader_.close();
+  request_reader_.reset();
   invalidator_.stop();
   requests_.close();
+  pause_.close();
+  takeover_.close();
+  recorder_.close();
   retries_.close();
   implicit_opens_.close();
   handles_.clear();
@@ -273,7 +328,7 @@ void Bridge::close() {
   nodes_.clear();
   graph_.reset();
   offload([this] {
-    if (attached_fd_ < 0) fuse_session_unmount(session_);
+    if (attached_fd_ < 0 && !pause_.is_handed_over()) fuse_session_unmount(session_);
     fuse_session_destroy(session_);
   });
   session_ = nullptr;

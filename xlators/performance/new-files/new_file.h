@@ -11,6 +11,7 @@
 #include "core/call.h"
 #include "core/fops.h"
 #include "core/sync.h"
+#include "protocol/mount/unwritten.h"
 
 namespace ashlar::new_files {
 
@@ -90,12 +91,13 @@ struct NewFile final : Slot {
   Nanos created_at{0};
   std::uint64_t removals_before = 0;  ///< The client's unlinks and renames before the creation.
 
-  bool has_passed_data = false;  ///< A write was not held, so nothing is.
-  std::string data;              ///< The held bytes, from offset 0.
-  std::uint32_t valid = 0;       ///< The attributes of `stat` that are held.
-  Mutex turn;                    ///< Held while the changes are sent.
-  Condition sent;                ///< Signaled when they have been.
-  std::optional<Error> error;    ///< Why a held change was lost.
+  bool has_passed_data = false;   ///< A write was not held, so nothing is.
+  std::string data;               ///< The held bytes, from offset 0.
+  std::uint32_t valid = 0;        ///< The attributes of `stat` that are held.
+  Mutex turn;                     ///< Held while the changes are sent.
+  Condition sent;                 ///< Signaled when they have been.
+  std::optional<Error> error;     ///< Why a held change was lost.
+  unwritten::Losses::Token loss;  ///< Exists while `error` does.
 };
 
 }  // namespace ashlar::new_files

@@ -40,6 +40,11 @@ class NewFiles final : public EveryFopXlator<NewFiles> {
   Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
+    if (op.op != unwritten::query_ipc) return next(call, op);
+    const Gfid file = unwritten::file_in(op);
+    return unwritten::reply(contains(pending_, file) || losses_.contains(file));
+  }
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
@@ -83,6 +88,7 @@ class NewFiles final : public EveryFopXlator<NewFiles> {
   void finish_all();
 
   std::vector<FdPtr> pending_;  ///< The files whose changes are held or being sent.
+  unwritten::Losses losses_;
   std::uint64_t removals_ = 0;
   bool expects_attributes_ = false;  ///< The last new file had some, so data is held too.
 };
@@ -162,6 +168,7 @@ void NewFiles::send(NewFile& file) {
     log_.warning("<gfid:{}>: the data or the attributes of the new file were not stored: {}",
                  file.stat.gfid.text(), describe(done.error()));
     file.error = std::move(done).error();
+    file.loss = losses_.add(file.stat.gfid);
   }
   file.data = std::string();
   file.valid = 0;
@@ -245,8 +252,9 @@ Result<Fsync::Reply> NewFiles::fop(Call& call, Fsync& op) {
   NewFile* file = op.fd ? op.fd->slots().get<NewFile>(index()) : nullptr;
   const FdPtr keep = op.fd;
   Result<Fsync::Reply> reply = every(call, op);
-  if (file && file->error) return std::unexpected(*std::exchange(file->error, std::nullopt));
-  return reply;
+  if (!file || !file->error) return reply;
+  file->loss.reset();
+  return std::unexpected(*std::exchange(file->error, std::nullopt));
 }
 
 // --- Lookup and listing --------------------------------------------------------------------------

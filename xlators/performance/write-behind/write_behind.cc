@@ -17,6 +17,7 @@
 
 #include "core/xlator.h"
 #include "protocol/append_keys.h"
+#include "protocol/mount/unwritten.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
 
@@ -31,7 +32,7 @@ concept ChangesData = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill
 /// Fops that neither return nor depend on file data or attributes. Getxattr matters most, because
 /// the kernel may send one before each write.
 template <class F>
-concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Opendir, Readdir, Statfs, Access, Ipc>;
+concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Opendir, Readdir, Statfs, Access>;
 
 }  // namespace
 
@@ -79,6 +80,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Lk::Reply> fop(Call& call, Lk& op) override;
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
 
   /// Every other fop waits for the unwritten data of the files that it concerns.
   template <class F>
@@ -141,6 +143,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   struct Loss {
     Error error;
     std::int32_t pid;  ///< The writer's.
+    unwritten::Losses::Token token;
   };
   struct FdState final : Slot {
     std::optional<Loss> loss;
@@ -168,6 +171,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   std::uint64_t ended_ = 0;        // writes that have completed
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
+  unwritten::Losses losses_;
 };
 
 void WriteBehind::use(const Options& options) {
@@ -212,7 +216,7 @@ Result<Void> WriteBehind::wait_all_written() {
 
 void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
   std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
-  if (!loss) loss = Loss{error, pid};
+  if (!loss) loss = Loss{error, pid, losses_.add(fd.gfid())};
 }
 
 /// Returns the descriptor's unreported write error, if it has one, and clears it.
@@ -407,6 +411,13 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
 }
 
 // --- Draining and statedump ---------------------------------------------------------------------
+
+Result<Ipc::Reply> WriteBehind::fop(Call& call, Ipc& op) {
+  if (op.op != unwritten::query_ipc) return next(call, op);
+  const Gfid file = unwritten::file_in(op);
+  const WriteQueue* queue = find_queue(inodes().find(file));
+  return unwritten::reply((queue && !queue->empty()) || losses_.contains(file));
+}
 
 void WriteBehind::catch_up() {
   constexpr Nanos timeout = std::chrono::seconds(30);

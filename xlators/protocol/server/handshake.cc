@@ -8,6 +8,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/mount/epoch_keys.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
@@ -125,6 +126,9 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   }
   session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
+  session->mount_epoch = {text(dict, mount_keys::token.text),
+                          dict.get_int(mount_keys::epoch).value_or(0)};
+  TRY_VOID(fence_predecessors(*session));
   TRY_VOID(find_subdir(*session));
   if (!connection.is_open() || connection.state<Session>())
     return raise(Errno::notconn, "the connection was lost or set up twice meanwhile");
@@ -146,6 +150,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();
   ++identities_[session->identity];
+  ++mount_epochs_[session->mount_epoch];
   connection.trust();
   connection.set_state(std::move(session));
   return Void{};
@@ -166,6 +171,26 @@ Result<Void> Server::fence(const Connection& connection, const std::string& iden
                                               lane().now() + fence_time);
   if (wake == Wake::signaled) return Void{};
   return raise(Errno::again, "requests of the client's last connection are still at work");
+}
+
+/// A client that resumes a mount repeats requests of the process before it, and reclaims its locks.
+/// This ends the sessions of that process in the same way as fence(). Suspends.
+Result<Void> Server::fence_predecessors(const Session& successor) {
+  const auto precedes = [&own = successor.mount_epoch](const auto& other) {
+    return !own.first.empty() && other.first == own.first && other.second < own.second;
+  };
+  const auto are_gone = [&] {
+    return std::ranges::none_of(mount_epochs_,
+                                [&](const auto& one) { return precedes(one.first); });
+  };
+  if (are_gone()) return Void{};
+  rpc_->for_each([&](Connection& other) {
+    if (const auto* session = other.state<Session>(); session && precedes(session->mount_epoch))
+      other.close(Error(Errno::connreset, name(), "another process has resumed the mount"));
+  });
+  if (session_ended_.wait_until(are_gone, lane().now() + fence_time) == Wake::signaled)
+    return Void{};
+  return raise(Errno::again, "requests of the mount's previous client are still at work");
 }
 
 bool Server::authorize(const Connection& connection, Session& session,

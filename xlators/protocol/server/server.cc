@@ -219,6 +219,8 @@ void Server::ended(Connection& connection) {
     graph().client_gone(*session->client);
     if (auto found = identities_.find(session->identity); --found->second == 0)
       identities_.erase(found);
+    if (auto found = mount_epochs_.find(session->mount_epoch); --found->second == 0)
+      mount_epochs_.erase(found);
     session_ended_.notify_all();
   }
 }

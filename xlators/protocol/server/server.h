@@ -92,6 +92,7 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> check_request(const Dict& dict, Xlator*& brick) const;
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
+  Result<Void> fence_predecessors(const Session& successor);
   bool authorize(const Connection& connection, Session& session, std::string_view brick) const;
   bool is_brick_of_volume(const Applicant& applicant) const;
   void configure_relay(PeerBricks peers);
@@ -118,6 +119,8 @@ class Server final : public Xlator, public ClientSource {
   std::string boot_id_;
   /// The number of sessions for each Session::identity. A session counts until its last call ends.
   std::map<std::string, int> identities_;
+  /// The same for each Session::mount_epoch.
+  std::map<std::pair<std::string, std::int64_t>, int> mount_epochs_;
   Condition session_ended_;
   std::uint64_t last_call_id_ = 0;
   bool child_is_up_ = true;

@@ -68,6 +68,8 @@ struct Session final : Slot {
   InodePtr subdir;  ///< What the client sees as the root; null: the root.
   std::string subdir_path = "/";
   std::string identity;  ///< The uid without its count of reconnects.
+  /// The values of mount_keys::token and mount_keys::epoch. The token is empty without them.
+  std::pair<std::string, std::int64_t> mount_epoch;
   std::string username, password;
   std::string process_name, version;
   std::int64_t op_version = 0;

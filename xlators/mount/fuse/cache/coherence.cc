@@ -49,6 +49,7 @@ bool Bridge::prepare_caches_for_open(std::uint64_t id, std::uint64_t content_ser
 }
 
 void Bridge::lock_granted(std::uint64_t id) {
+  if (cache_.unknown_names_end() > lane_.now()) this_fiber::sleep_until(cache_.unknown_names_end());
   cache_.lock_granted();
   // A lock that finds nothing left to revoke still has to wait for an earlier revocation.
   const std::lock_guard turn(revoking_);

@@ -10,93 +10,120 @@
 namespace ashlar::fuse {
 namespace {
 
-/// Sends FUSE_NOTIFY_INVAL_ENTRY with FUSE_EXPIRE_ONLY. The message is built here because the
-/// function that libfuse has for it differs between releases.
-int notify_expire_entry(fuse_session* session, std::uint64_t parent, const std::string& name) {
+/// The messages are built here, because libfuse would write them to the session's descriptor.
+///
+/// ENOENT means that the kernel does not have the object cached any more; the other errors mean
+/// that the session is over. Neither leaves stale data behind.
+template <class Body>
+void send_notification(int device, fuse_notify_code code, Body body, std::string_view name = {}) {
+  fuse_out_header header{};
+  header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size());
+  header.error = code;
+  const std::array<iovec, 3> segments = {{{&header, sizeof header},
+                                          {&body, sizeof body},
+                                          {const_cast<char*>(name.data()), name.size()}}};
+  [[maybe_unused]] const ssize_t written = ::writev(device, segments.data(), segments.size());
+}
+
+void notify_entry(int device, const Invalidator::Item& item, bool only_expires) {
   struct {
     std::uint64_t parent;
     std::uint32_t name_bytes;
     std::uint32_t flags;
-  } body{.parent = parent, .name_bytes = static_cast<std::uint32_t>(name.size()), .flags = 1};
-  fuse_out_header header{};
-  header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size() + 1);
-  header.error = FUSE_NOTIFY_INVAL_ENTRY;
-  const std::array<iovec, 3> segments = {{{&header, sizeof header},
-                                          {&body, sizeof body},
-                                          {const_cast<char*>(name.c_str()), name.size() + 1}}};
-  return ::writev(fuse_session_fd(session), segments.data(), segments.size()) < 0 ? -errno : 0;
+  } body{.parent = item.node,
+         .name_bytes = static_cast<std::uint32_t>(item.name.size()),
+         .flags = only_expires ? 1u : 0u};
+  send_notification(device, FUSE_NOTIFY_INVAL_ENTRY, body,
+                    {item.name.c_str(), item.name.size() + 1});
+}
+
+void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
+  using What = Invalidator::What;
+  switch (item.what) {
+    case What::attributes:
+      return send_notification(device, FUSE_NOTIFY_INVAL_INODE,
+                               fuse_notify_inval_inode_out{.ino = item.node, .off = -1, .len = 0});
+    case What::data:
+      return send_notification(
+          device, FUSE_NOTIFY_INVAL_INODE,
+          fuse_notify_inval_inode_out{.ino = item.node,
+                                      .off = static_cast<std::int64_t>(item.offset),
+                                      .len = static_cast<std::int64_t>(item.bytes)});
+    case What::directory_timeout:
+      if (can_expire) notify_entry(device, item, true);
+      return;
+    case What::entry_timeout:
+      return notify_entry(device, item, can_expire);
+    case What::entry:
+      return notify_entry(device, item, false);
+  }
 }
 
 }  // namespace
 
-void Invalidator::start(fuse_session* session) {
-  session_ = session;
+void Invalidator::start(int device) {
+  device_ = device;
   nursery_.spawn([this] { run(); });
 }
 
 void Invalidator::stop() {
   nursery_.close();
   due_.clear();
-  session_ = nullptr;
+  idle_threads_.clear();
+  device_ = -1;
 }
 
 void Invalidator::add(Item item) {
-  if (!session_) return;  // nothing mounted, nothing cached
+  if (device_ < 0) return;  // nothing mounted, nothing cached
   due_.push_back(std::move(item));
   added_.notify_one();
 }
 
-void Invalidator::at_once(const std::deque<Item>& items) {
-  if (!session_ || items.empty()) return;
-  offload([&, session = session_] { notify_kernel(session, can_expire_, items); });
+std::vector<Invalidator::Item> Invalidator::pending_items() const {
+  std::vector<Item> items(under_way_.begin(), under_way_.end());
+  items.insert(items.end(), due_.begin(), due_.end());
+  return items;
+}
+
+void Invalidator::at_once(std::deque<Item> items) {
+  if (device_ < 0 || items.empty()) return;
+  ++waiting_requests_;
+  send(std::move(items));
+  --waiting_requests_;
 }
 
 void Invalidator::attributes_at_once(std::uint64_t node) {
-  if (session_) notify_kernel(session_, can_expire_, {{.node = node, .what = What::attributes}});
+  if (device_ >= 0) notify_kernel(device_, can_expire_, {.node = node, .what = What::attributes});
 }
 
 void Invalidator::run() {
-  for (;;) {
-    if (added_.wait_until([this] { return !due_.empty(); }) != Wake::signaled) return;
-    const std::size_t count = std::min(due_.size(), batch_max);
-    std::deque<Item> batch;
-    for (std::size_t i = 0; i < count; ++i) {
-      batch.push_back(std::move(due_.front()));
+  while (!this_fiber::stopping() &&
+         added_.wait_until([this] { return !due_.empty(); }) == Wake::signaled) {
+    while (!due_.empty() && under_way_.size() < batch_max) {
+      under_way_.push_back(std::move(due_.front()));
       due_.pop_front();
     }
-    under_way_ = count;
-    offload([&, session = session_] { notify_kernel(session, can_expire_, batch); }, Priority::low);
-    under_way_ = 0;
+    send(under_way_);
+    under_way_.clear();
   }
 }
 
-// ENOENT means that the kernel does not have it cached any more; the other errors mean that the
-// session is over. Neither leaves stale data behind.
-void Invalidator::notify_kernel(fuse_session* session, bool can_expire,
-                                const std::deque<Item>& items) {
-  for (const Item& item : items) {
-    switch (item.what) {
-      case What::attributes:
-        fuse_lowlevel_notify_inval_inode(session, item.node, -1, 0);
-        break;
-      case What::data:
-        fuse_lowlevel_notify_inval_inode(session, item.node, static_cast<off_t>(item.offset),
-                                         static_cast<off_t>(item.bytes));
-        break;
-      case What::directory_timeout:
-        if (can_expire) notify_expire_entry(session, item.node, item.name);
-        break;
-      case What::entry_timeout:
-        if (can_expire) {
-          notify_expire_entry(session, item.node, item.name);
-          break;
-        }
-        [[fallthrough]];
-      case What::entry:
-        fuse_lowlevel_notify_inval_entry(session, item.node, item.name.data(), item.name.size());
-        break;
-    }
+/// Each caller gets a thread of its own. A notification may wait for a request that is itself
+/// waiting for another notification.
+void Invalidator::send(std::deque<Item> items) {
+  NotifierThread::Job job = [can_expire = can_expire_, items = std::move(items)](int device) {
+    for (const Item& item : items) notify_kernel(device, can_expire, item);
+  };
+  std::unique_ptr<NotifierThread> thread;
+  if (idle_threads_.empty()) {
+    thread = NotifierThread::start(RealLane::current(), device_);
+  } else {
+    thread = std::move(idle_threads_.back());
+    idle_threads_.pop_back();
   }
+  if (!thread) return offload([&, device = device_] { job(device); });
+  if (thread->run(std::move(job)) && device_ >= 0 && idle_threads_.size() < idle_threads_max)
+    idle_threads_.push_back(std::move(thread));
 }
 
 }  // namespace ashlar::fuse

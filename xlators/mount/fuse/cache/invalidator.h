@@ -3,15 +3,17 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "core/sync.h"
-#include "xlators/mount/fuse/fuse_api.h"
+#include "xlators/mount/fuse/cache/notifier_thread.h"
 
 namespace ashlar::fuse {
 
 /// Sends invalidations to the kernel in the background. The kernel may wait for a lock that a
-/// pending request to this mount holds, so notifications that can block run on the thread pool.
+/// pending request to this mount holds, so notifications that can block run on other threads.
 class Invalidator {
  public:
   enum class What : std::uint8_t {
@@ -30,8 +32,8 @@ class Invalidator {
 
   Invalidator() = default;
 
-  void start(fuse_session* session);
-  /// Discards the pending invalidations and stops. Suspends.
+  void start(int device);
+  /// Discards the pending invalidations and stops, without waiting for the kernel. Suspends.
   void stop();
   /// Whether the kernel can end the timeout of a name without dropping it (Linux 6.2). Otherwise
   /// names of files are dropped instead, and names of directories keep their timeout.
@@ -39,8 +41,11 @@ class Invalidator {
 
   /// Returns when the kernel has handled all items. Suspends. The calling request must not be one
   /// for which the kernel holds the lock of a directory or a page that the items concern.
-  void at_once(const std::deque<Item>& items);
+  void at_once(std::deque<Item> items);
+  /// Whether a request waits in at_once(), and so perhaps for a request that was not read yet.
+  bool is_awaited() const { return waiting_requests_ > 0; }
 
+  void add(Item item);
   void attributes(std::uint64_t node) { add({.node = node, .what = What::attributes}); }
   /// The same without suspending, for a node that the calling request keeps in use. The kernel
   /// waits for no lock in this case.
@@ -53,19 +58,20 @@ class Invalidator {
     add({.node = parent, .what = What::entry_timeout, .name = std::move(name)});
   }
   /// The number of invalidations that the kernel has not processed yet.
-  std::size_t pending() const { return due_.size() + under_way_; }
+  std::size_t pending() const { return due_.size() + under_way_.size(); }
+  std::vector<Item> pending_items() const;
 
  private:
-  static constexpr std::size_t batch_max = 64;
+  static constexpr std::size_t batch_max = 64, idle_threads_max = 8;
 
-  void add(Item item);
   void run();
-  static void notify_kernel(fuse_session* session, bool can_expire, const std::deque<Item>& items);
+  void send(std::deque<Item> items);
 
-  fuse_session* session_ = nullptr;
+  int device_ = -1;
   bool can_expire_ = false;
-  std::deque<Item> due_;
-  std::size_t under_way_ = 0;
+  std::deque<Item> due_, under_way_;
+  std::size_t waiting_requests_ = 0;
+  std::vector<std::unique_ptr<NotifierThread>> idle_threads_;
   Condition added_;
   Nursery nursery_;
 };

@@ -95,6 +95,34 @@ std::deque<Invalidator::Item> KernelCache::begin_revocation() {
   return items;
 }
 
+std::vector<KernelCache::SavedName> KernelCache::save() const {
+  const Nanos now = lane_.now();
+  std::vector<SavedName> saved;
+  for (const auto& [name, grant] : names_)
+    if (grant.until > now)
+      saved.push_back({name, (grant.until - now).count(), grant.node, grant.is_dir});
+  return saved;
+}
+
+void KernelCache::restore(NodeTable& nodes, const std::vector<SavedName>& names) {
+  const Nanos now = lane_.now();
+  for (const SavedName& one : names) {
+    names_[one.name] = {.until = now + Nanos(one.left_ns), .node = one.node, .is_dir = one.is_dir};
+    if (Node* node = nodes.find(one.node)) node->cached_name = one.name;
+  }
+  if (options_.attribute_timeout_s <= 0) return;
+  const AttributeGrant unknown{.until = end_of(options_.attribute_timeout_s),
+                               .has_other_versions = true};
+  nodes.for_each([&](const Node& node) { attributes_[node.id] = unknown; });
+}
+
+/// The timeouts may be infinite, and a lock must be granted in the end.
+void KernelCache::assume_unknown_names() {
+  constexpr double timeout_max_s = 60;
+  const double timeout_s = std::max(options_.entry_timeout_s, options_.negative_timeout_s);
+  if (timeout_s > 0) unknown_names_end_ = end_of(std::min(timeout_s, timeout_max_s));
+}
+
 /// Drops expired records whenever their number has doubled.
 void KernelCache::sweep() {
   constexpr std::size_t records_min = 1024;

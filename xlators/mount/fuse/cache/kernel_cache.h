@@ -3,6 +3,7 @@
 
 #include <map>
 #include <unordered_map>
+#include <vector>
 
 #include "xlators/mount/fuse/cache/invalidator.h"
 #include "xlators/mount/fuse/mount_options.h"
@@ -46,6 +47,22 @@ class KernelCache {
   /// The kernel has handled those notifications.
   void end_revocation() { being_revoked_ = {}; }
 
+  /// A name that the kernel may have cached, for the next client of the mount.
+  struct SavedName {
+    EntryName name;
+    std::int64_t left_ns = 0;
+    std::uint64_t node = 0;
+    bool is_dir = false;
+  };
+  std::vector<SavedName> save() const;
+  /// Takes over from an earlier client: the kernel may have these names, and any attributes of any
+  /// node.
+  void restore(NodeTable& nodes, const std::vector<SavedName>& names);
+  /// The earlier client has crashed, so the kernel may have names that no lock can revoke.
+  void assume_unknown_names();
+  /// When those names have expired.
+  Nanos unknown_names_end() const { return unknown_names_end_; }
+
  private:
   struct Grant {
     Nanos until{0};
@@ -70,6 +87,7 @@ class KernelCache {
   AttributeGrants attributes_, being_revoked_;  ///< By node.
   std::size_t sweep_at_ = 0;                    ///< A number of records.
   Nanos locked_at_ = Nanos::min();
+  Nanos unknown_names_end_ = Nanos::min();
 };
 
 }  // namespace ashlar::fuse

@@ -113,12 +113,34 @@ std::optional<std::string> PathRetries::link_target(pid_t thread, const Gfid& li
 void PathRetries::expire() {
   while (!retries_.empty() && !this_fiber::stopping()) {
     this_fiber::sleep_for(std::chrono::seconds(1));
+    // The saved state has the pins, and a graph switch holds pointers to their handles.
+    if (bridge_.pause_.is_active() || bridge_.switching_) continue;
     std::vector<pid_t> expired;
     for (const auto& [thread, retry] : retries_)
       if (retry.until <= bridge_.lane_.now()) expired.push_back(thread);
     for (const pid_t thread : expired) end(thread);
   }
   is_expiring_ = false;
+}
+
+std::vector<PathRetries::Saved> PathRetries::save() const {
+  std::vector<Saved> saved;
+  saved.reserve(retries_.size());
+  for (const auto& [thread, retry] : retries_)
+    saved.push_back({thread, retry.flags, retry.refused_node, retry.pinned_node, retry.handle});
+  return saved;
+}
+
+void PathRetries::restore(const std::vector<Saved>& saved) {
+  for (const Saved& one : saved) {
+    begin_open(one.thread, one.refused_node, one.flags);
+    Retry* retry = find(one.thread);
+    Node* node = bridge_.nodes_.find(one.pinned_node);
+    if (!retry || !node) continue;
+    ++node->pins;
+    retry->pinned_node = one.pinned_node;
+    retry->handle = one.handle;
+  }
 }
 
 void PathRetries::close() {

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "core/fops.h"
 #include "core/sync.h"
@@ -49,6 +50,15 @@ class PathRetries {
   Attempt take(pid_t thread, std::uint64_t node, int flags);
   /// The target of the symbolic link that the thread's retry looked up last, if it is `link`.
   std::optional<std::string> link_target(pid_t thread, const Gfid& link) const;
+
+  /// A retry in progress, for the next client of the mount. Its pin is in the table.
+  struct Saved {
+    pid_t thread = 0;
+    int flags = 0;
+    std::uint64_t refused_node = 0, pinned_node = 0, handle = 0;
+  };
+  std::vector<Saved> save() const;
+  void restore(const std::vector<Saved>& saved);
 
   /// Releases everything. Suspends.
   void close();

@@ -11,6 +11,7 @@
 
 #include "core/log.h"
 #include "core/statedump.h"
+#include "protocol/mount/epoch_keys.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {
@@ -61,7 +62,8 @@ MetaEntry private_file(const Source& source) {
 Children option_files(const OptionMap& options) {
   Children files;
   for (const auto& [key, value] : options)
-    if (key != "username" && key != "password" && !key.starts_with("auth."))
+    if (key != "username" && key != "password" && key != mount_keys::token.text &&
+        !key.starts_with("auth."))
       files.emplace(as_file_name(key), meta_line(value));
   return files;
 }

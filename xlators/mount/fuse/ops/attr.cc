@@ -151,6 +151,8 @@ Result<Void> setattr(Request& request, fuse_ino_t id, struct stat* attributes, i
     }
     if (!reply) return std::unexpected(std::move(reply).error());
     result = reply->poststat;
+    if (Node* changed = request.bridge().nodes_.find(id))
+      request.bridge().recorder_.change_acknowledged(request.graph(), *changed);
   }
   // The request had nothing that the protocol can set, or the brick returned no attributes.
   if (!result.is_valid()) return getattr(request, id, info);

@@ -178,8 +178,8 @@ Result<Void> fsyncdir(Request& request, fuse_ino_t, int datasync, fuse_file_info
 }
 
 Result<Void> releasedir(Request& request, fuse_ino_t, fuse_file_info* info) {
+  request.done();  // first, as for a file
   request.bridge().drop_handle(info->fh);
-  request.done();
   return Void{};
 }
 

@@ -25,6 +25,22 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
   return Void{};
 }
 
+/// Returns Handle::write_error, if the handle has one, and clears it.
+Result<Void> take_write_error(Bridge& bridge, const fuse_file_info& info) {
+  Handle* handle = bridge.find_handle(info.fh);
+  if (!handle || handle->write_error == Errno::ok) return Void{};
+  const Errno code = std::exchange(handle->write_error, Errno::ok);
+  bridge.recorder_.handle_changed(*handle);
+  return fail(code, "fuse", "earlier writes failed while the client was being restarted");
+}
+
+/// The records are dropped before the bricks are told, so that no later client of the mount
+/// reclaims a lock that the application has released.
+void forget_locks(Bridge& bridge, Node& node, const LkOwner& owner) {
+  node.locks->drop_owner(owner);
+  bridge.recorder_.locks_changed(node);
+}
+
 /// A mapping can outlive the descriptor that it was made with. No close follows its writes then,
 /// so each of them is flushed. Suspends.
 Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
@@ -44,7 +60,14 @@ Result<Void> sync_file(Request& request, const fuse_file_info* info, bool datasy
   const Gfid file = fd->gfid();
   Fsync op{.fd = std::move(fd), .datasync = datasync};
   TRY_VOID(request.send(op));
-  return request.bridge().sync_errors_.take(file);
+  Bridge& bridge = request.bridge();
+  const Result<Void> written = take_write_error(bridge, *info);
+  if (Node* node = bridge.nodes_.find(file)) {
+    if (std::exchange(node->has_lost_writes, false)) bridge.recorder_.node_changed(*node);
+    bridge.recorder_.changes_completed(request.graph(), *node);
+  }
+  TRY_VOID(bridge.sync_errors_.take(file));
+  return written;
 }
 
 /// Sends a write that has bypassed the page cache, and does what the kernel would do after any
@@ -70,6 +93,7 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
                    std::size_t size, off_t offset, fuse_file_info* info) {
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
+  TRY_VOID(take_write_error(request.bridge(), *info));
   TRY_VOID(request.drop_setid(id));
   const auto start =
       static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());
@@ -86,26 +110,27 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
   TRY(Write::Reply reply,
       is_direct ? write_directly(request, id, op, bytes, *info) : request.send(op));
   if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
-  if (Node* node = request.bridge().nodes_.find(id))
+  if (Node* node = request.bridge().nodes_.find(id)) {
     node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);
+    request.bridge().recorder_.change_acknowledged(request.graph(), *node);
+  }
   request.with([&](fuse_req_t raw) { fuse_reply_write(raw, reply.written); });
   return Void{};
 }
 
 void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t size, off_t offset,
                     fuse_file_info* info) {
-  // Taken before the first suspension: the next request overwrites it.
-  const IoBuf received = *static_cast<Bridge*>(fuse_req_userdata(raw))->current_request_;
   Request request(raw);
-  if (Result<Void> outcome = write(request, id, received, data, size, offset, info); !outcome)
-    request.fail(outcome.error().code);
+  const Result<Void> outcome = write(request, id, request.received(), data, size, offset, info);
+  if (!outcome) request.fail(outcome.error().code);
 }
 
 Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   if (request.lacks_handle(info)) return fail(Errno::nosys);  // the kernel then never asks again
   request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
-  request.bridge().find_handle(info->fh)->was_flushed = true;
+  Handle& handle = *request.bridge().find_handle(info->fh);
+  if (!std::exchange(handle.was_flushed, true)) request.bridge().recorder_.handle_changed(handle);
   Node* node = request.bridge().nodes_.find(id);
   const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
   // A flush reports write errors and releases locks. An unlocked read-only file has neither.
@@ -126,14 +151,16 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
           self->fiber.request_cancel();
         },
         &interrupt);
+  if (has_locks) forget_locks(request.bridge(), *node, request.call().lk_owner);
   Flush op{.fd = std::move(fd)};
   auto outcome = request.send(op);
   fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
-  if (has_locks)
-    if (node = request.bridge().nodes_.find(id); node && node->locks)
-      node->locks->drop_owner(request.call().lk_owner);
   if (!outcome) return fail(interrupt.came ? Errno::intr : outcome.error().code);
-  request.done();
+  if (node = request.bridge().nodes_.find(id); node)
+    request.bridge().recorder_.changes_completed(request.graph(), *node);
+  // Every close reports the error, because a child process may close the file first.
+  const Handle* flushed = request.bridge().find_handle(info->fh);
+  request.fail(flushed ? flushed->write_error : Errno::ok);
   return Void{};
 }
 
@@ -142,7 +169,7 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
   request.set_lock_owner(info->lock_owner);
   const LkOwner& owner = request.call().lk_owner;
   if (info->flock_release && node && node->locks && node->locks->has_owner(owner)) {
-    node->locks->drop_owner(owner);
+    forget_locks(request.bridge(), *node, owner);
     if (auto fd = request.fd(info)) {
       Lk op{.fd = *std::move(fd), .cmd = LockCmd::setlk};
       op.flock = {.type = Flock::unlock, .lk_owner = owner};
@@ -150,8 +177,10 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
       (void)request.send(op);
     }
   }
-  request.bridge().drop_handle(info->fh);
+  // The reply comes first. Otherwise the kernel could resend the request after a crash, when the
+  // number belongs to another file.
   request.done();
+  request.bridge().drop_handle(info->fh);
   return Void{};
 }
 

@@ -31,6 +31,7 @@ void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, co
   if (!node->locks) node->locks = std::make_unique<front::LockRecords>();
   node->locks->set(front::LockRecord::of(lock, info.fh));
   if (node->locks->empty()) node->locks.reset();
+  request.bridge().recorder_.locks_changed(*node);
 }
 
 void release_lock(BlockedLock& blocked) {
@@ -48,14 +49,19 @@ void run_blocked(BlockedLock& blocked) {
   blocked.changed.notify_all();
 }
 
-/// Asks the brick, through a virtual xattr, to fail the blocked LK with EINTR. If no brick supports
-/// that, the LK is abandoned. Suspends.
-void withdraw(const std::shared_ptr<BlockedLock>& blocked) {
-  Fgetxattr op{.fd = blocked->fd,
+/// Asks the brick, through a virtual xattr, to fail the blocked LK with EINTR. Returns false if no
+/// brick supports that. Suspends.
+bool interrupt_on_bricks(const BlockedLock& blocked) {
+  Fgetxattr op{.fd = blocked.fd,
                .name_ = fmt::format("glusterfs.intrlk.tposix.kblocked.{},{}-{}", SEEK_SET,
-                                    blocked->flock.start, blocked->flock.len)};
-  Call call = blocked->call;
-  const bool understood = blocked->graph.top().fop(call, op).has_value();
+                                    blocked.flock.start, blocked.flock.len)};
+  Call call = blocked.call;
+  return blocked.graph.top().fop(call, op).has_value();
+}
+
+/// Interrupts the blocked LK, or else abandons it. Suspends.
+void withdraw(const std::shared_ptr<BlockedLock>& blocked) {
+  const bool understood = interrupt_on_bricks(*blocked);
   if (understood || blocked->is_done) return;
   blocked->is_abandoned = true;
   blocked->changed.notify_all();
@@ -72,16 +78,24 @@ void on_interrupt(fuse_req_t, void* data) {
   interrupt.request.spawn_background([blocked = interrupt.blocked] { withdraw(blocked); });
 }
 
-/// Waits for the lock without a time limit, and repeats the request after a graph switch. Suspends.
+/// Waits for the lock without a time limit, and repeats the request after a graph switch or a
+/// pause. Suspends.
 Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
                            const Flock& lock) {
   for (;;) {
+    TRY_VOID(request.bridge().pause_.hold_back(request));
     TRY(FdPtr fd, request.fd(&info));
     std::shared_ptr<BlockedLock> blocked(new BlockedLock{
         .graph = request.graph(), .call = request.call(), .fd = std::move(fd), .flock = lock});
     std::list<WaitingLock>& waiting = request.bridge().waiting_locks_;
     const auto place = waiting.emplace(waiting.end());
     place->fiber = &request.spawn_background([blocked] { run_blocked(*blocked); });
+    place->withdraw = [&] {
+      // The pause asks again until the request has ended, or gives up.
+      request.spawn_background([blocked] {
+        if (!blocked->is_done) interrupt_on_bricks(*blocked);
+      });
+    };
     Interrupt interrupt{.request = request, .blocked = blocked};
     fuse_req_interrupt_func(request.raw(), &on_interrupt, &interrupt);
     {
@@ -90,9 +104,12 @@ Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info
     }
     fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
     const bool moved = place->moved;
+    const bool is_paused = place->is_withdrawn && !blocked->reply &&
+                           blocked->reply.error() == Errno::intr &&
+                           !fuse_req_interrupted(request.raw());
     waiting.erase(place);
     if (blocked->is_abandoned) return fail(Errno::intr);
-    if (!moved) {
+    if (!moved && !is_paused) {
       if (!blocked->reply) return std::unexpected(std::move(blocked->reply).error());
       return Void{};
     }
@@ -101,7 +118,7 @@ Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info
     Flock given_up = lock;
     given_up.type = Flock::unlock;
     record_lock(request, id, info, given_up);
-    request.change_graph();
+    if (moved) request.change_graph();
   }
 }
 
@@ -132,11 +149,13 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
     TRY_VOID(wait_for_lock(request, id, info, lock));
   } else {
     TRY(FdPtr fd, request.fd(&info));
+    // A released lock must not be reclaimed, even if the bricks never receive this request.
+    if (lock.type == Flock::unlock) record_lock(request, id, info, lock);
     Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = lock};
     TRY_VOID(request.send(op));
   }
-  record_lock(request, id, info, lock);
   if (lock.type != Flock::unlock) {
+    record_lock(request, id, info, lock);
     request.bridge().lock_granted(id);
     revalidate_pages(request, id, info);
   }

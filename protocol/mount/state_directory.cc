@@ -1,0 +1,95 @@
+// Finds a mount's id in /proc/self/mountinfo, because stat(2) would wait for the mount's client.
+#include "protocol/mount/state_directory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <climits>
+
+#include "core/files.h"
+
+namespace ashlar::mount_control {
+namespace {
+
+bool is_number(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
+}
+
+/// Returns the rest of the first line that begins with `prefix`, or nothing if there is none.
+std::string_view line_after(std::string_view text, std::string_view prefix) {
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    if (line.starts_with(prefix)) return line.substr(prefix.size());
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+  }
+  return {};
+}
+
+std::string_view field_of(std::string_view line, unsigned index) {
+  for (; index > 0; --index) {
+    const std::size_t space = line.find(' ');
+    if (space == std::string_view::npos) return {};
+    line.remove_prefix(space + 1);
+  }
+  return line.substr(0, line.find(' '));
+}
+
+/// Writes a path as mountinfo does.
+std::string escape_as_mountinfo(std::string_view path) {
+  std::string escaped;
+  for (const char c : path) {
+    if (c == ' ' || c == '\t' || c == '\n' || c == '\\')
+      escaped += fmt::format("\\{:03o}", static_cast<unsigned>(c));
+    else
+      escaped += c;
+  }
+  return escaped;
+}
+
+}  // namespace
+
+bool is_mount_id(std::string_view text) {
+  const std::size_t colon = text.find(':');
+  return colon != std::string_view::npos && is_number(text.substr(0, colon)) &&
+         is_number(text.substr(colon + 1));
+}
+
+Result<std::string> find_mount(const std::string& mount_point) {
+  const Descriptor place(::open(mount_point.c_str(), O_PATH | O_CLOEXEC));
+  if (!place) {
+    const Errno code = last_errno();
+    return fail(code, "mount", fmt::format("cannot open {}", mount_point));
+  }
+  std::string path(PATH_MAX, '\0');
+  const ssize_t length =
+      ::readlink(fmt::format("/proc/self/fd/{}", place.get()).c_str(), path.data(), path.size());
+  if (length < 0) return fail(last_errno(), "mount", "cannot read /proc/self/fd");
+  path.resize(static_cast<std::size_t>(length));
+  TRY(const std::string about, read_file(fmt::format("/proc/self/fdinfo/{}", place.get())));
+  TRY(const std::string mounts, read_file("/proc/self/mountinfo"));
+  // After the mount's number come its parent, device, root and mount point.
+  const std::string_view line =
+      line_after(mounts, fmt::format("{} ", line_after(about, "mnt_id:\t")));
+  if (field_of(line, 3) != escape_as_mountinfo(path) || !line.contains(" - fuse.glusterfs "))
+    return fail(Errno::inval, "mount",
+                fmt::format("{} is not the mount point of a volume; findmnt -t fuse.glusterfs "
+                            "lists them",
+                            mount_point));
+  return std::string(field_of(line, 1));
+}
+
+std::string state_directory(std::string_view mount_id) {
+  return fmt::format("{}/{}", mounts_directory, mount_id);
+}
+
+Result<pid_t> client_pid(std::string_view mount_id) {
+  const std::string path = fmt::format("{}/{}", state_directory(mount_id), pid_file);
+  TRY(const std::string text, read_file(path));
+  pid_t pid = 0;
+  std::from_chars(text.data(), text.data() + text.size(), pid);
+  if (pid <= 0) return fail(Errno::inval, "mount", fmt::format("{} contains no process id", path));
+  return pid;
+}
+
+}  // namespace ashlar::mount_control

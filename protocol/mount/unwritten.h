@@ -1,0 +1,59 @@
+// The question whether a client has acknowledged changes of a file that the bricks do not have.
+// It never leaves the client. See docs/internals/client-restart.md.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "core/fops.h"
+
+namespace ashlar::unwritten {
+
+/// These translators acknowledge changes early. Each answers the request for itself, without
+/// suspending and without passing it on.
+inline constexpr std::array<std::string_view, 3> xlator_types = {
+    "performance/new-files", "performance/write-behind", "performance/delegations"};
+
+inline constexpr std::uint32_t query_ipc = 0x41555701;
+/// In the request: the gfid of the file. In the reply: present if the translator holds a change of
+/// the file, or has lost one without reporting that yet.
+inline constexpr KeyName file_key{"ashlar.unwritten"};
+
+inline Ipc request(const Gfid& file) {
+  Ipc op{.op = query_ipc};
+  op.xdata.set_gfid(file_key, file);
+  return op;
+}
+inline Gfid file_in(const Ipc& op) { return op.xdata.get_gfid(file_key).value_or(Gfid::null()); }
+inline Ipc::Reply reply(bool has_changes) {
+  Ipc::Reply made;
+  if (has_changes) made.xdata.set_int(file_key, 1);
+  return made;
+}
+
+/// The files that have lost a change through some descriptor. A file counts while its token exists.
+class Losses {
+ public:
+  using Token = std::shared_ptr<const Gfid>;
+
+  Token add(const Gfid& file) {
+    std::erase_if(files_, [](const auto& one) { return one.expired(); });
+    Token token = std::make_shared<const Gfid>(file);
+    files_.emplace_back(token);
+    return token;
+  }
+  bool contains(const Gfid& file) const {
+    return std::ranges::any_of(files_, [&](const auto& one) {
+      const Token token = one.lock();
+      return token && *token == file;
+    });
+  }
+
+ private:
+  std::vector<std::weak_ptr<const Gfid>> files_;
+};
+
+}  // namespace ashlar::unwritten
