@@ -1,0 +1,59 @@
+# The pools outside the cluster, by a name of your choice. The name is part of every PersistentVolume, so keep it.
+# A volume needs an entry only if the driver is to create claims on it.
+pools: {}
+#  main:
+#    servers: [server1, server2]
+#    volumes:
+#      data:
+#        directory: /k8s
+#        token: ...        # from: gluster volume provisioner data add k8s /k8s
+
+# The image of tools/image. The default tag is the chart's version.
+image:
+  repository: localhost/ashlar-csi
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# A sidecar without an image is left out.
+sidecars:
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+
+kubeletDir: /var/lib/kubelet
+
+# It is created if a pool has a volume.
+storageClass:
+  create: true
+  name: ashlar
+  isDefault: false
+  reclaimPolicy: Delete
+  parameters: {}    # pool, volume, uid, gid and mode
+  mountOptions: []
+
+# The resource definitions and the snapshot controller of Kubernetes must be installed first.
+snapshots:
+  enabled: false
+  className: ashlar
+  deletionPolicy: Delete
+
+tls:
+  # A Secret in the release's namespace with the keys glusterfs.pem, glusterfs.key and glusterfs.ca.
+  secretName: ""
+  # Whether the servers have the file secure-access.
+  management: false
+
+controller:
+  nodeSelector: {}
+  tolerations: []
+  resources: {}
+
+# The selector also applies to the mounter.
+node:
+  nodeSelector: {}
+  resources: {}
+
+# Its container runs the clients of all volumes on the node, so a memory limit must allow for their caches.
+mounter:
+  resources: {}
