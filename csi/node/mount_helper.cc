@@ -3,18 +3,16 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
 #include <cerrno>
-#include <csignal>
-#include <cstring>
 #include <filesystem>
 #include <vector>
 
 #include "core/files.h"
 #include "csi/volume.h"
+#include "protocol/mount/spawn.h"
 
 namespace ashlar::csi {
 namespace {
@@ -22,31 +20,13 @@ namespace {
 /// errors  `code` with the helper's message, if it fails
 Outcome<Void> run_mount_helper(std::vector<std::string> words, Code code) {
   words.insert(words.begin(), sibling_program("mount.glusterfs"));
-  std::vector<char*> arguments;
-  arguments.reserve(words.size() + 1);
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
   const Descriptor messages(::memfd_create("messages", MFD_CLOEXEC));
   if (!messages) return cannot("run", words.front());
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, messages.get(), STDERR_FILENO);
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  sigset_t none;
-  ::sigemptyset(&none);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const int error =
-      ::posix_spawn(&child, arguments[0], &actions, &attributes, arguments.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&actions);
-  if (error != 0)
-    return refuse(Code::internal, fmt::format("cannot run {}: {}", words[0], std::strerror(error)));
+  const Result<pid_t> child =
+      mount_control::spawn_with_descriptors(std::move(words), STDERR_FILENO, {messages.get()});
+  if (!child) return refuse(Code::internal, describe(child.error()));
   int status = -1;
-  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
+  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) continue;
   if (status == 0) return Void{};
   std::string text = read_file(fmt::format("/proc/self/fd/{}", messages.get())).value_or("");
   text.erase(text.find_last_not_of('\n') + 1);

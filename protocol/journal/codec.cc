@@ -1,26 +1,29 @@
-// Numbers are encoded with seven bits in each byte, lowest first. Text follows its length. Each
-// `fields` function lists the members of a type once, for both directions.
+// The members of the change journal's records and messages, in the order of their encoding.
 #include "protocol/journal/codec.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
-#include <optional>
-#include <type_traits>
 #include <utility>
-#include <vector>
+
+#include "protocol/encoding/fields.h"
 
 namespace ashlar::journal {
-namespace {
 
-enum class RecordKind : std::uint8_t { name = 1, object = 2 };
+using encoding::Decoder;
+using encoding::Encoder;
+using encoding::Is;
 
-template <class T, class Wanted>
-concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
-template <class T>
-concept Number = std::is_integral_v<T> || std::is_enum_v<T>;
-
-void fields(auto& io, Is<FileTime> auto& time) { io(time.sec, time.nsec); }
+static void fields(Encoder& out, const Ranges& ranges) {
+  out(ranges.ends().size());
+  for (const auto& [begin, end] : ranges.ends()) out(begin, end - begin);
+}
+static void fields(Decoder& in, Ranges& ranges) {
+  for (std::uint64_t count = in.number(); count > 0 && in.is_valid(); --count) {
+    const std::uint64_t begin = in.number();
+    ranges.add(begin, begin + in.number());
+  }
+}
 void fields(auto& io, Is<Name> auto& name) { io(name.parent, name.name); }
 void fields(auto& io, Is<ObjectChange> auto& change) { io(change.is_migration, change.data); }
 void fields(auto& io, Is<NameChange> auto& change) {
@@ -45,99 +48,9 @@ void fields(auto& io, Is<ScanRequest> auto& request) {
 }
 void fields(auto& io, Is<ScanReply> auto& reply) { io(reply.gfids, reply.end_step); }
 
-class Encoder {
- public:
-  explicit Encoder(std::string& out) : out_(out) {}
-  void operator()(const auto&... values) { (put(values), ...); }
+namespace {
 
- private:
-  template <class T>
-  void put(const T& value) {
-    if constexpr (Number<T>) {
-      auto rest = static_cast<std::uint64_t>(value);
-      for (; rest >= 0x80; rest >>= 7) out_.push_back(static_cast<char>(rest | 0x80));
-      out_.push_back(static_cast<char>(rest));
-    } else {
-      fields(*this, value);
-    }
-  }
-  void put(const Gfid& gfid) {
-    out_.append(reinterpret_cast<const char*>(gfid.bytes.data()), gfid.bytes.size());
-  }
-  void put(const std::string& text) {
-    put(text.size());
-    out_ += text;
-  }
-  void put(const std::vector<Gfid>& gfids) {
-    put(gfids.size());
-    for (const Gfid& gfid : gfids) put(gfid);
-  }
-  void put(const Ranges& ranges) {
-    put(ranges.ends().size());
-    for (const auto& [begin, end] : ranges.ends()) (*this)(begin, end - begin);
-  }
-  void put(const std::optional<ReadReply::Gap>& gap) {
-    put(gap.has_value());
-    if (gap) put(*gap);
-  }
-
-  std::string& out_;
-};
-
-/// After an error, all further values are zero or empty.
-class Decoder {
- public:
-  explicit Decoder(std::string_view bytes) : rest_(bytes) {}
-  void operator()(auto&... values) { (get(values), ...); }
-  bool has_more() const { return !rest_.empty(); }
-  bool is_valid() const { return is_valid_; }
-  void reject() {
-    is_valid_ = false;
-    rest_ = {};
-  }
-
- private:
-  std::string_view take(std::uint64_t count) {
-    if (count > rest_.size()) reject();
-    const std::string_view taken = rest_.substr(0, count);
-    rest_.remove_prefix(taken.size());
-    return taken;
-  }
-  std::uint64_t number() {
-    std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && has_more(); shift += 7) {
-      const auto byte = static_cast<std::uint8_t>(take(1).front());
-      value |= std::uint64_t{byte & 0x7fu} << shift;
-      if (byte < 0x80) return value;
-    }
-    reject();
-    return 0;
-  }
-  template <class T>
-  void get(T& value) {
-    if constexpr (Number<T>)
-      value = static_cast<T>(number());
-    else
-      fields(*this, value);
-  }
-  void get(Gfid& gfid) { std::ranges::copy(take(gfid.bytes.size()), gfid.bytes.begin()); }
-  void get(std::string& text) { text = take(number()); }
-  void get(std::vector<Gfid>& gfids) {
-    for (std::uint64_t count = number(); count > 0 && is_valid_; --count) get(gfids.emplace_back());
-  }
-  void get(Ranges& ranges) {
-    for (std::uint64_t count = number(); count > 0 && is_valid_; --count) {
-      const std::uint64_t begin = number();
-      ranges.add(begin, begin + number());
-    }
-  }
-  void get(std::optional<ReadReply::Gap>& gap) {
-    if (number() != 0) get(gap.emplace(ReadReply::Gap{}));
-  }
-
-  std::string_view rest_;
-  bool is_valid_ = true;
-};
+enum class RecordKind : std::uint8_t { name = 1, object = 2 };
 
 bool is_entry(const Name& name) {
   return !name.parent.is_null() && !name.name.empty() && name.name != "." && name.name != ".." &&
