@@ -5,6 +5,8 @@ import os
 import signal
 import subprocess
 import sys
+import time
+from pathlib import Path
 
 from lib import kinds, recycle, restarts, snapshots
 from lib.case import as_user, expect_errno, quick, timeout
@@ -177,16 +179,37 @@ def test_a_listing_continues_on_the_replica_where_it_began(box):
             assert sorted(names + [entry.name for entry in listing]) == things.NAMES
 
 
-def test_a_waiting_lock_can_be_interrupted_after_a_restart(box):
-    volume, mount, rival = two_mounts(box, "replica3")
+@for_kinds("2x3", "disperse", "stripe")
+def a_waiting_lock_can_be_interrupted_before_and_after_a_restart(box, kind):
+    _, mount, rival = two_mounts(box, kind)
     locks = HeldLocks(rival, mount)
-    program = "import fcntl, sys; fcntl.flock(open(sys.argv[1]), fcntl.LOCK_EX)"
-    waiter = subprocess.Popen([sys.executable, "-c", program, mount / "flock"])
-    wait_for("the blocked request", lambda: "waiting_locks=1" in volume.statedump(mount.client_pid()), poll_s=1.1)
-    restarts.restart(mount)
-    waiter.terminate()
-    assert waiter.wait(30) == -signal.SIGTERM
+    program = "import fcntl, sys; f = open(sys.argv[1]); print('opened', flush=True); fcntl.flock(f, fcntl.LOCK_EX)"
+    # The request waits on the first brick, whichever brick the client reads the file from.
+    for name in ("flock", "ofd"):
+        waiter = subprocess.Popen([sys.executable, "-c", program, mount / name], stdout=subprocess.PIPE)
+        assert waiter.stdout.readline() == b"opened\n"
+        wait_for("the blocked request", lambda: "request_wait" in Path(f"/proc/{waiter.pid}/wchan").read_text())
+        time.sleep(0.5)  # the request reaches the brick
+        if name == "ofd":
+            restarts.restart(mount)
+        waiter.kill()
+        assert waiter.wait(30) == -signal.SIGKILL
     locks.release()
+
+
+@for_kinds("distribute", "2x3", "stripe", "sharded-distribute")
+def a_file_without_a_name_survives_a_graph_switch(box, kind):
+    volume, mount, _ = two_mounts(box, kind)
+    nameless = create(mount / "nameless")
+    os.pwrite(nameless, b"before", 5 * MIB)
+    os.unlink(mount / "nameless")
+    switches = mount.log().count("switched to graph")
+    volume.set("performance.quick-read", "off")
+    wait_for("the graph switch", lambda: mount.log().count("switched to graph") > switches)
+    os.pwrite(nameless, b" and after", 5 * MIB + 6)
+    os.fsync(nameless)
+    os.posix_fadvise(nameless, 0, 0, os.POSIX_FADV_DONTNEED)
+    assert os.pread(nameless, 100, 5 * MIB) == b"before and after"
 
 
 def test_an_unreported_write_error_survives(box):

@@ -19,16 +19,17 @@ from lib.restarts import KERNEL_MODES, Operator
 from lib.shell import is_alive, wait_for
 
 for_kernel_modes = for_kinds(*KERNEL_MODES)
-# What a request that was in progress may return after a crash.
-CRASH_ERRORS = (errno.EIO, errno.ENOTCONN, errno.ECONNABORTED)
+# What a request that was in progress may return after a crash. The kernel retries an open only once after ESTALE, and
+# the new client does not know that it has done so.
+CRASH_ERRORS = (errno.EIO, errno.ENOTCONN, errno.ECONNABORTED, errno.ESTALE)
 
 
 class Held:
     """A volume, a mount whose holder is the test, and a second mount."""
 
-    def __init__(self, box, kind, mode="resend", options=()):
+    def __init__(self, box, kind, mode="resend", options=(), words=()):
         self.volume = kinds.create(box.node(), kind, options)
-        self.mount = restarts.mount_with(self.volume, *KERNEL_MODES[mode])
+        self.mount = restarts.mount_with(self.volume, *KERNEL_MODES[mode], *words)
         self.rival = self.volume.node.mount(self.volume.node, self.volume.name)
         self.operator = Operator(self.mount)
         assert self.operator.hold() == "ok"
@@ -43,8 +44,8 @@ class Held:
         assert (outcome := self.operator.resume()) == "ok", outcome
 
     @contextlib.contextmanager
-    def stopped_bricks(self):
-        pids = [self.volume.brick_pid(index) for index in range(len(self.volume.bricks))]
+    def stopped_bricks(self, first=0):
+        pids = [self.volume.brick_pid(index) for index in range(first, len(self.volume.bricks))]
         for pid in pids:
             os.kill(pid, signal.SIGSTOP)
         try:
@@ -344,27 +345,27 @@ def test_closed_files_are_whole_after_kills_without_resending(box):
 
 @for_kernel_modes
 def a_blocked_invalidation_does_not_keep_a_killed_client_alive(box, kind):
-    held = Held(box, "single", kind, [("performance.delegations", "off"), ("performance.quick-read", "off")])
-    (held.mount / "log").write_bytes(b"a" * 10_000)
-    reader, log = os.open(held.mount / "log", os.O_RDONLY), os.open(held.mount / "log", os.O_WRONLY | os.O_APPEND)
-    os.fstat(reader)
+    held = Held(box, "distribute", kind, [("performance.delegations", "off")], ["--entry-timeout=5"])
+    files = {name: create(held.mount / name) for name in "abcdefghijklmnop"}
+    fd = next(fd for name, fd in files.items() if (held.volume.brick / name).exists())
+    (held.mount / "directory").mkdir()
+    (held.mount / "directory/cached").touch()
     client = held.mount.client_pid()
 
     def is_invalidator_blocked():
         return any("(invalidator) D" in path.read_text() for path in Path(f"/proc/{client}/task").glob("*/stat"))
 
-    writer = threading.Thread(target=lambda: expect_errno(CRASH_ERRORS, os.write, log, b"b"), daemon=True)
-    with held.stopped_bricks():
-        os.posix_fadvise(reader, 0, 0, os.POSIX_FADV_DONTNEED)
-        os.posix_fadvise(reader, 0, 10_000, os.POSIX_FADV_WILLNEED)  # the pages stay locked until the reply
-        writer.start()
+    with held.stopped_bricks(first=1):
+        # The kernel locks the directory until the reply, and a granted lock revokes the cached names in it.
+        mkdir = Call(os.mkdir, held.mount / "directory/new")
+        lock = Call(LOCKS["flock"], fd)
         wait_for("the blocked invalidation", is_invalidator_blocked, timeout_s=5)
         held.kill()
         assert held.operator.await_end() == "ok"
     held.resume()
-    writer.join(30)
+    assert {mkdir.errno(), lock.errno()} <= {0, *CRASH_ERRORS}
     wait_for("the end of all threads", lambda: not Path(f"/proc/{client}").exists())
-    assert not writer.is_alive() and (held.mount / "log").read_bytes().rstrip(b"b") == b"a" * 10_000
+    assert "cached" in os.listdir(held.mount / "directory")
 
 
 # --- The supervisor ---------------------------------------------------------------------------------------------------

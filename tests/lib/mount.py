@@ -1,10 +1,13 @@
 """A mounted volume."""
 
+import ctypes
 import os
 import signal
 import subprocess
 
 from lib.shell import is_alive, run, wait_for
+
+_MNT_FORCE, _MNT_DETACH = 1, 2
 
 
 class Mount:
@@ -71,8 +74,9 @@ class Mount:
             os.kill(self.client_pid(), signal.SIGKILL)
         except (AssertionError, ProcessLookupError):
             pass  # already gone
-        # -f fails the requests that a holder of the mount would keep waiting.
-        run(["umount", "-f", "-l", self.path], check=False)
+        # MNT_FORCE fails the requests that a holder of the mount would keep waiting. The program umount could not
+        # start: a new process closes its copies of the test's open files, and that waits for the client.
+        ctypes.CDLL(None).umount2(bytes(self.path), _MNT_FORCE | _MNT_DETACH)
         self.node.sandbox.mounts.remove(self)
 
     def drop_caches(self):

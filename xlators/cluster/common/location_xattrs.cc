@@ -15,6 +15,7 @@ namespace {
 constexpr std::string_view list_node_uuids = "trusted.glusterfs.list-node-uuids",
                            short_pathinfo = "glusterfs.pathinfo",
                            clear_locks_prefix = "glusterfs.clrlk",
+                           interrupt_lock_prefix = "glusterfs.intrlk",
                            lock_info = lock_keys::lockinfo.text;
 constexpr std::string_view null_uuid = "00000000-0000-0000-0000-000000000000";
 
@@ -51,7 +52,7 @@ DictReply merged_lock_info(const Answers<F>& answers) {
 bool is_location_xattr(std::string_view name) {
   return is_pathinfo(name) || name == list_node_uuids || name == group_keys::node_uuid.text ||
          name == lock_info || name.starts_with(clear_locks_prefix) ||
-         name.starts_with(inventory_keys::prefix);
+         name.starts_with(interrupt_lock_prefix) || name.starts_with(inventory_keys::prefix);
 }
 
 template <class F>

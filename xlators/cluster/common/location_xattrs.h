@@ -6,7 +6,7 @@
 namespace ashlar::cluster {
 
 /// Whether all children answer this xattr together: pathinfo, node UUIDs, the file inventory, the
-/// command that clears locks, and lockinfo.
+/// commands that clear or interrupt locks, and lockinfo.
 bool is_location_xattr(std::string_view name);
 
 /// Concatenates the children's values; for node-uuid, returns the first. `label` names the

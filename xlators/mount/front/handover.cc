@@ -40,8 +40,14 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
                            bool is_dir) {
   Xlator& top = graph.top();
   Lookup lookup{.loc = Loc::of(inode)};
-  // A file that was unlinked while open cannot be looked up, but may still be opened by its gfid.
   const bool has_name = top.fop(call, lookup).has_value();
+  if (!has_name && !is_dir) {
+    // Distribute and stripe must learn where a file is that was unlinked while open. If they
+    // cannot, the open reports that.
+    Lookup unlinked{.loc = Loc::of(inode)};
+    unlinked.xdata.set_int(keys::unlinked_lookup, 1);
+    (void)top.fop(call, unlinked);
+  }
   if (is_dir) {
     Opendir op{.loc = Loc::of(inode)};
     TRY(Opendir::Reply reply, top.fop(call, op));
