@@ -6,6 +6,7 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import ProcessPoolExecutor
 
 from lib.case import expect_errno, timeout
 from lib.csi import Site, repeated
@@ -13,12 +14,27 @@ from lib.shell import is_alive, wait_for
 from lib.volume import Volume
 
 
+class PodFile:
+    """A file that another process has open. If the test had it open, starting a mounter would wait for the client."""
+
+    def __init__(self, path, flags=0):
+        self._process = ProcessPoolExecutor(1)
+        self._fd = self._process.submit(os.open, path, os.O_WRONLY | os.O_CREAT | flags).result()
+
+    def call(self, function, *arguments):
+        return self._process.submit(function, self._fd, *arguments).result()
+
+    def close(self):
+        self.call(os.close)
+        self._process.shutdown()
+
+
 class Appender:
     """Appends numbered lines through one descriptor, which also has a lock."""
 
     def __init__(self, path):
-        self.fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-        fcntl.flock(self.fd, fcntl.LOCK_EX)
+        self.file = PodFile(path, os.O_APPEND)
+        self.file.call(fcntl.flock, fcntl.LOCK_EX)
         self.count, self.error, self._is_ending = 0, None, False
         self._thread = threading.Thread(target=self._append, daemon=True)
         self._thread.start()
@@ -26,7 +42,7 @@ class Appender:
     def _append(self):
         try:
             while not self._is_ending:
-                os.write(self.fd, b"%d\n" % self.count)
+                self.file.call(os.write, b"%d\n" % self.count)
                 self.count += 1
                 time.sleep(0.01)
         except OSError as error:
@@ -40,7 +56,7 @@ class Appender:
     def finish(self):
         self._is_ending = True
         self._thread.join()
-        os.close(self.fd)
+        self.file.close()
         return [str(number) for number in range(self.count)]
 
 
@@ -90,20 +106,21 @@ def test_a_mounter_takes_its_clients_back_from_a_successor_that_fails(box):
 
 def test_a_crashed_client_is_replaced_with_or_without_its_mounter(box):
     site, worker, claim, target = published(box)
-    with open(target / "file", "wb", buffering=0) as file:
-        for number in range(3):
-            file.write(b"%d" % number)
-            os.fsync(file.fileno())
-            if number == 0:
-                worker.plugin.stop()
-                worker.kill_clients()
-                os.statvfs(target)
-                worker.plugin.start()
-            elif number == 1:
-                worker.mounter.stop()
-                worker.kill_clients()
-                assert worker.statistics(claim)["volume_condition"]["abnormal"]
-                worker.mounter = worker.new_mounter()
+    file = PodFile(target / "file")
+    for number in range(3):
+        file.call(os.write, b"%d" % number)
+        file.call(os.fsync)
+        if number == 0:
+            worker.plugin.stop()
+            worker.kill_clients()
+            os.statvfs(target)
+            worker.plugin.start()
+        elif number == 1:
+            worker.mounter.stop()
+            worker.kill_clients()
+            assert worker.statistics(claim)["volume_condition"]["abnormal"]
+            worker.mounter = worker.new_mounter()
+    file.close()
     assert (site.path(claim) / "file").read_text() == "012"
     assert not worker.statistics(claim)["volume_condition"]["abnormal"]
 
@@ -128,7 +145,7 @@ def test_a_dead_mount_can_be_unpublished_and_published_again(box):
     worker.plugin.stop()
     worker.mounter.stop()
     worker.kill_clients()
-    expect_errno(errno.ENOTCONN, os.statvfs, target)
+    expect_errno((errno.ENOTCONN, errno.ECONNABORTED), os.statvfs, target)  # the second while the client is dying
     worker.mounter = worker.new_mounter()
     worker.plugin.start()
     assert "not connected" in worker.statistics(claim)["volume_condition"]["message"]

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/check.h"
 #include "core/real_lane.h"
 
 namespace ashlar {
