@@ -106,10 +106,6 @@ Outcome<MountFlags> Capability::parse() const {
     for (std::string option; std::getline(options, option, ',');)
       TRY_VOID(add_mount_option(flags, option));
   }
-  // An immutable client must itself be read-only.
-  if ((flags.attributes & MOUNT_ATTR_RDONLY) != 0 &&
-      ("," + flags.client_options).contains(",immutable"))
-    flags.client_options += ",ro";
   if (mode == AccessMode::single_node_reader || mode == AccessMode::multi_node_reader)
     flags.attributes |= MOUNT_ATTR_RDONLY;
   return flags;

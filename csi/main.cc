@@ -1,5 +1,6 @@
 // ashlar-csi: the driver for the Container Storage Interface. See docs/man/ashlar-csi.8.
 #include <fmt/format.h>
+#include <malloc.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -165,6 +166,8 @@ Outcome<Void> run_role(std::span<const std::string> words) {
 
 int main(int argc, char** argv) {
   using namespace ashlar::csi;
+  // With an arena for each thread, the buffers of a finished copy would stay in memory.
+  ::mallopt(M_ARENA_MAX, 1);
   const std::vector<std::string> words(argv + 1, argv + argc);
   if (words.size() == 1 && (words[0] == "--help" || words[0] == "--version")) {
     std::fputs(words[0] == "--help" ? usage_text : "ashlar-csi " ASHLAR_VERSION "\n", stdout);

@@ -186,7 +186,7 @@ class Controller::Parts {
       const std::string problem = cleaned ? "" : cleaned.error().message;
       if (std::exchange(last_problem, problem) != problem && !cleaned)
         log_.warning("cannot clean up volume {}: {}", volume, problem);
-      ::malloc_trim(0);  // a copy leaves large buffers in the heaps of its threads
+      ::malloc_trim(0);  // a copy leaves large buffers in the heap
       any.store.wait_for_garbage(cleanup_interval);
     }
   }

@@ -60,7 +60,7 @@ Outcome<Void> mount_volume(const VolumeMount& mount, const std::string& mount_po
   return run_mount_helper(
       {fmt::format("{}:/{}", fmt::join(servers, ","), mount.volume), mount_point, "-o",
        mount.options + (can_share_log ? ",log-file=/dev/stdout" : "")},
-      mount.options.empty() ? Code::unavailable : Code::invalid_argument);
+      mount.options.empty() || mount.options == "ro" ? Code::unavailable : Code::invalid_argument);
 }
 
 }  // namespace ashlar::csi

@@ -59,17 +59,22 @@ Outcome<Void> Node::publish(const PublishRequest& request, Deadline deadline) {
     return refuse(Code::invalid_argument, "the path of the target is not absolute");
   const Capability& capability = request.capability;
   TRY(const MountFlags flags, capability.parse());
-  TRY_VOID(check_client_options(flags.client_options));
+  const std::uint64_t attributes =
+      flags.attributes | (request.is_read_only ? MOUNT_ATTR_RDONLY : 0);
+  const bool is_read_only = (attributes & MOUNT_ATTR_RDONLY) != 0;
+  // A container runtime may clear the flag of a bind mount, but not that of the file system.
+  std::string options = flags.client_options;
+  if (is_read_only) options += options.empty() ? "ro" : ",ro";
+  TRY_VOID(check_client_options(options));
 
   Publication wanted;
   TRY(wanted.id, Identifier::parse(request.claim));
   TRY(wanted.mount.servers, config_.current().servers_of(wanted.id.pool));
   wanted.mount.pool = wanted.id.pool;
   wanted.mount.volume = wanted.id.volume;
-  wanted.mount.options = flags.client_options;
-  wanted.attributes = flags.attributes | (request.is_read_only ? MOUNT_ATTR_RDONLY : 0);
-  if ((wanted.attributes & MOUNT_ATTR_RDONLY) == 0)
-    wanted.group = parse_number(capability.mount_group, owner_id_max);
+  wanted.mount.options = options;
+  wanted.attributes = attributes;
+  if (!is_read_only) wanted.group = parse_number(capability.mount_group, owner_id_max);
   const std::string arguments =
       fmt::format("{} {} {} {} {}", static_cast<int>(capability.mode), request.is_read_only,
                   flags.attributes, capability.mount_group, flags.client_options);

@@ -68,10 +68,14 @@ Result<MountDescription> read_description(const std::string& mount_id) {
                                        mount_control::description_file);
   const Result<std::string> bytes = read_file(path);
   if (!bytes && bytes.error() == Errno::noent)
-    return fail(Errno::noent, "glusterfs",
-                fmt::format("{} is missing: the mount's client is of an earlier release, or could "
-                            "not create that file; unmount the volume and mount it again",
-                            path));
+    return fail(
+        Errno::noent, "glusterfs",
+        fmt::format(
+            "{} is missing: the mount's client has ended, is of an earlier release, or could "
+            "not create that file; unmount the volume and mount it again",
+            path));
+  if (!bytes && bytes.error() == Errno::acces)
+    return fail(Errno::acces, "glusterfs", "only root can restart the client of this mount");
   if (!bytes) return std::unexpected(bytes.error());
   encoding::Decoder in(*bytes);
   std::uint32_t format = 0;

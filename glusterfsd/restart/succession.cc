@@ -78,7 +78,7 @@ Result<Void> Succession::await_bricks(Graph& graph) {
     Result<Descriptor> connected = mount_control::connect_to_client(mount_id_);
     if (!connected && connected.error() == Errno::connrefused)
       connected.error().detail =
-          "no client serves the mount; unless a holder resumes it, unmount it and mount it again";
+          "no client serves the mount; unless it is supervised, unmount it and mount it again";
     TRY(predecessor_, std::move(connected));
     TRY_VOID(mount_control::send_message(predecessor_.get(), mount_control::verbs::describe));
     TRY(const auto bricks, await_message(predecessor_.get(), graph.lane().now() + seconds(10)));

@@ -116,11 +116,16 @@ def test_flags_belong_to_the_target_and_options_to_the_client(box):
     assert mount_flags(worker.publish(claim, "flags", flags=["noexec,suid", "noatime"])) == {
         "rw", "nodev", "noexec", "noatime"}
     for pod, access in enumerate(({"readonly": True}, {"flags": ["ro"]}, {"mode": csi.READER, "flags": ["rw"]})):
-        expect_errno(errno.EROFS, (worker.publish(claim, f"reader{pod}", **access) / "file").touch)
+        target = worker.publish(claim, f"reader{pod}", **access)
+        expect_errno(errno.EROFS, (target / "file").touch)
+        container = box.local(f"container{pod}")
+        run(["mount", "--bind", target, container])
+        run(["mount", "-i", "-o", "remount,bind,rw", "none", container])  # as crun does
+        expect_errno(errno.EROFS, (container / "file").touch)
     (worker.target("plain") / "file").touch()
-    assert len(worker.clients()) == 1
+    assert len(worker.clients()) == 2
     assert os.listdir(worker.publish(claim, "own", flags=["process-name=database"])) == ["file"]
-    assert len(worker.clients()) == 2 and "started, version" in worker.mounter.log.read_text().partition("ready")[2]
+    assert len(worker.clients()) == 3 and "started, version" in worker.mounter.log.read_text().partition("ready")[2]
 
 
 def test_a_target_can_be_mounted_again_after_its_names_were_revoked(box):

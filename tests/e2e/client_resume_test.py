@@ -398,6 +398,9 @@ def the_supervisor_gives_up_after_five_crashes(box, kind):
     wait_for("the end of the supervisor", lambda: not is_alive(supervisor))
     expect_errno(errno.ENOTCONN, os.statvfs, mount.path)
     assert "crashed five times" in mount.log() and not directory.exists()
+    assert "client has ended" in restarts.try_restart(mount).stderr
+    words = [mount.node.product.program("mount.glusterfs"), f"{mount.node.address}:/vol", mount.path]
+    wait_for("the advice", lambda: "umount -l" in mount.node.run(words, check=False).stderr)
 
 
 def test_the_supervisor_waits_for_a_server(box):
