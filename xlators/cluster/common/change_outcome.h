@@ -34,6 +34,11 @@ ChildSet full_successes(const Answers<F>& answers) {
     for (const std::size_t child : ok) most = std::max(most, (*answers[child])->written);
     for (const std::size_t child : ok)
       if ((*answers[child])->written < most) ok.remove(child);
+  } else if constexpr (std::same_as<F, CopyFileRange>) {
+    std::uint32_t most = 0;
+    for (const std::size_t child : ok) most = std::max(most, (*answers[child])->copied);
+    for (const std::size_t child : ok)
+      if ((*answers[child])->copied < most) ok.remove(child);
   } else if constexpr (std::same_as<F, Rename>) {
     ChildSet kept_both;
     for (const std::size_t child : ok)

@@ -117,6 +117,10 @@ class ChildGroup {
       if (op.fd && has_lost_locks(*op.fd)) return raise(Errno::badfd);
     if constexpr (FdFop<F>) {
       TRY(op.fd, child_fd(child, op.fd));
+    } else if constexpr (std::same_as<F, CopyFileRange>) {
+      if (has_lost_locks(*op.from) || has_lost_locks(*op.to)) return raise(Errno::badfd);
+      TRY(op.from, child_fd(child, op.from));
+      TRY(op.to, child_fd(child, op.to));
     }
     return wind_opened(child, call, op);
   }

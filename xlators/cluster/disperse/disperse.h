@@ -79,6 +79,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<Discard::Reply> fop(Call& call, Discard& op) override;
   Result<Zerofill::Reply> fop(Call& call, Zerofill& op) override;
   Result<Seek::Reply> fop(Call& call, Seek& op) override;
+  // copy_range.cc
+  Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override;
   // locks.cc
   Result<Lk::Reply> fop(Call& call, Lk& op) override;
   Result<Lease::Reply> fop(Call& call, Lease& op) override;
@@ -182,6 +184,9 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // space.cc
   Result<PrePostReply> write_zeros(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
                                    std::uint64_t end);
+  // copy_range.cc
+  Result<CopyFileRange::Reply> copy_locked(Call& call, const CopyFileRange& op,
+                                           const HeldLock& source, HeldLock& destination);
   // locks.cc
   template <class F>
   Result<typename F::Reply> pass_lock(Call& call, F& op);

@@ -4,6 +4,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/quota_keys.h"
+#include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -186,6 +187,7 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
 
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
+  if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(group_.relevant_error(answers));

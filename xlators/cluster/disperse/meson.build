@@ -20,6 +20,7 @@ disperse_sources = files(
   'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
   'heal/small_file.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
+  'copy_range.cc',
 )
 disperse_lib = static_library('disperse', disperse_sources, 'module.cc',
   link_with: [cluster_common_lib, disperse_codec_lib],

@@ -44,7 +44,8 @@ Result<Void> Commands::run(Call& call, const InodePtr& inode, const Dict& xattrs
 
 Result<Migrator::Outcome> Commands::try_to_migrate(const InodePtr& inode, bool is_forced) {
   Call call{.pid = pids::rebalance};
-  Migrator migrator(parts_.migrator, call, {.even_to_fuller = is_forced});
+  Migrator migrator(parts_.migrator, call,
+                    {.even_to_fuller = is_forced, .moves_clones = is_forced});
   TRY(const Child source, parts_.migrator.lookup.relocate(call, inode));
   TRY(const std::vector<Loc> names, migrator.find_names(source, inode->gfid()));
   if (names.empty()) return raise(Errno::again, "it was removed or has migrated meanwhile");

@@ -1,9 +1,11 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "xlators/cluster/distribute/clones.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
@@ -93,7 +95,9 @@ Result<Put::Reply> Distribute::fop(Call& call, Put& op) {
 }
 
 Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) {
-  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+  const std::optional<Child> beside =
+      Clones(migrator_parts(), parts_.migration).take_place(call, op);
+  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op, beside);
 }
 
 Result<Symlink::Reply> Distribute::fop(Call& call, Symlink& op) {
@@ -141,7 +145,7 @@ Result<Open::Reply> Distribute::fop(Call& call, Open& op) {
 }
 
 Result<CopyFileRange::Reply> Distribute::fop(Call& call, CopyFileRange& op) {
-  return is_single() ? next(call, op) : parts_.migration.fop(call, op);
+  return Clones(migrator_parts(), parts_.migration).copy(call, op);
 }
 
 Result<Flush::Reply> Distribute::fop(Call& call, Flush& op) {
@@ -190,6 +194,7 @@ Result<Statfs::Reply> Distribute::fop(Call& call, Statfs& op) {
 /// Goes to every subvolume, because it registers the xattrs of interest with all bricks.
 Result<Ipc::Reply> Distribute::fop(Call& call, Ipc& op) {
   if (is_single()) return next(call, op);
+  if (clones::is_query(op)) return Clones(migrator_parts(), parts_.migration).best_support(call);
   Answers<Ipc> answers = parallel(children(), [&](Xlator* child) {
     Call own = call;
     Ipc copy = op;

@@ -37,6 +37,7 @@ struct Options {
   std::string rebalance_share = "off";
   bool ensure_durability = true;
   std::string rebalance_filter;
+  Size clone_size_min{.bytes = 16 << 20};
   Seconds du_refresh_interval{60};
 
   static constexpr auto keys = std::tuple{
@@ -78,6 +79,8 @@ struct Options {
           "Report the volume as down when any subvolume is down"),
       key("decommissioned-bricks", &Options::decommissioned_bricks,
           "Subvolumes that get no new names, separated by commas"),
+      key("ashlar.clone-min-size", &Options::clone_size_min,
+          "The clone of a file of at least this size stays on the subvolume of its source"),
       key("commit-hash", &Options::commit_hash, "Commit hash that a rebalance writes"),
       key("node-uuid", &Options::node_uuid, "The host that a rebalance runs on"),
       key("rebalance-cmd", &Options::rebalance_cmd, "The task of a rebalance process"),

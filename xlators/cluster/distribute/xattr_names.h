@@ -41,17 +41,21 @@ struct XattrNames {
   std::string layout, linkto, mds, commit;
   /// Ashlar only: the file's role in a migration or rename (migration/state.h).
   std::string move;
+  /// Ashlar only: the file shares extents with another, and a rebalance leaves it (clones.h).
+  std::string clone;
 
   explicit XattrNames(const std::string& base)
       : layout(base),
         linkto(base + ".linkto"),
         mds(base + ".mds"),
         commit(base + ".commithash"),
-        move(base + ".move") {}
+        move(base + ".move"),
+        clone(base + ".clone") {}
   /// Applications can neither read nor change these xattrs.
   bool is_own(std::string_view name) const { return name.starts_with(layout); }
   void drop_from(Dict& dict) const {
-    for (const std::string* name : {&layout, &linkto, &mds, &commit, &move}) dict.erase(*name);
+    for (const std::string* name : {&layout, &linkto, &mds, &commit, &move, &clone})
+      dict.erase(*name);
   }
 };
 

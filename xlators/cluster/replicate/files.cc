@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -113,6 +114,7 @@ Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
 
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
+  if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(most_relevant_error(answers));

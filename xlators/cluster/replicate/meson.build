@@ -8,6 +8,7 @@ replicate_sources = files(
   'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
   'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
   'heal/events.cc',
+  'transaction/copy_range.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,

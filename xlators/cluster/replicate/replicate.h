@@ -19,7 +19,7 @@ template <class F>
 concept ReadsData = AnyOf<F, Read, Seek, Rchecksum>;
 /// Not offered here, and not by GlusterFS either.
 template <class F>
-concept Unsupported = AnyOf<F, Icreate, Namelink, Getactivelk, Setactivelk, CopyFileRange>;
+concept Unsupported = AnyOf<F, Icreate, Namelink, Getactivelk, Setactivelk>;
 
 /// cluster/replicate: every child has a replica of every object.
 ///
@@ -51,7 +51,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   }
   template <class F>
   Result<typename F::Reply> serve(Call& call, F& op) {
-    if constexpr (Change<F>)
+    if constexpr (Change<F> && !std::same_as<F, CopyFileRange>)
       return change(call, op);
     else if constexpr (InodeRead<F>)
       return read(call, op);
@@ -70,6 +70,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
   Result<Readdir::Reply> fop(Call& call, Readdir& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
+  // transaction/copy_range.cc
+  Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override;
   // sync.cc
   Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
   Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op) override;

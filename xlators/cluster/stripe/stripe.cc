@@ -9,6 +9,7 @@
 
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
@@ -330,6 +331,8 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   } else if constexpr (!ConcernsAll<F>) {
     return group_.wind(0, call, op);
   } else {
+    if constexpr (std::same_as<F, Ipc>)
+      if (clones::is_query(op)) return clones::answer(clones::Support::none);
     FileState* state = nullptr;
     bool is_on_all = true;
     if (const InodePtr inode{target_inode(op)}) {

@@ -5,6 +5,7 @@
 //           so files stay empty. Reads of data fail with nosys. All other fops pass, so that
 //           locks and replicate's changelog xattrs are exact.
 #include "core/xlator.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/local_file.h"
 
 namespace ashlar {
@@ -15,7 +16,7 @@ template <class F>
 concept DataChange = AnyOf<F, Truncate, Ftruncate, Fallocate, Discard, Zerofill>;
 /// Fops whose reply depends on file data.
 template <class F>
-concept DataRead = AnyOf<F, Read, Seek, Rchecksum, CopyFileRange>;
+concept DataRead = AnyOf<F, Read, Seek, Rchecksum>;
 
 }  // namespace
 
@@ -26,7 +27,7 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
   /// Suspends. cost  data changes: one (f)stat of the brick's file; others: none
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (AnyOf<F, Write>) {
+    if constexpr (AnyOf<F, Write, CopyFileRange>) {
       return acknowledge(call, op);
     } else if constexpr (DataChange<F>) {
       TRY(Iatt stat, attributes(call, op));
@@ -35,6 +36,8 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
       return raise(Errno::nosys, "an arbiter brick keeps no data");
     } else {
       if (asks_for_local_file(op)) return raise(Errno::opnotsupp, "an arbiter brick keeps no data");
+      if constexpr (AnyOf<F, Ipc>)
+        if (clones::is_query(op)) return clones::answer(clones::Support::shares);
       if constexpr (AnyOf<F, Put>) op.data = {};
       return next(call, op);
     }
@@ -51,6 +54,14 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
     for (const KeyName& count : {keys::open_fd_count, keys::open_active_fd_count})
       if (op.xdata.contains(count)) reply.xdata.set_uint(count, fds);
     return reply;
+  }
+
+  /// Replicate has limited the range to the size of the source.
+  Result<CopyFileRange::Reply> acknowledge(Call& call, CopyFileRange& op) {
+    TRY(const Iatt source, attributes(call, Fstat{.fd = op.from}));
+    TRY(const Iatt stat, attributes(call, Fstat{.fd = op.to}));
+    return CopyFileRange::Reply{
+        .copied = op.size, .stat = source, .prestat = stat, .poststat = stat};
   }
 
   template <class F>

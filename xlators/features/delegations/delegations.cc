@@ -249,7 +249,7 @@ Result<typename F::Reply> BrickDelegations::pass(Call& call, F& op, HolderId sen
     if constexpr (std::same_as<F, Unlink>) TRY_VOID(check_expected(call, op.loc, op.xdata, sender));
     if constexpr (std::same_as<F, Rmdir>)
       if (!op.loc.inode) recall_by_name(sender, op.loc);
-    if constexpr (std::same_as<F, Write>) watch_space();
+    if constexpr (AnyOf<F, Write, CopyFileRange>) watch_space();
     return next(call, op);
   }
 }

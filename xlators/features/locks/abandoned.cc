@@ -6,6 +6,7 @@
 // client's lock, and sets the dirty xattr on the locked object. The self-heal daemon then checks
 // the object, and usually finds nothing to repair.
 #include "core/connected_client.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
 #include "protocol/snapshot.h"
@@ -131,6 +132,8 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
 /// paused and this one has made keeps its lock here until the pause begins. One that is paused here
 /// may get its lock until the pause ends.
 Result<Ipc::Reply> Locks::fop(Call& call, Ipc& op) {
+  // Reads and writes can wait for a mandatory lock, and a copy cannot.
+  if (clones::is_query(op) && has_mandatory_locking()) return clones::answer(clones::Support::none);
   if (op.op != capture::control_ipc || call.client) return next(call, op);
   const std::string request(op.xdata.get_text(capture::fields::request).value_or(""));
   if (request == capture::requests::resume) TRY_VOID(flag_in_copy());

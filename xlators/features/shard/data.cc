@@ -243,7 +243,7 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   return write_at(call, file, op, op.offset, &held);
 }
 
-// --- flush and others ---------------------------------------------------------------------------
+// --- flush --------------------------------------------------------------------------------------
 
 /// cost  1 round trip; 2 after writes to other blocks than the first
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
@@ -253,15 +253,6 @@ Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
     SizeKeeper::request_release(*file.state);
   }
   return pass(call, op);
-}
-
-/// errors  xdev: a file is sharded, so the caller has to copy the data itself
-/// cost    1 round trip
-Result<CopyFileRange::Reply> Shard::handle(Call& call, CopyFileRange& op) {
-  TRY(const File from, file_of(call, op.from));
-  TRY(const File to, file_of(call, op.to));
-  if (from.state || to.state) return raise(Errno::xdev);
-  return next(call, op);
 }
 
 }  // namespace ashlar::shard

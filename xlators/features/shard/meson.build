@@ -1,5 +1,5 @@
 shard_sources = files('attributes.cc', 'data.cc', 'format.cc', 'names.cc', 'removals.cc', 'shard.cc',
-  'size_keeper.cc', 'space.cc', 'store.cc', 'sync.cc', 'module.cc')
+  'size_keeper.cc', 'space.cc', 'store.cc', 'sync.cc', 'module.cc', 'copy_range.cc')
 shard_lib = static_library('shard', shard_sources, include_directories: root_inc,
   dependencies: core_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 shared_module('shard', link_whole: shard_lib, name_prefix: '', include_directories: root_inc,

@@ -131,7 +131,6 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Read::Reply> handle(Call& call, Read& op);
   Result<Write::Reply> handle(Call& call, Write& op);
   Result<Flush::Reply> handle(Call& call, Flush& op);
-  Result<CopyFileRange::Reply> handle(Call& call, CopyFileRange& op);
   struct Segment {
     Part part;
     Payload data;  ///< Short if a hole or the end of the file follows.
@@ -151,6 +150,12 @@ class Shard final : public EveryFopXlator<Shard> {
   void renew_marker(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
+
+  // copy_range.cc
+  class RangeCopy;
+  Result<CopyFileRange::Reply> handle(Call& call, CopyFileRange& op);
+  Result<CopyFileRange::Reply> copy_range(Call& call, CopyFileRange op, const File& from,
+                                          const File& to);
 
   // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);

@@ -135,6 +135,10 @@ Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const
   return reply;
 }
 
+template Result<std::optional<PrePostReply>> Shard::change_part(const Call&, const File&,
+                                                                const Discard&, const Part&,
+                                                                const SizeKeeper::Hold&);
+
 /// cost  1 round trip for 16 blocks; 1 to 3 more for the size
 template <class F>
 Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {

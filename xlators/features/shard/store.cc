@@ -136,11 +136,12 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
 }
 
 Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t index,
-                             std::uint32_t mode) {
+                             std::uint32_t mode, const Dict& xdata) {
   constexpr int attempts_max = 4;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Call call = as_root(caller);
     Mknod op{.loc = Loc::of(directory(), shard_name(file, index)), .mode = S_IFREG | (mode & 0777)};
+    op.xdata = xdata;
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
     Result<Mknod::Reply> made = owner_.next(call, op);

@@ -47,7 +47,7 @@ class Store {
   /// Creates the shard, or finds it if another client has just created it.
   /// Suspends; cost 1 round trip; 2 more for the first shard of a volume
   Result<InodePtr> make(const Call& caller, const Gfid& file, std::uint64_t index,
-                        std::uint32_t mode);
+                        std::uint32_t mode, const Dict& xdata = {});
   /// Durably removes the existing shards from `first` to `last`, and returns the space freed in
   /// units of 512 bytes. Suspends; cost 2 round trips for each, `at_once` in parallel
   Result<std::uint64_t> remove(const Call& caller, const Gfid& file, std::uint64_t first,

@@ -11,6 +11,7 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
@@ -79,6 +80,11 @@ class Worm final : public EveryFopXlator<Worm> {
       if ((options_.worm || options_.file_level) && atomic_put::is_requested(op))
         return raise(Errno::opnotsupp, "with WORM, a file is created before it is written");
     if (options_.worm) {
+      // A clone would migrate to its source, where its creator could not open it for writing.
+      if constexpr (AnyOf<F, Ipc>)
+        if (clones::is_query(op))
+          return clones::answer(
+              std::min(clones::support_in(next(call, op)), clones::Support::copies));
       if (is_refused(op)) return raise(Errno::rofs);
       if constexpr (AnyOf<F, Create>) {
         if (opens_for_writing(op.flags)) return create_new(call, op, op.flags);

@@ -90,6 +90,13 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   Result<Read::Reply> fop(Call& call, Read& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
+  /// A whole small file is cheaper to read here and to write than to clone, which locks both files.
+  Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override {
+    const KnownFile* source = op.from ? known(*op.from->inode()) : nullptr;
+    if (source && source->size() == op.size && contents_.may_be_kept(op.size))
+      return raise(Errno::xdev);
+    return every(call, op);
+  }
   /// The previous holder of the lock may have changed any file through another client.
   Result<Lk::Reply> fop(Call& call, Lk& op) override {
     Result<Lk::Reply> reply = next(call, op);

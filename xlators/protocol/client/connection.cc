@@ -4,6 +4,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
@@ -303,6 +304,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
+  knows_clones_ = dict.get_int(clones::is_known) == 1;
   accepts_relay_ = dict.get_int(relay::is_known) == 1;
   knows_translator_pid_ = dict.get_int(handshake_keys::translator_pid) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));

@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
@@ -195,6 +196,8 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
     if (!accepts_follows_ && op.xdata.contains(stream_keys::follows))
       return raise(stream_keys::refused);
   }
+  if constexpr (std::same_as<F, Ipc>)
+    if (clones::is_query(op) && !knows_clones_) return clones::answer(clones::Support::none);
   if constexpr (std::same_as<F, Put>)
     if (atomic_put::is_requested(op) && !has_atomic_put_)
       return raise(Errno::opnotsupp, "the brick has no atomic put");

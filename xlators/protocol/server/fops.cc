@@ -2,6 +2,7 @@
 #include <array>
 
 #include "protocol/all_groups.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
@@ -183,9 +184,13 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
 /// As run(), but the read or write first waits until its limits allow it.
 template <class F>
 Result<typename F::Reply> run_limited(Server& server, Session& session, IncomingCall& call, F& op) {
-  constexpr bool is_write = AnyOf<F, Write, Put>;
-  Throttle::Request request{session, call.caller(), *target_inode(op), 0, is_write};
-  if constexpr (is_write)
+  constexpr bool is_write = AnyOf<F, Write, Put, CopyFileRange>;
+  Inode* file = target_inode(op);
+  if constexpr (std::same_as<F, CopyFileRange>) file = op.to ? op.to->inode().get() : file;
+  Throttle::Request request{session, call.caller(), *file, 0, is_write};
+  if constexpr (std::same_as<F, CopyFileRange>)
+    request.bytes = clones::expects_sharing(op) ? 0 : op.size;
+  else if constexpr (is_write)
     request.bytes = op.data.size();
   else
     request.bytes = op.size;
@@ -203,7 +208,7 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
 
 template <class F>
 Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& call, F& op) {
-  if constexpr (AnyOf<F, Read, Write, Put>)
+  if constexpr (AnyOf<F, Read, Write, Put, CopyFileRange>)
     if (server.throttle().has_rules() && target_inode(op))
       return run_limited(server, session, call, op);
   if constexpr (AnyOf<F, Lease, Mkdir, Readdir, Readdirp>)

@@ -5,6 +5,7 @@
 #include "core/process.h"
 #include "core/report.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
@@ -144,6 +145,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(handshake_keys::translator_pid, 1);
   answer.set_int(trace::accepts_context, 1);
   answer.set_int(stream_keys::accepts_follows, 1);
+  answer.set_int(clones::is_known, 1);
   answer.set_int(relay::is_known, 1);
   answer.set_int(atomic_put::key, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);

@@ -12,7 +12,8 @@ posix_sources = files(
   'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc',
   'snapshots/brick_copy.cc', 'snapshots/capture.cc', 'snapshots/copier.cc', 'snapshots/crawl.cc',
   'snapshots/heal_marks.cc',
-  'checksums/file_length.cc', 'backend/xfs_xattr_names.cc')
+  'checksums/file_length.cc', 'backend/xfs_xattr_names.cc',
+  'data/copy_range.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_lib = static_library('posix', posix_sources,

@@ -298,8 +298,10 @@ class Posix final : public EveryFopXlator<Posix> {
   // data.cc
   Result<Read::Reply> serve(Call& call, Read& op);
   Result<Write::Reply> serve(Call& call, Write& op);
-  Result<CopyFileRange::Reply> serve(Call& call, CopyFileRange& op);
   Result<Rchecksum::Reply> serve(Call& call, Rchecksum& op);
+  // copy_range.cc
+  Result<CopyFileRange::Reply> serve(Call& call, CopyFileRange& op);
+  Ipc::Reply report_clone_support(const Call& call, const Ipc& op);
   // sync.cc
   Result<Fsync::Reply> serve(Call& call, Fsync& op);
   Result<Fsyncdir::Reply> serve(Call& call, Fsyncdir& op);
@@ -441,7 +443,8 @@ class Posix final : public EveryFopXlator<Posix> {
   std::vector<InodePtr> unflushed_;
   Pace uncached_read_pace_;
   Pace direct_write_pace_;
-  std::atomic<bool> is_full_ = false;  ///< Only the reserve is left.
+  std::atomic<bool> is_full_ = false;   ///< Only the reserve is left.
+  std::optional<bool> shares_extents_;  ///< Empty until a test of the file system has told.
   bool is_failed_ = false;
   Condition settings_changed_;
 };

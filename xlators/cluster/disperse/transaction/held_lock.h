@@ -117,6 +117,7 @@ class HeldLock : public SharedLock {
   void wrote(ChildSet done, std::uint64_t size, std::uint64_t step);
   /// Records a new size without a write. store_size() sends it to the bricks.
   void resized(std::uint64_t size) { size_ = size; }
+  void set_stale_tail() { has_stale_tail_ = true; }
   void clear_stale_tail() { has_stale_tail_ = false; }
   /// Rolls back an atomic write that only `done`, too few bricks, have. Needs `stepping`.
   /// cost  1 round trip. Suspends. errors  io: a brick could not roll back

@@ -35,6 +35,7 @@ class Placement : Component {
   std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old) const;
   /// By child, as of the last `refresh_space`.
   const std::vector<Space>& space() const { return space_; }
+  bool is_full(Child child) const;
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }
 
  private:
@@ -43,7 +44,6 @@ class Placement : Component {
     std::uint64_t connection = 0;
     std::string path_info;
   };
-  bool is_full(Child child) const;
   /// Posts an event if the subvolume has fallen below a limit since `before`.
   void report_if_filled(Child child, const Space& before) const;
   bool is_local(Child child);

@@ -57,7 +57,8 @@ std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<
     if (slash == std::string::npos || !parent) continue;
     std::string name = place.substr(slash + 1);
     if (!name.empty() && name.back() == '\0') name.pop_back();
-    Loc loc = Loc::of(inodes().intern(*parent, S_IFDIR), name);
+    const bool is_top = *parent == policy_.mounted_directory;
+    Loc loc = Loc::of(is_top ? inodes().root() : inodes().intern(*parent, S_IFDIR), name);
     const bool is_known = std::ranges::any_of(
         known, [&](const Loc& one) { return one.parent == loc.parent && one.name == loc.name; });
     if (!is_known) names.push_back(std::move(loc));

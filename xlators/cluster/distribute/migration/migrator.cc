@@ -197,6 +197,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   TRY_VOID(linkto_.check_no_stray(job.names[0], place));
   TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
+  job.target = policy_.target.value_or(job.target);
   if (job.target == job.source) {
     if (hashed == job.source) {
       TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
@@ -211,8 +212,12 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   Lookup look{.loc = job.names[0]};
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
   look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
+  look.xdata.set_int(DictKey(xattrs_.clone), static_cast<std::int64_t>(1));
   TRY(const Lookup::Reply now, at(job.source, call, look));
   job.stat = now.stat;
+  job.is_clone = now.xdata.contains(xattrs_.clone);
+  if (stays_as_clone(job, now))
+    return Outcome{.verdict = Verdict::skipped, .why = "it shares its extents with another file"};
   TRY(const std::vector<Loc> others,
       existing_names(job, job.source, recorded_names(now.xdata, job.names)));
   if (!others.empty()) {
@@ -226,6 +231,12 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   if (auto why = space_objection(job, now.stat, job.target))
     return Outcome{.verdict = Verdict::skipped, .why = *std::move(why)};
   return std::optional<Outcome>();
+}
+
+/// A clone that migrates becomes a full copy. A migration that was interrupted is completed.
+bool Migrator::stays_as_clone(const Job& job, const Lookup::Reply& source) const {
+  return job.is_clone && !policy_.moves_clones && !is_decommissioned_[job.source] &&
+         phase_of(source.stat) == Phase::normal;
 }
 
 std::optional<std::string> Migrator::space_objection(Job& job, const Iatt& stat,
@@ -573,6 +584,9 @@ void Migrator::remove_source(Job& job) {
                    describe(job.names[i]), describe(repaired.error()));
   }
   if (!is_left) return;
+  Removexattr unmark{.loc = Loc::of(job.inode), .name_ = xattrs_.clone};
+  // If the xattr stays and the file returns here, a later rebalance merely skips it.
+  if (job.is_clone) (void)at(job.source, call, unmark);
   Ftruncate empty{.fd = job.ends.from};
   // It stays disposable, because a client with an old fd can still write to it.
   if (!at(job.source, call, empty))

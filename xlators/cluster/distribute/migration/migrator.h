@@ -46,7 +46,10 @@ class Migrator : Component {
   struct Policy {
     bool even_to_fuller = false;  ///< Even if the target ends up fuller than the source.
     bool with_hard_links = false;
-    qos::Pacer* pacer = nullptr;  ///< If set, the copy yields to clients between its bursts.
+    qos::Pacer* pacer = nullptr;       ///< If set, the copy yields to clients between its bursts.
+    bool moves_clones = false;         ///< Even a file that would stop sharing its extents.
+    std::optional<Child> target = {};  ///< If set, the file goes there and not to its usual place.
+    Gfid mounted_directory = {};  ///< If not null, the subdirectory that is this client's root.
   };
   struct Outcome {
     Verdict verdict = Verdict::stays;
@@ -81,6 +84,7 @@ class Migrator : Component {
   Result<bool> make_target(Job& job);
   Result<Void> fill_target(Job& job, const Lookup::Reply& source, const MigrationState& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
+  bool stays_as_clone(const Job& job, const Lookup::Reply& source) const;
   Result<Void> drop_duplicate(Job& job, Child other);
   Result<Void> drop_hidden_empty_file(Job& job);
   Result<bool> has_same_data(const Iatt& hidden, Child child, Child other);

@@ -23,6 +23,7 @@ struct Migrator::Job {
   Call lock_call;                   ///< For the POSIX lock, which a reconnect restores.
   bool blocks_posix_locks = false;  ///< That lock is held on the source.
   bool has_begun = false;
+  bool is_clone = false;  ///< The source has XattrNames::clone.
   /// The size of the source when the copy first reached its end.
   std::optional<std::uint64_t> copied_size;
   /// The owner and group of a target that this job created.

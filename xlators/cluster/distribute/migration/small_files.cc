@@ -41,8 +41,10 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   Call call = call_;
   const Child hashed = job.hashed[0];
   if (job.names.size() > 1 || hashed == job.source || !job.stat.is_regular()) return general_path;
+  if (policy_.target) return general_path;
   Lookup look{.loc = job.names[0], .xdata = with_own_keys({})};
   look.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
+  look.xdata.set_int(DictKey(xattrs_.clone), static_cast<std::int64_t>(1));
   look.xdata.set_int(keys::posixlk_count, static_cast<std::int64_t>(0));
   look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
   const Result<Lookup::Reply> now = at(job.source, call, look);
@@ -50,7 +52,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
                         now->stat.size <= bytes_max && migration_state(*now).is_ordinary() &&
                         now->xdata.get_int(keys::posixlk_count).value_or(0) == 0 &&
                         recorded_names(now->xdata, job.names).empty();
-  if (!is_plain) return general_path;
+  if (!is_plain || now->xdata.contains(xattrs_.clone)) return general_path;
   job.stat = now->stat;
   TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));

@@ -29,7 +29,7 @@
 namespace ashlar::distribute {
 
 template <class F>
-Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
+Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Child> chosen) {
   if (!op.loc.parent) return raise(Errno::inval);
   for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
     TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
@@ -39,6 +39,7 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op) {
       const Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
       TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, preferred));
     }
+    target = chosen.value_or(target);
     // The linkto file gets its owner from the separate steps.
     if (std::same_as<F, Put> && target != hashed)
       return raise(Errno::opnotsupp, "the file does not go to its hashed subvolume");
@@ -193,10 +194,10 @@ Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op
 template Result<Link::Reply> CreateFops::at_checked(Child, Call&, Link&, const Loc&, const Range&);
 template Result<Rename::Reply> CreateFops::at_checked(Child, Call&, Rename&, const Loc&,
                                                       const Range&);
-template Result<Create::Reply> CreateFops::make(Call&, Create&);
-template Result<Put::Reply> CreateFops::make(Call&, Put&);
-template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&);
-template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&);
+template Result<Create::Reply> CreateFops::make(Call&, Create&, std::optional<Child>);
+template Result<Put::Reply> CreateFops::make(Call&, Put&, std::optional<Child>);
+template Result<Mknod::Reply> CreateFops::make(Call&, Mknod&, std::optional<Child>);
+template Result<Symlink::Reply> CreateFops::make(Call&, Symlink&, std::optional<Child>);
 
 // --- mkdir --------------------------------------------------------------------------------------
 

@@ -33,8 +33,9 @@ class CreateFops : Component {
 
   /// Create, mknod, symlink or an atomic put.
   /// cost  1 round trip; 8 if the hashed subvolume is full, in which case a put is refused
+  /// chosen  the subvolume for the file, if the caller has decided that
   template <class F>
-  Result<typename F::Reply> make(Call& call, F& op);
+  Result<typename F::Reply> make(Call& call, F& op, std::optional<Child> chosen = {});
   /// Creates all copies under the namespace lock, each with its range. The hashed subvolume comes
   /// first and decides which of two clients wins. Other clients see either no directory or a
   /// complete one. If this client dies, the next lookup completes the directory.

@@ -348,7 +348,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
   Migrator migrator(migrator_parts_, call_,
                     {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
                      .with_hard_links = must_leave,
-                     .pacer = &pacer_});
+                     .pacer = &pacer_,
+                     .moves_clones = command_ == Command::start_force && !removes_bricks_});
   for (int attempt = 1;; ++attempt) {
     const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
     const Result<Migrator::Outcome> outcome =

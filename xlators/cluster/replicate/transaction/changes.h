@@ -10,7 +10,8 @@
 namespace ashlar::replicate {
 
 template <class F>
-concept DataChange = AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill, Fsync>;
+concept DataChange =
+    AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill, Fsync, CopyFileRange>;
 template <class F>
 concept MetadataChange =
     AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr, Xattrop, Fxattrop>;

@@ -74,6 +74,15 @@ class Transaction {
     return run();
   }
 
+  /// As run(), under the lock that the caller has acquired for the change. Releases that lock.
+  Result<Reply> run_locked(EagerLocks::LockRef ref) {
+    const Shield shield;
+    refs_.push_back(std::move(ref));
+    Result<Reply> reply = change();
+    release_locks();
+    return reply;
+  }
+
  private:
   /// The caller expects the file's data to be on disk afterwards.
   bool is_synchronous() const {
@@ -439,7 +448,10 @@ class Transaction {
       // the change.
       const bool is_certain =
           refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
-      if (is_certain) return std::unexpected(error);
+      // A copy can fail in the middle of its range, and at another place on each child.
+      const bool may_be_partial = std::same_as<F, CopyFileRange> && error != Errno::dquot &&
+                                  error != Errno::rofs && error != Errno::perm;
+      if (is_certain && !may_be_partial) return std::unexpected(error);
     }
     if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
       if (const ChildSet refused = refused_by_most<F>(answers, group_.size());
@@ -505,6 +517,8 @@ class Transaction {
       if (!is_append && !is_synchronous()) held.set_unsynced(op_.fd);
     } else if constexpr (AnyOf<F, Fallocate, Discard, Zerofill>) {
       held.set_unsynced(op_.fd);
+    } else if constexpr (std::same_as<F, CopyFileRange>) {
+      held.set_unsynced(op_.to);
     } else if constexpr (std::same_as<F, Fsync>) {
       held.set_synced();
     }

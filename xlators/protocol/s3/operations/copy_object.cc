@@ -1,5 +1,4 @@
-// CopyObject and UploadPartCopy. The data passes through the gateway, because replicate, disperse
-// and shard do not support COPY_FILE_RANGE.
+// CopyObject and UploadPartCopy. The data passes through the gateway.
 #include <fmt/core.h>
 
 #include "xlators/protocol/s3/errors.h"

@@ -1,4 +1,4 @@
-// Fops on file data: read, write, copy_file_range and rchecksum.
+// Fops on file data: read, write and rchecksum.
 #include "xlators/storage/posix/data/data.h"
 
 #include <fcntl.h>
@@ -277,76 +277,6 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     TRY_VOID(offload_brief(write));
   add_fd_counts(op.xdata, op.fd->inode().get(), reply.xdata);
   if (op.xdata.contains(stream_keys::stream)) reply.xdata.set_int(stream_keys::stream, 1);
-  return reply;
-}
-
-// --- copy_file_range ----------------------------------------------------------------------------
-
-namespace {
-
-/// As copy_file_range(2), but through memory, so that checksums are verified and kept. Returns the
-/// bytes copied, or minus errno.
-ssize_t copy_through_memory(const Target& from, const Target& to, const CopyFileRange& op) {
-  const auto file_bytes = static_cast<std::uint64_t>(from.before().st_size);
-  const std::uint64_t size =
-      std::min<std::uint64_t>(op.size, file_bytes - std::min(file_bytes, op.off_in));
-  if ((to.open_flags() & O_APPEND) != 0) return -EBADF;
-  if (from.gfid() == to.gfid() && op.off_in < op.off_out + size && op.off_out < op.off_in + size)
-    return -EINVAL;
-  const IoBuf buffer = IoBuf::allocate(std::min<std::uint64_t>(op.size, 1 << 20));
-  std::uint64_t done = 0;
-  while (done < size) {
-    const auto part = buffer.bytes().first(std::min<std::uint64_t>(buffer.size(), op.size - done));
-    ssize_t moved = from.data().read(part, op.off_in + done);
-    const std::uint64_t count = std::min(static_cast<std::uint64_t>(moved), size - done);
-    if (moved > 0) moved = to.data().write({{buffer.data(), count}}, op.off_out + done);
-    if (moved < 0 && done == 0) return moved;
-    if (moved <= 0) break;
-    done += static_cast<std::uint64_t>(moved);
-  }
-  return static_cast<ssize_t>(done);
-}
-
-ssize_t copy_range(const Brick& brick, const Target& from, const Target& to,
-                   const CopyFileRange& op) {
-  const Epochs::Change running(brick.checksums().epochs());
-  if (running.keeps_checksums()) return copy_through_memory(from, to, op);
-  auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
-  const ssize_t copied = ::copy_file_range(from.fd(), &offset_in, to.fd(), &offset_out, op.size, 0);
-  return copied < 0 ? -errno : copied;
-}
-
-}  // namespace
-
-/// Runs in the thread pool, because it may copy a lot. cost  5 syscalls
-Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
-  if (!op.from || !op.to) return raise(Errno::badf);
-  if (std::max(op.off_in, op.off_out) > static_cast<std::uint64_t>(INT64_MAX) - op.size)
-    return raise(Errno::inval);
-  TRY_VOID(check_space(call, op.xdata));
-  Target from(*this, op.from);
-  Target to(*this, op.to);
-  const bool is_atomic = op.xdata.contains(keys::write_update_atomic);
-  CopyFileRange::Reply reply;
-  auto copy = [&]() -> Result<Void> {
-    std::unique_lock<std::mutex> lock;
-    if (is_atomic) lock = std::unique_lock(to.object().update);
-    TRY_VOID(from.resolve_open());
-    TRY_VOID(to.resolve_open());
-    if (!S_ISREG(from.before().st_mode) || !S_ISREG(to.before().st_mode))
-      return fail(Errno::inval, name());
-    reply.prestat = to.iatt();
-    const Errno allowed = check_overwrite(to.node(), op.xdata);
-    if (allowed != Errno::ok) return fail(allowed, name());
-    const ssize_t copied = copy_range(*brick_, from, to, op);
-    if (copied < 0) return fail(static_cast<Errno>(-copied), name());
-    reply.copied = static_cast<std::uint32_t>(copied);
-    TRY(reply.stat, from.iatt_after(call, call.time_flags & time_flags::atime));
-    TRY(reply.poststat,
-        to.iatt_after(call, call.time_flags & (time_flags::ctime | time_flags::mtime)));
-    return Void{};
-  };
-  TRY_VOID(offload(copy, call.priority));
   return reply;
 }
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "core/lane.h"
+
 namespace ashlar::posix {
 
 Writer writer_of(const Call& call) {
@@ -31,6 +33,7 @@ Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool
   UnsyncedWriters covered = std::exchange(writers, {});
   const Errno outcome = sync();
   if (outcome != Errno::ok) {
+    in_doubt_until_ = Lane::current().now() + std::chrono::minutes(1);
     covered.add(writers);
     for (const Writer writer : covered.all()) unreported_[gfid][writer] = outcome;
   }
@@ -39,6 +42,10 @@ Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool
     shared_sync_ended_.notify_all();
   }
   return outcome;
+}
+
+bool WritebackErrors::may_have_lost(const Gfid& gfid) const {
+  return unreported_.contains(gfid) || Lane::current().now() < in_doubt_until_;
 }
 
 Errno WritebackErrors::take(const Gfid& gfid, Writer writer) {

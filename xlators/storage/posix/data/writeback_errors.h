@@ -46,12 +46,16 @@ class WritebackErrors {
                  const std::function<Errno()>& sync);
   /// Returns and clears the error that this client has not been given yet; ok if there is none.
   Errno take(const Gfid& gfid, Writer writer);
+  /// Whether a failed write-back may have discarded data of the file, and the clients may not have
+  /// blamed this brick yet. For a minute after a failure, that holds for all files.
+  bool may_have_lost(const Gfid& gfid) const;
   void forget(const Gfid& gfid) { unreported_.erase(gfid); }
 
  private:
   std::unordered_map<Gfid, std::unordered_map<Writer, Errno>, GfidHash> unreported_;
   std::unordered_set<Gfid, GfidHash> shared_syncs_;
   Condition shared_sync_ended_;
+  Nanos in_doubt_until_ = Nanos::min();
 };
 
 }  // namespace ashlar::posix

@@ -41,6 +41,9 @@ class RecentChanges {
       } else {
         object += std::to_string(op.offset);
       }
+    } else if constexpr (std::same_as<F, CopyFileRange>) {
+      if (!op.to) return std::nullopt;
+      object = op.to->gfid().text() + std::to_string(op.off_out);
     } else {
       return std::nullopt;
     }

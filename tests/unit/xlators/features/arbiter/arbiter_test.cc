@@ -76,12 +76,21 @@ TEST_F(ArbiterTest, AnswersWhatReplicateAsksWithAWrite) {
   });
 }
 
+TEST_F(ArbiterTest, AcknowledgesACopyWithoutMakingIt) {
+  with_arbiter([&] {
+    Call call;
+    const auto reply = send(call, CopyFileRange{.from = fd(), .to = fd(), .size = 10});
+    ASSERT_TRUE(reply);
+    EXPECT_EQ(reply->copied, 10u);
+    EXPECT_EQ(child->seen, (std::vector<std::string>{"fstat", "fstat"}));
+  });
+}
+
 TEST_F(ArbiterTest, HasNoDataToRead) {
   with_arbiter([&] {
     expect_nosys_from_here(Read{.fd = fd(), .size = 10});
     expect_nosys_from_here(Seek{.fd = fd()});
     expect_nosys_from_here(Rchecksum{.fd = fd(), .len = 10});
-    expect_nosys_from_here(CopyFileRange{.from = fd(), .to = fd(), .size = 10});
   });
 }
 

@@ -1,0 +1,157 @@
+// copy_file_range, and the question whether the brick can share extents.
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "protocol/cluster/clones.h"
+#include "xlators/storage/posix/data/data.h"
+#include "xlators/storage/posix/posix.h"
+
+namespace ashlar::posix {
+namespace {
+
+/// One end of a copy. O_DIRECT would refuse a range that is not aligned, so such a file is opened
+/// again without that flag.
+class CopyEnd {
+ public:
+  static Result<CopyEnd> of(const Target& target) {
+    const int flags = ::fcntl(target.fd(), F_GETFL);
+    if (flags < 0) return fail(last_errno());
+    if ((flags & O_DIRECT) == 0) return CopyEnd(target, {});
+    const std::string path = fmt::format("/proc/self/fd/{}", target.fd());
+    Descriptor buffered(::open(path.c_str(), (flags & ~O_DIRECT & ~O_NOFOLLOW) | O_CLOEXEC));
+    if (!buffered) return fail(last_errno());
+    return CopyEnd(target, std::move(buffered));
+  }
+
+  int fd() const { return buffered_ ? buffered_.get() : target_->fd(); }
+  DataFile data(const Brick& brick) const {
+    return {brick, target_->gfid(), Node::of_fd(fd()), target_->before().st_ino};
+  }
+
+ private:
+  CopyEnd(const Target& target, Descriptor buffered)
+      : target_(&target), buffered_(std::move(buffered)) {}
+
+  const Target* target_;
+  Descriptor buffered_;
+};
+
+/// Verifies and keeps the checksums. Returns the bytes copied.
+Result<std::uint64_t> copy_through_memory(const DataFile& from, const DataFile& to,
+                                          const CopyFileRange& op, std::uint64_t size) {
+  const IoBuf buffer = IoBuf::allocate(std::min<std::uint64_t>(size, 1 << 20));
+  std::uint64_t done = 0;
+  while (done < size) {
+    const auto part = buffer.bytes().first(std::min<std::uint64_t>(buffer.size(), size - done));
+    const ssize_t got = from.read(part, op.off_in + done);
+    if (got < 0) return fail(static_cast<Errno>(-got));
+    if (got == 0) break;
+    const Errno put = to.write_all(part.first(static_cast<std::size_t>(got)), op.off_out + done);
+    if (put != Errno::ok) return fail(put);
+    done += static_cast<std::uint64_t>(got);
+  }
+  return done;
+}
+
+/// The kernel shares the extents if the file system can. Returns the bytes copied.
+Result<std::uint64_t> copy_in_kernel(int from, int to, const CopyFileRange& op,
+                                     std::uint64_t size) {
+  auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
+  std::uint64_t done = 0;
+  while (done < size) {
+    const ssize_t copied = ::copy_file_range(from, &offset_in, to, &offset_out, size - done, 0);
+    if (copied < 0) return fail(last_errno());
+    if (copied == 0) break;
+    done += static_cast<std::uint64_t>(copied);
+  }
+  return done;
+}
+
+/// Copies less than the request only if the source ends. After an error, the destination may have
+/// any part of the range.
+Result<std::uint64_t> copy_whole_range(const Brick& brick, const Target& from, const Target& to,
+                                       const CopyFileRange& op) {
+  const auto file_bytes = static_cast<std::uint64_t>(from.before().st_size);
+  const std::uint64_t size =
+      std::min<std::uint64_t>(op.size, file_bytes - std::min(file_bytes, op.off_in));
+  if ((to.open_flags() & O_APPEND) != 0) return fail(Errno::badf);
+  if (size == 0) return 0;
+  if (from.gfid() == to.gfid() && op.off_in < op.off_out + size && op.off_out < op.off_in + size)
+    return fail(Errno::inval);
+  TRY(const CopyEnd source, CopyEnd::of(from));
+  TRY(const CopyEnd destination, CopyEnd::of(to));
+  const Epochs::Change running(brick.checksums().epochs());
+  if (running.keeps_checksums())
+    return copy_through_memory(source.data(brick), destination.data(brick), op, size);
+  return copy_in_kernel(source.fd(), destination.fd(), op, size);
+}
+
+/// Clones one empty file without a name into another. Returns nothing if the files cannot be
+/// created, as on a full disk. Blocks.
+std::optional<bool> try_sharing(const Brick& brick) {
+  const auto create = [&] {
+    return Descriptor(::openat(brick.private_dir(), ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+  };
+  const Descriptor from = create(), to = create();
+  if (!from || !to) return std::nullopt;
+  return ::ioctl(to.get(), FICLONE, from.get()) == 0;
+}
+
+}  // namespace
+
+/// Runs in the thread pool, because it may copy a lot. cost  7 syscalls
+/// errors  xdev: a file may be migrating · io: the source may have lost data that other bricks have
+Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
+  if (!op.from || !op.to) return raise(Errno::badf);
+  if (std::max(op.off_in, op.off_out) > static_cast<std::uint64_t>(INT64_MAX) - op.size)
+    return raise(Errno::inval);
+  TRY_VOID(check_space(call, op.xdata));
+  Target from(*this, op.from);
+  Target to(*this, op.to);
+  const bool is_atomic = op.xdata.contains(keys::write_update_atomic);
+  const bool is_locked = op.xdata.contains(clones::locked_key);
+  CopyFileRange::Reply reply;
+  auto copy = [&]() -> Result<Void> {
+    std::unique_lock<std::mutex> lock;
+    if (is_atomic) lock = std::unique_lock(to.object().update);
+    TRY_VOID(from.resolve_open());
+    TRY_VOID(to.resolve_open());
+    if (!S_ISREG(from.before().st_mode) || !S_ISREG(to.before().st_mode))
+      return fail(Errno::inval, name());
+    if (!is_locked && clones::may_migrate(from.before().st_mode | to.before().st_mode))
+      return fail(Errno::xdev, name());
+    reply.prestat = to.iatt();
+    const Errno allowed = check_overwrite(to.node(), op.xdata);
+    if (allowed != Errno::ok) return fail(allowed, name());
+    const Result<std::uint64_t> copied = copy_whole_range(*brick_, from, to, op);
+    if (!copied) return fail(copied.error().code, name());
+    reply.copied = static_cast<std::uint32_t>(*copied);
+    TRY(reply.stat, from.iatt_after(call, call.time_flags & time_flags::atime));
+    TRY(reply.poststat,
+        to.iatt_after(call, call.time_flags & (time_flags::ctime | time_flags::mtime)));
+    return Void{};
+  };
+  TRY_VOID(offload(copy, call.priority));
+  // The other bricks of the set would have other bytes in the destination, and nobody would know.
+  if (is_locked && writeback_errors_.may_have_lost(from.gfid()))
+    return raise(Errno::io, "a write-back has failed, so the source of the copy may be damaged");
+  return reply;
+}
+
+/// cost  0; 5 syscalls the first time. May suspend.
+Ipc::Reply Posix::report_clone_support(const Call& call, const Ipc& op) {
+  using clones::Support;
+  if (writeback_errors_.may_have_lost(op.xdata.get_gfid(clones::source_key).value_or(Gfid::null())))
+    return clones::answer(Support::none);
+  if (brick_->checksums().epochs().is_enabled()) return clones::answer(Support::copies);
+  if (!shares_extents_)
+    shares_extents_ = offload([this] { return try_sharing(*brick_); }, call.priority);
+  return clones::answer(shares_extents_.value_or(false) ? Support::shares : Support::copies);
+}
+
+}  // namespace ashlar::posix
