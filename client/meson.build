@@ -15,6 +15,7 @@ volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependenc
 
 subdir('mount')
 if not minimal
+  subdir('clone')
   subdir('journal')
   subdir('recycle')
   subdir('snapview-server')
