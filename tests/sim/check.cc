@@ -187,7 +187,9 @@ class Check {
     }
     if (group == *hashed) return;
     const auto linkto = first_of(*hashed).find(path);
-    if (copy.links < 2) wrong("{} is in group {}, and belongs to {}", path, group, *hashed);
+    const bool is_clone = copy.looks.contains("dht.clone");
+    if (copy.links < 2 && !is_clone)
+      wrong("{} is in group {}, and belongs to {}", path, group, *hashed);
     if (linkto == first_of(*hashed).end())
       wrong("{} is in group {}, and there is no linkto file in {}", path, group, *hashed);
   }

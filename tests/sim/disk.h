@@ -21,7 +21,7 @@ class Disk final : public EveryFopXlator<Disk> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (is_killed) return raise(Errno::notconn, "the process was killed");
     if (faults && faults->delay > Nanos(0)) this_fiber::sleep_for(faults->delay);
-    if constexpr (AnyOf<F, Write, Create, Mknod, Mkdir, Symlink, Fallocate>)
+    if constexpr (AnyOf<F, Write, Create, Mknod, Mkdir, Symlink, Fallocate, CopyFileRange>)
       if (faults && faults->is_full) return raise(Errno::nospc);
     Result<typename F::Reply> reply = answer(call, op);
     if (is_killed) return raise(Errno::notconn, "the process was killed");

@@ -63,10 +63,18 @@ class JournalTap final : public EveryFopXlator<JournalTap> {
     else if constexpr (std::same_as<F, Write>)
       tickets.push_back(check->begin(
           {.object = op.fd->gfid(), .begin = op.offset, .end = op.offset + op.data.size()}));
+    else if constexpr (std::same_as<F, CopyFileRange>)
+      tickets.push_back(
+          check->begin({.object = op.to->gfid(), .begin = op.off_out, .end = op.off_out + 1}));
     else if constexpr (AnyOf<F, Truncate, Ftruncate, Setattr, Fsetattr, Setxattr, Fsetxattr>)
       tickets.push_back(check->begin({.object = target_inode(op)->gfid()}));
     Result<typename F::Reply> reply = next(call, op);
-    for (const JournalCheck::Ticket& ticket : tickets) check->end(ticket, reply.has_value());
+    bool has_changed = reply.has_value();
+    if constexpr (std::same_as<F, CopyFileRange>) {
+      has_changed = reply && reply->copied > 0;
+      if (has_changed) tickets.front()->end = op.off_out + reply->copied;
+    }
+    for (const JournalCheck::Ticket& ticket : tickets) check->end(ticket, has_changed);
     return reply;
   }
 

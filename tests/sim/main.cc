@@ -100,6 +100,8 @@ class Runs {
   int verdict() const {
     if (puts_ > 0 && !arguments_.wants_hashes)
       std::printf("bricks have carried out %zu PUTs\n", puts_);
+    if (copies_ > 0 && !arguments_.wants_hashes)
+      std::printf("bricks have copied %zu ranges\n", copies_);
     std::printf("%zu histories, %zu failed\n", runs_, failures_);
     if (runs_ == 0) std::fprintf(stderr, "no volume has the name %s\n", arguments_.volume.c_str());
     return failures_ == 0 && runs_ > 0 ? 0 : 1;
@@ -113,6 +115,7 @@ class Runs {
     }
     ++runs_;
     puts_ += outcome.puts;
+    copies_ += outcome.copies;
     if (arguments_.wants_hashes)
       std::printf("%s %llu %016llx\n", shape.name.c_str(), seed,
                   static_cast<unsigned long long>(outcome.hash));
@@ -127,7 +130,7 @@ class Runs {
 
   const Arguments arguments_;
   XlatorLoader loader_{places::built_xlators()};
-  std::size_t runs_ = 0, failures_ = 0, puts_ = 0;
+  std::size_t runs_ = 0, failures_ = 0, puts_ = 0, copies_ = 0;
 };
 
 }  // namespace

@@ -5,7 +5,7 @@ system_calls = static_library('system_calls', 'system_calls.cc', include_directo
 cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'delegation_audit.cc', 'faults.cc', 'file_system.cc',
   'journal_check.cc', 'main.cc', 'model.cc', 'operator.cc', 'quota_audit.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
   'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_delegations.cc', 'worker_files.cc',
-  'worker_streams.cc', '../../xlators/performance/write-behind/write_queue.cc',
+  'worker_clones.cc', 'worker_streams.cc', '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
@@ -45,6 +45,11 @@ foreach volume : ['replica3-stream', 'arbiter-stream', 'rebalance-stream']
   test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
 endforeach
 test('cluster-sim-long-streams', cluster_sim, args: ['--volume', '*-stream', '--seeds', is_sanitized ? '2-3' : '2-40'],
+  suite: 'long', timeout: 1800)
+foreach volume : ['2x3-clone', 'disperse3-clone+durability', 'shard-clone']
+  test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
+endforeach
+test('cluster-sim-long-clones', cluster_sim, args: ['--volume', '*-clone', '--seeds', is_sanitized ? '2-3' : '2-40'],
   suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',

@@ -327,7 +327,8 @@ Outcome run(const Shape& shape, std::uint64_t seed, XlatorLoader& loader) {
   lane.run();
   return {.hash = lane.trace_hash(),
           .report = trace.problems().empty() ? "" : trace.report(),
-          .puts = trace.puts};
+          .puts = trace.puts,
+          .copies = trace.copies};
 }
 
 }  // namespace ashlar::sim

@@ -47,6 +47,7 @@ struct Shape {
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_streams =
       false;  ///< Writes that extend a file are pipelined, and all writes are relayed.
+  bool has_clones = false;  ///< Applications copy ranges with copy_file_range.
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

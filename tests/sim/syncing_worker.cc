@@ -52,7 +52,9 @@ void SyncingWorker::act(Session& session) {
   SyncedFile& file = files_[random_.below(files_.size())];
   const std::uint64_t choice = random_.below(8);
   // An error promises nothing, and the trace has it.
-  if (choice == 0)
+  if (cluster_.shape().has_clones && !file.is_symlink && random_.one_in(3))
+    std::ignore = clone(session, file);
+  else if (choice == 0)
     std::ignore = create(session);
   else if (choice == 1)
     std::ignore = rename(session, file);
@@ -170,6 +172,35 @@ Result<Void> SyncingWorker::write(Session& session, SyncedFile& file, const FdPt
       if (fd->flags() & O_DSYNC) file.content.synced(std::exchange(unsynced, {}));
     }
   }
+  return Void{};
+}
+
+/// Once it is synced, a clone may contain whatever its source may have contained.
+Result<Void> SyncingWorker::clone(Session& session, SyncedFile source) {
+  const std::string path = new_path();
+  SyncedFile file{.gfid = new_gfid(random_), .paths = {path}};
+  const auto pause = std::chrono::milliseconds(random_.below(2) * random_.below(4000));
+  TRY(const Session::Place old_place, find(session, source, source.paths));
+  TRY(const Open::Reply from, traced("open", session.open(old_place, O_RDONLY)));
+  TRY(const Session::Place place, traced("look up " + path, session.find(path)));
+  const Create create{.flags = O_CREAT | O_EXCL | O_RDWR, .mode = 0644};
+  TRY(const Create::Reply made,
+      traced("create " + path, session.make(place.loc, file.gfid, create)));
+  const Result<CopyFileRange::Reply> copied = traced(
+      fmt::format("clone {} to {} {}", old_place.loc.name, path, file.gfid.text().substr(0, 8)),
+      session.send(CopyFileRange{.from = from.fd, .to = made.fd, .size = 1 << 20}));
+  if (!copied) {
+    if (copied.error() != Errno::xdev) return std::unexpected(copied.error());
+    TRY(const std::string data, traced("read the source", session.read_bytes(from.fd)));
+    const Write write{.fd = made.fd, .data = Payload(IoBuf::copy_of(data))};
+    TRY(const Write::Reply reply, traced("write " + path, session.send(write)));
+    if (reply.written != data.size()) return fail(Errno::io, "sim", "the write was short");
+  }
+  this_fiber::sleep_for(pause);
+  TRY_VOID(traced("fsync " + path, session.send(Fsync{.fd = made.fd})));
+  TRY_VOID(sync_directory(session, place.loc.parent));
+  file.content = std::move(source.content);
+  files_.push_back(std::move(file));
   return Void{};
 }
 

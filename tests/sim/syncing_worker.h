@@ -36,6 +36,7 @@ class SyncingWorker {
   void act(Session& session);
   Result<Void> create_directory(Session& session);
   Result<Void> create(Session& session);
+  Result<Void> clone(Session& session, SyncedFile source);
   Result<Void> update(Session& session, SyncedFile& file);
   Result<Void> write(Session& session, SyncedFile& file, const FdPtr& fd,
                      SyncedContent::Writes& unsynced);

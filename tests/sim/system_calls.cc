@@ -4,7 +4,9 @@
 // If a brick begins to use another call to write, truncate or sync a file, add that call here.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/uio.h>
@@ -13,6 +15,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdarg>
 #include <cstdio>
 #include <filesystem>
 #include <span>
@@ -121,6 +124,32 @@ ssize_t pwritev64(int fd, const iovec* parts, int count, off64_t offset) {
   for (const iovec& part : std::span(parts, count))
     data.append(static_cast<const char*>(part.iov_base), part.iov_len);
   return write_through_model(*file_system, fd, data, offset);
+}
+
+/// A copy is a read and a write, so it is no more durable than a write.
+ssize_t copy_file_range(int from, off64_t* offset_in, int to, off64_t* offset_out, size_t size,
+                        unsigned flags) {
+  FileSystem* file_system = FileSystem::of(to);
+  if (!file_system || !offset_in || !offset_out)
+    return ASHLAR_ORIGINAL(copy_file_range)(from, offset_in, to, offset_out, size, flags);
+  std::string data(std::min<size_t>(size, 1 << 20), '\0');
+  const ssize_t got = ::pread64(from, data.data(), data.size(), *offset_in);
+  if (got <= 0) return got;
+  data.resize(static_cast<size_t>(got));
+  const ssize_t written = write_through_model(*file_system, to, data, *offset_out);
+  if (written < 0) return written;
+  *offset_in += written;
+  *offset_out += written;
+  return written;
+}
+
+/// Bricks clone an empty file to find out whether they can share extents. All simulated ones can.
+int ioctl(int fd, unsigned long request, ...) noexcept {
+  va_list arguments;
+  va_start(arguments, request);
+  void* argument = va_arg(arguments, void*);
+  va_end(arguments);
+  return request == FICLONE ? 0 : ASHLAR_ORIGINAL(ioctl)(fd, request, argument);
 }
 
 int ftruncate64(int fd, off64_t size) noexcept {

@@ -21,6 +21,7 @@ class Tap final : public EveryFopXlator<Tap> {
     Result<typename F::Reply> reply = next(call, op);
     if (is_killed) return raise(Errno::notconn, "the process was killed");
     if (trace && reply && std::same_as<F, Put>) ++trace->puts;
+    if (trace && reply && std::same_as<F, CopyFileRange>) ++trace->copies;
     if (trace)
       trace->add(Trace::message, "{} {} {}{}", label, F::name, subject(op),
                  reply ? seen(*reply) : " -> " + describe(reply.error()));

@@ -39,6 +39,7 @@ class Trace {
   }
   /// The PUTs that bricks have carried out, which shows that histories reach them.
   std::size_t puts = 0;
+  std::size_t copies = 0;  ///< The same for copy_file_range.
   const std::vector<std::string>& problems() const { return problems_; }
   std::string report() const {
     return fmt::format("{}{}\n", way_there_, fmt::join(problems_, "\n"));

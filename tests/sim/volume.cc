@@ -75,6 +75,23 @@ Shape with_disk_faults(Shape shape, Guarantee guarantee) {
   return shape;
 }
 
+void add_kinds_with_clones(std::vector<Shape>& kinds) {
+  const auto add = [&](const std::string& name) {
+    Shape kind = *std::ranges::find(kinds, name, &Shape::name);
+    kind.name += "-clone";
+    kind.has_clones = true;
+    return kinds.emplace_back(kind);
+  };
+  for (const char* name : {"replica3", "arbiter", "2x3", "disperse3", "disperse6", "shard",
+                           "shard-disperse", "rebalance"}) {
+    const Shape kind = add(name);
+    if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
+    kinds.push_back(with_disk_faults(kind, Guarantee::durability));
+  }
+  for (const char* name : {"2x3-journal", "disperse3-journal", "2x3-links-quota", "shard-quota"})
+    add(name);
+}
+
 }  // namespace
 
 const std::vector<Shape>& shapes() {
@@ -137,6 +154,7 @@ const std::vector<Shape>& shapes() {
         kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
         kinds.push_back(with_disk_faults(kind, Guarantee::durability));
       }
+    add_kinds_with_clones(kinds);
     return kinds;
   }();
   return all;
@@ -298,6 +316,7 @@ XlatorSpec Volume::group_spec(std::size_t place, User user) const {
 OptionMap Volume::distribute_options(User user, const std::vector<std::string>& subvolumes) {
   OptionMap options = {{"min-free-disk", "0"}};
   if (leaving_) options["decommissioned-bricks"] = subvolumes[place_of(*leaving_)];
+  if (shape_.has_clones) options["ashlar.clone-min-size"] = "1";
   if (user == User::client) return options;
   constexpr int start = 1, start_force = 5;
   options["rebalance-cmd"] = std::to_string(leaving_ ? start_force : start);

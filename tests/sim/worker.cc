@@ -69,6 +69,7 @@ bool Worker::may_see_discarded_data() const {
 }
 
 void Worker::act() {
+  if (cluster_.shape().has_clones && draw(3) == 0) return clone();
   if (!opened_.empty() && draw(2) == 0) return use(opened_[draw(opened_.size())]);
   if (does_more() && draw(12) == 0) return make_special();
   switch (draw(16)) {

@@ -66,6 +66,13 @@ class Worker {
   void stream(const Opened& file);
   std::size_t blocks_at_most(const Gfid& gfid) const;
   bool has_no_new_hole(const Opened& file, std::size_t old_blocks);
+  // worker_clones.cc
+  struct CopiedBlocks {
+    std::size_t in = 0, out = 0, count = 0;
+  };
+  std::vector<std::string> certain_files() const;
+  void clone();
+  void copy(const FdPtr& from, const Object& source, const Opened& to, CopiedBlocks range);
   // worker_delegations.cc
   void acquire_directories();
   void extract_files();
