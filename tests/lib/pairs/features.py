@@ -1,8 +1,10 @@
 """The features of the table. A new feature gets a class here, and a name in FEATURES."""
 
 import os
+import shutil
 
 from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
+from lib.clones import clone
 from lib.pairs import workload
 from lib.pairs.site import TREE
 from lib.shell import wait_for
@@ -188,6 +190,20 @@ class ClientRestart(Feature):
         assert (site.writer / "open during the restart").read_bytes() == b"before after"
 
 
+class Clones(Feature):
+    """The tree gets a clone, which outlasts the changes of its source. Another clone is made after the event."""
+
+    def use(self, site):
+        source, target = site.writer / TREE / "anna/sparse", site.writer / TREE / "anna/clone"
+        clone(site.writer, source, target, uid=workload.ANNA)
+        site.node.run(["cp", "--sparse=always", "--preserve", site.model / "anna/sparse", site.model / "anna/clone"])
+        shutil.copystat(site.model / "anna/clone", target)
+
+    def check(self, site):
+        clone(site.writer, site.writer / TREE / "anna/sparse", site.writer / "late clone")
+        assert (site.writer / "late clone").read_bytes() == (site.model / "anna/sparse").read_bytes()
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -201,5 +217,6 @@ FEATURES = {
     "provisioner": (Provisioner,),
     "relay": (RelayedWrites,),
     "restart": (ClientRestart,),
+    "clones": (Clones,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)
