@@ -70,6 +70,7 @@ def test_every_symbol_has_debians_versions(box):
     missing = _symbols(DEBIANS) - _symbols(ours)
     assert not missing, f"not exported: {sorted(missing)}"
     extra = {name for name in _symbols(ours) - _symbols(DEBIANS) if "GFAPI_11" not in name}
+    extra -= {"ASHLAR_0.2", "glfs_h_replace@@ASHLAR_0.2"}
     assert not extra, f"exported beyond Debian's: {sorted(extra)}"
     report = run(["abidiff", "--no-added-syms", DEBIANS, ours], check=False)
     incompatible = 8  # a bit of abidiff's exit status

@@ -10,6 +10,7 @@
 #include "client/libgfapi/calls/names.h"
 #include "client/libgfapi/calls/opening.h"
 #include "client/libgfapi/calls/xattrs.h"
+#include "protocol/names/replace_condition.h"
 #include "xlators/mount/front/posix_forms.h"
 
 struct glfs_xreaddirp_stat {
@@ -202,6 +203,28 @@ int glfs_h_rename(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_o
         if (from.name.empty() || to.name.empty()) return fail(Errno::inval);
         return gfapi::rename(request, request.loc_of(from), request.loc_of(to));
       }));
+}
+
+int glfs_h_replace(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_object_t* newdir,
+                   const char* newname, glfs_object_t* expected) noexcept {
+  if (!newname || (expected && expected->gfid.is_null())) return failed(EINVAL);
+  if (expected && expected->type == S_IFDIR) return failed(EISDIR);
+  const Result<Void> replaced = at_place(
+      fs, olddir, oldname, Last::look,
+      [&](Request& request, const ResolvedPath& from) -> Result<Void> {
+        TRY(const ResolvedPath to, request.find_from(directory_of(newdir), newname, Last::leave));
+        if (!from.object) return fail(Errno::noent);
+        if (from.object->is_dir() || to.name.empty()) return fail(Errno::isdir);
+        Rename move{.from = request.loc_of(from), .to = request.loc_of(to)};
+        move.from.inode = request.inode(from.object->gfid, from.object->type());
+        if (expected) move.to.inode = request.inode(expected->gfid, expected->type);
+        move.xdata.set_gfid(replace_condition::key, expected ? expected->gfid : Gfid::null());
+        TRY_VOID(request.send(move));
+        return Void{};
+      });
+  if (expected && !replaced && replace_condition::is_refusal(replaced.error()))
+    return failed(ESTALE);
+  return status_of(replaced);
 }
 
 // --- Handles ------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@
 #include "protocol/recycle.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/last_link.h"
+#include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/disperse/put.h"
 
@@ -89,6 +90,22 @@ void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   }
   xdata.merge(std::move(op.xdata));
   op.xdata = std::move(xdata);
+}
+
+/// Returns the request for the bricks. The condition of a rename is evaluated here, before the
+/// pre-op, so that a refusal leaves no trace. The request keeps it unless the bricks differ.
+/// cost  0, or 1 round trip with a condition. Suspends.
+template <EntryWriteOrPut F>
+Result<F> checked_request(Group& group, Call& call, ChildSet members, F op) {
+  if (removes_known_directory(op)) op.xdata.set_int(victim_keys::is_locked, 1);
+  if constexpr (std::same_as<F, Rename>)
+    if (op.xdata.contains(replace_condition::key)) {
+      const cluster::ReplacedName replaced(group, call, members, op);
+      const ChildSet alike = replaced.alike(members);
+      TRY_VOID(replaced.check(group.is_enough(alike) ? alike : ChildSet()));
+      if (!replaced.is_unanimous()) op.xdata.erase(replace_condition::key);
+    }
+  return op;
 }
 
 /// The attributes of the created or renamed object in a reply; null if the fop returns none.
@@ -214,6 +231,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
+  TRY(F request, checked_request(group_, call, members(), op));
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
   for (const LockRef& held : locks) held->exclude(held->members() - agreed);
@@ -222,9 +240,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if (!group_.is_quorum(targets)) return raise(Errno::notconn);
 
   const std::uint64_t asked_at = good_bricks_.epoch();
-  F request = op;
   add_initial_xattrs(group_, targets, request);
-  if (removes_known_directory(op)) request.xdata.set_int(victim_keys::is_locked, 1);
   HeldLockPtr created;
   if constexpr (std::same_as<F, Create>)
     created = locks_.request_with_create(request, targets, call);

@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 
+#include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
@@ -64,7 +65,8 @@ template Result<Link::Reply> SingleSubvolume::make_single(Call&, Link&);
 Result<Rename::Reply> SingleSubvolume::rename_single(Call& call, Rename& op) {
   Rename copy = op;
   Result<Rename::Reply> reply = xlator().next(call, copy);
-  if (reply || reply.error() != Errno::notdir || !op.to.parent) return reply;
+  if (reply || !op.to.parent) return reply;
+  if (reply.error() != Errno::notdir && !replace_condition::is_refusal(reply.error())) return reply;
   TRY(const bool has_changed, drop_left_linkto(call, Loc::of(op.to.parent, op.to.name)));
   return has_changed ? xlator().next(call, op) : std::move(reply);
 }

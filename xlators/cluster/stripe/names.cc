@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/names/replace_condition.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
@@ -315,6 +316,8 @@ Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
 
 /// cost  5 round trips
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
+  Rename unconditional = op;  // the first child alone decides
+  unconditional.xdata.erase(replace_condition::key);
   const auto follow = [&](std::size_t child, const Rename::Reply& first) -> Result<Void> {
     Call own = as_root(call);
     const Loc name = Loc::of(op.to.parent, op.to.name);
@@ -323,12 +326,12 @@ Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
       TRY_VOID(group_.wind(child, own, Unlink{.loc = name}));
       return Void{};
     }
-    const Result<Rename::Reply> done = group_.wind(child, own, op);
+    const Result<Rename::Reply> done = group_.wind(child, own, unconditional);
     if (done) return Void{};
     if (done.error() != Errno::notempty && done.error() != Errno::exist)
       return std::unexpected(done.error());
     TRY_VOID(remove_directory(call, name, child));
-    TRY_VOID(group_.wind(child, own, op));
+    TRY_VOID(group_.wind(child, own, unconditional));
     return Void{};
   };
   TRY(Rename::Reply reply, change_names(call, op, {op.from, op.to}, follow));

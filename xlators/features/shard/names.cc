@@ -177,8 +177,8 @@ void Shard::record_removal(const Removals::Name& name) {
   if (const FileStatePtr state = known(name.inode->gfid())) state->marker_size = name.marker_size;
 }
 
-Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc) {
-  return removals_.begin(call, loc, [&](const InodePtr& inode) -> Result<SizeKeeper::Hold> {
+Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc, const Dict& xdata) {
+  return removals_.begin(call, loc, xdata, [&](const InodePtr& inode) -> Result<SizeKeeper::Hold> {
     TRY(const File file, file_of(call, inode));
     return sizes_.hold(call, file);
   });
@@ -186,7 +186,7 @@ Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc) {
 
 /// cost  2 round trips; 10 for the last name of a file that has shards
 Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
-  TRY(const Removals::Name name, begin_removal(call, op.loc));
+  TRY(const Removals::Name name, begin_removal(call, op.loc, op.xdata));
   Result<Unlink::Reply> reply = next(call, op);
   if (reply) record_removal(name);
   removals_.end(call, name);
@@ -225,7 +225,7 @@ Result<Rmdir::Reply> Shard::handle(Call& call, Rmdir& op) {
 /// A file that has the new name is removed as by unlink.
 /// cost  as unlink
 Result<Rename::Reply> Shard::handle(Call& call, Rename& op) {
-  TRY(const Removals::Name name, begin_removal(call, op.to));
+  TRY(const Removals::Name name, begin_removal(call, op.to, op.xdata));
   Result<Rename::Reply> reply = next(call, op);
   if (reply) {
     record_removal(name);

@@ -5,6 +5,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/replace_condition.h"
 
 namespace ashlar::shard {
 namespace {
@@ -68,13 +69,16 @@ Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const L
               .is_open = found->xdata.get_int(keys::open_fd_count).value_or(0) > 0};
 }
 
-Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc,
+Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc, const Dict& xdata,
                                        const HoldSize& hold_size) {
   constexpr int attempts_max = 8;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Name name;
     TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name)));
     if (!seen) return name;
+    if (const auto expected = replace_condition::expected_in(xdata);
+        expected && *expected != seen->stat.gfid)
+      return replace_condition::refusal(owner_.name());
     name.inode = owner_.inodes().intern(seen->stat);
     name.is_last = seen->links <= 1;
     name.marker_size = seen->block_size;

@@ -34,8 +34,10 @@ class Removals {
   };
   using HoldSize = std::function<Result<SizeKeeper::Hold>(const InodePtr& file)>;
   /// Takes the locks and writes the marker for the removal of a name.
+  /// xdata  that of the unlink or rename, whose condition may spare the file its marker
   /// Suspends; cost 1 round trip; 4 for an open file; 7 for the last name of a file with shards
-  Result<Name> begin(const Call& caller, const Loc& loc, const HoldSize& hold_size);
+  Result<Name> begin(const Call& caller, const Loc& loc, const Dict& xdata,
+                     const HoldSize& hold_size);
   /// Unlocks after the removal, whether or not it succeeded. Suspends; cost 0 to 1 round trip
   void end(const Call& caller, const Name& name);
   /// Writes a marker that covers at least `size` bytes. The caller holds the size lock.

@@ -110,7 +110,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<bool> holds_shard_directory(const Call& call, const InodePtr& parent);
   FdPtr for_callers(FdPtr fd, std::int32_t flags) const;
   Dict with_sizes(const Dict& xdata) const;
-  Result<Removals::Name> begin_removal(const Call& call, const Loc& loc);
+  Result<Removals::Name> begin_removal(const Call& call, const Loc& loc, const Dict& xdata);
   void record_removal(const Removals::Name& name);
 
   // attributes.cc

@@ -154,6 +154,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool accepts_groups_ = false;   ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool accepts_traces_ = false;   ///< See protocol/monitoring/trace.h.
   bool accepts_follows_ = false;  ///< See protocol/streams/keys.h.
+  bool checks_replace_ = false;   ///< See protocol/names/replace_condition.h.
   bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.
   bool has_atomic_put_ = false;   ///< See protocol/compound/atomic_put.h.
   bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.

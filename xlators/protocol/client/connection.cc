@@ -7,6 +7,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
@@ -301,6 +302,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
+  checks_replace_ = dict.get_int(replace_condition::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
   accepts_relay_ = dict.get_int(relay::is_known) == 1;

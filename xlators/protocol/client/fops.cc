@@ -8,6 +8,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
@@ -198,6 +199,9 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   if constexpr (std::same_as<F, Put>)
     if (atomic_put::is_requested(op) && !has_atomic_put_)
       return raise(Errno::opnotsupp, "the brick has no atomic put");
+  if constexpr (AnyOf<F, Rename, Lookup>)
+    if (!checks_replace_ && op.xdata.contains(replace_condition::key))
+      return raise(Errno::opnotsupp, "the brick has no conditional rename; upgrade and restart it");
   XdrWriter out;
   // A brick that does not know the translator pid would squash the request.
   const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;

@@ -9,6 +9,7 @@
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/mount/epoch_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
@@ -145,6 +146,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(trace::accepts_context, 1);
   answer.set_int(stream_keys::accepts_follows, 1);
   answer.set_int(relay::is_known, 1);
+  answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())

@@ -33,6 +33,7 @@
 #include <algorithm>
 
 #include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -83,6 +84,18 @@ Rename::Reply unchanged(const Place& from, const Place& to) {
           .postnewparent = to.postparent};
 }
 
+/// Evaluates the condition of a rename, if it has one. rename_file() restarts the rename unless it
+/// finds the same files under its locks.
+Result<Void> check_condition(const Rename& op, const Place& from, const Place& to,
+                             std::string_view origin) {
+  const std::optional<Gfid> expected = replace_condition::expected_in(op.xdata);
+  if (!expected) return Void{};
+  if (from.is_dir()) return fail(Errno::isdir, origin);
+  std::optional<replace_condition::Holder> holder;
+  if (to.exists()) holder = {.gfid = to.stat.gfid, .is_dir = to.is_dir()};
+  return replace_condition::check(*expected, holder, origin);
+}
+
 }  // namespace
 
 Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
@@ -102,6 +115,7 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
     if (!from) return std::unexpected(std::move(from).error());
     if (!to) return std::unexpected(std::move(to).error());
     if (!from->exists()) return raise(Errno::noent);
+    TRY_VOID(check_condition(op, *from, *to, name()));
     if (old_name.parent == new_name.parent && old_name.name == new_name.name)
       return unchanged(*from, *to);
     if (from->is_dir()) {
@@ -187,7 +201,9 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
     return std::unexpected(prepared.error());
   }
   Result<Rename::Reply> carried = commit_rename(call, job);
-  must_restart = !carried && is_absent(carried.error().code);
+  // A brick sees only its own part of the name, so the next lookup confirms its refusal.
+  must_restart = !carried && (is_absent(carried.error().code) ||
+                              replace_condition::is_refusal(carried.error()));
   TRY(Rename::Reply reply, std::move(carried));
   TRY_VOID(clean_up(call, job));
   TRY_VOID(linkto_.confirm_name(call, new_name, lock));
@@ -276,6 +292,11 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
   }
   Link second{.from = Loc::of(job.inode), .to = job.new_name, .xdata = data.xdata};
   second.to.inode = job.inode;
+  // The condition travels with the commit point. A linkto file has the gfid of its file.
+  if (const auto expected = replace_condition::expected_in(data.xdata)) {
+    linkto.xdata.set_gfid(replace_condition::key, *expected);
+    second.xdata.erase(replace_condition::key);
+  }
   // The other steps are housekeeping, so the brick checks the whole rename with this one.
   second.xdata.set_gfid(rename_keys::old_parent, job.old_name.pargfid());
   second.xdata.set_text(keys::internal_fop, "yes");

@@ -7,6 +7,7 @@
 #include "protocol/recycle.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/mode_change.h"
+#include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_replicas.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
@@ -207,7 +208,24 @@ class Transaction {
     for (auto& ref : refs_) ref.held->exclude(ref.held->members() - agreed);
   }
 
+  /// Evaluates the condition of a rename before the pre-op, so that a refusal leaves no trace. If
+  /// the members differ, those with a good replica of the directory decide.
+  /// cost  0 without a condition; else 1 round trip, and 1 more if the members differ
+  Result<Void> check_replaced_name() {
+    if (!op_.xdata.contains(replace_condition::key)) return Void{};
+    const cluster::ReplacedName replaced(group_, call_, members(), op_);
+    ChildSet judges = is_quorum(replaced.answered()) ? replaced.answered() : ChildSet();
+    if (replaced.alike(judges) != judges) {
+      replicas_.forget(*op_.to.parent);
+      TRY(const ChildSet good, replicas_.good_now(ChangeType::entry, call_, op_.to.parent));
+      judges &= good;
+    }
+    drops_condition_ = !replaced.is_unanimous();
+    return replaced.check(judges);
+  }
+
   Result<Reply> change() {
+    if constexpr (std::same_as<F, Rename>) TRY_VOID(check_replaced_name());
     agree_on_members();
     for (auto& ref : refs_)
       if (ref.uses_changelog) {
@@ -400,6 +418,7 @@ class Transaction {
   F request() const {
     F op = op_;
     if constexpr (Counts<F>) op.xdata.erase(counter_keys::was_read);
+    if (drops_condition_) op.xdata.erase(replace_condition::key);
     if (removes_known_directory(op)) op.xdata.set_int(victim_keys::is_locked, 1);
     if constexpr (std::same_as<F, Write>) {
       op.xdata.set_uint(keys::open_active_fd_count, 4);
@@ -674,7 +693,8 @@ class Transaction {
   ChildSet behind_;           ///< The children that were stale at the last assessment.
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;
-  bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
+  bool drops_condition_ = false;  ///< A stale replica could not evaluate that of the rename.
+  bool is_sent_ = false;          ///< Until the change itself is sent, it cannot have taken effect.
 };
 
 }  // namespace ashlar::replicate

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
@@ -49,6 +50,24 @@ Result<Void> check_deletion(const Rename& op, int from_dir, const Operand& sourc
     if (has_linkto) return fail(Errno::busy, origin);
   }
   return check_parent_xattr(bin, op.xdata, origin);
+}
+
+/// Checks that the request is meant for the object that it would replace.
+Result<Void> check_victim(const Rename& op, const Operand& source, const Operand& victim,
+                          std::string_view origin) {
+  if (op.xdata.contains(replace_condition::key)) {
+    const std::optional<Gfid> expected = replace_condition::expected_in(op.xdata);
+    if (!expected) return fail(Errno::inval, origin, "the condition of the rename is not a gfid");
+    if (source.is_dir()) return fail(Errno::isdir, origin);
+    std::optional<replace_condition::Holder> holder;
+    if (victim.exists) holder = {.gfid = victim.gfid, .is_dir = victim.is_dir()};
+    return replace_condition::check(*expected, holder, origin);
+  }
+  // Requests that come over the wire know only the name of the target.
+  if (victim.exists && victim.is_dir() && op.to.inode && op.to.inode->gfid() != victim.gfid &&
+      source.gfid != victim.gfid)
+    return fail(Errno::exist, origin, "the target directory does not have the gfid in the request");
+  return Void{};
 }
 
 /// One rename whose source and victim have been identified.
@@ -228,10 +247,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   };
   if (source.gfid.is_null() || (victim.exists && victim.gfid.is_null()))
     TRY_VOID(offload_brief(identify));
-  // Requests that come over the wire know only the name of the target.
-  if (victim.exists && victim.is_dir() && op.to.inode && op.to.inode->gfid() != victim.gfid &&
-      source.gfid != victim.gfid)
-    return raise(Errno::exist, "the target directory does not have the gfid in the request");
+  TRY_VOID(check_victim(op, source, victim, name()));
   InodePtr inode;
   if (!source.gfid.is_null()) inode = inodes().intern(source.gfid, source.st.st_mode);
   Object* object = inode ? &object_of(*inode) : nullptr;

@@ -44,6 +44,13 @@ int glfs_h_link(glfs_t* fs, glfs_object_t* linktgt, glfs_object_t* parent,
                 const char* name) __THROW;
 int glfs_h_rename(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_object_t* newdir,
                   const char* newname) __THROW;
+/* Renames a file if `newname` still leads to `expected`, and otherwise fails with ESTALE. If
+ * `expected` is null, the name must be free, or the call fails with EEXIST. Directories give
+ * EISDIR, and bricks that are too old EOPNOTSUPP. After ENOTCONN or EIO, look the name up to learn
+ * the outcome. GlusterFS's library lacks this function; test for it with GLFS_HAVE_H_REPLACE. */
+#define GLFS_HAVE_H_REPLACE 1
+int glfs_h_replace(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_object_t* newdir,
+                   const char* newname, glfs_object_t* expected) __THROW;
 int glfs_h_close(glfs_object_t* object) __THROW;
 glfs_object_t* glfs_object_copy(glfs_object_t* src) __THROW;
 

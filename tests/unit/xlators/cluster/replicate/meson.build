@@ -15,3 +15,5 @@ test('round-trips', executable('round_trips_test', '../common/round_trips_test.c
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('atomic-put', executable('atomic_put_test', '../common/atomic_put_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('replace', executable('replace_test', '../common/replace_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
