@@ -6,9 +6,9 @@
 
 namespace ashlar::s3_keys {
 
-/// In a RENAME or LINK of a file, with the value 1: distribute answers when the new name would
-/// survive a power loss. Unlike an fsyncdir, this does not need the subvolumes that have nothing to
-/// do with the name. After ENOTCONN or EIO, the name may or may not exist.
+/// In a RENAME of a file, with the value 1: distribute answers when the new name would survive a
+/// power loss. Unlike an fsyncdir, this does not need the subvolumes that have nothing to do with
+/// the name. After ENOTCONN or EIO, the name may or may not exist.
 inline constexpr KeyName durable_name{"ashlar.name-durably"};
 
 /// In every READDIR of a listing, with the value 1: distribute returns the names and types that the

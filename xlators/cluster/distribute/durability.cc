@@ -21,11 +21,7 @@ Result<Void> Durability::commit_names(const Call& caller, const InodePtr& direct
 
 Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
                                        Child child) {
-  return sync_new_name(caller, name, gfid, child, connections_[child]);
-}
-
-Result<Void> Durability::sync_new_name(const Call& caller, const Loc& name, const Gfid& gfid,
-                                       Child child, std::uint64_t connection) {
+  const std::uint64_t connection = connections_[child];
   const auto sync = [&]() -> Result<Void> {
     TRY_VOID(commit_names(caller, name.parent, child));
     if (connection == connections_[child]) return Void{};

@@ -19,10 +19,6 @@ class Durability : Component {
   /// Syncs a name that the subvolume has just given to the file `gfid`.
   /// errors  notconn, io: the name may or may not be there. Suspends; cost 1 round trip
   Result<Void> sync_new_name(const Call& call, const Loc& name, const Gfid& gfid, Child child);
-  /// The same for a name that the subvolume has given out earlier, when its entry in
-  /// `connections_` was `connection`.
-  Result<Void> sync_new_name(const Call& call, const Loc& name, const Gfid& gfid, Child child,
-                             std::uint64_t connection);
   /// Sends an unlink to the subvolume that has the data, and syncs it if the request asks for that.
   /// Suspends; cost 1 round trip, 2 with the sync
   Result<Unlink::Reply> unlink_on(Child child, Call& call, Unlink& op);

@@ -18,15 +18,15 @@ namespace {
 template <class F>
 concept Unsupported = AnyOf<F, Icreate, Namelink>;
 
-/// Runs `send(op)` for a rename or a link on the only subvolume, and syncs the new name if the
-/// request asks for that.
-template <class F, class Send>
-Result<typename F::Reply> name_on_single(Durability& durability, const Call& call, F& op,
-                                         Send send) {
+/// Runs `send(op)` for a rename on the only subvolume, and syncs the new name if the request asks
+/// for that.
+template <class Send>
+Result<Rename::Reply> name_on_single(Durability& durability, const Call& call, Rename& op,
+                                     Send send) {
   if (!op.xdata.contains(s3_keys::durable_name)) return send(op);
-  F plain = op;
+  Rename plain = op;
   plain.xdata.erase(s3_keys::durable_name);
-  TRY(typename F::Reply reply, send(plain));
+  TRY(Rename::Reply reply, send(plain));
   TRY_VOID(durability.sync_new_name(call, op.to, reply.stat.gfid, 0));
   return reply;
 }
@@ -108,11 +108,7 @@ Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.link_into_bin(call, op);
   return move_within_quota(*this, call, op, [&](Link& link) {
-    if (is_single())
-      return name_on_single(parts_.durability, call, link,
-                            [&](Link& one) { return parts_.single.make_single(call, one); });
-    return link.xdata.contains(s3_keys::durable_name) ? parts_.create.link_durably(call, link)
-                                                      : parts_.create.fop(call, link);
+    return is_single() ? parts_.single.make_single(call, link) : parts_.create.fop(call, link);
   });
 }
 

@@ -43,8 +43,6 @@ class CreateFops : Component {
   /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
   /// elsewhere 6
   Result<Link::Reply> fop(Call& call, Link& op);
-  /// A link with s3_keys::durable_name. cost  1 round trip more
-  Result<Link::Reply> link_durably(Call& call, Link& op);
   /// A rename with recycle::keep_key. cost  1 round trip
   /// errors  busy: one subvolume cannot do it, so the caller must link and unlink · the subvolume's
   Result<Rename::Reply> rename_into_bin(Call& call, Rename& op);

@@ -3,10 +3,8 @@
 // If the new name hashes to the subvolume with the data, the brick creates the link alone.
 // Otherwise the client takes the namespace lock, creates the linkto file, and then the link. A
 // client that dies in between leaves a stale linkto file.
-#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
-#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/namespace/create.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
@@ -64,24 +62,6 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
       TRY_VOID(lookup_.relocate(call, op.from.inode));
     }
   }
-  return reply;
-}
-
-Result<Link::Reply> CreateFops::link_durably(Call& call, Link& op) {
-  const std::vector<std::uint64_t> connections = connections_;
-  Link plain = op;
-  plain.xdata.erase(s3_keys::durable_name);
-  TRY(Link::Reply reply, fop(call, plain));
-  TRY(const Child cached, lookup_.cached_of(call, op.from.inode));
-  TRY(const LayoutPtr layout, directories_.complete_layout(call, op.to.parent));
-  TRY(const Child hashed, directories_.hashed_child(*layout, op.to.name));
-  // A lookup may ask only the hashed subvolume, so the linkto file must survive too.
-  std::vector<Child> holders = {cached};
-  if (hashed != cached) holders.push_back(hashed);
-  for (const Result<Void>& synced : parallel(holders, [&](Child child) {
-         return durability_.sync_new_name(call, op.to, op.from.gfid(), child, connections[child]);
-       }))
-    if (!synced) return std::unexpected(synced.error());
   return reply;
 }
 

@@ -2,7 +2,7 @@
 #include "xlators/protocol/s3/store/new_object.h"
 
 #include "core/name_text.h"
-#include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/s3/keys.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
@@ -25,12 +25,14 @@ void remove_temporary_name(const Files& files, const TemporaryFile& file) {
                         describe(removed.error()));
 }
 
-Result<Void> check_name(const Files& files, const InodePtr& directory, const Key& key,
+/// Returns the gfid of the file for which the condition holds; the null gfid if the name is free.
+Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key& key,
                         const WriteCondition& condition) {
   TRY(const std::optional<Node> node, files.find(directory, key.name(), {xattrs::metadata}));
   if (node && node->stat.is_dir() && !key.is_directory()) return key_is_directory();
   const std::optional<ObjectMetadata> current = node ? metadata_of(*node) : std::nullopt;
-  return condition.check(current ? &*current : nullptr);
+  TRY_VOID(condition.check(current ? &*current : nullptr));
+  return node ? node->stat.gfid : Gfid::null();
 }
 
 /// Returns whether the synced file still has the mtime for which the metadata is valid.
@@ -55,30 +57,38 @@ Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& ob
   return Void{};
 }
 
-Result<Void> rename_into_place(const Files& files, const Key& key, const TemporaryFile& file) {
+/// expected  as in replace_condition::key; nothing to replace any file
+Result<Void> rename_into_place(const Files& files, const Key& key, const TemporaryFile& file,
+                               const std::optional<Gfid>& expected) {
   Rename op{.from = Loc::of(file.directory, file.name, file.fd->inode()),
             .to = Loc::of(file.directory, key.name())};
   op.xdata.set_int(s3_keys::durable_name, 1);
+  if (expected) op.xdata.set_gfid(replace_condition::key, *expected);
   const Result<Rename::Reply> reply = files.send(std::move(op));
   if (reply) return Void{};
   if (reply.error() == Errno::isdir || reply.error() == Errno::notempty) return key_is_directory();
+  if (expected && reply.error() == Errno::opnotsupp)
+    return unsupported("conditional writes until the volume's bricks are upgraded and restarted");
   return std::unexpected(reply.error());
 }
 
-/// The bricks grant a name to only one link, so this needs no lock and also excludes mounts.
-Result<Void> link_into_place(const Files& files, const Key& key, const TemporaryFile& file) {
-  const InodePtr inode = file.fd->inode();
-  Link op{.from = Loc::of(inode), .to = Loc::of(file.directory, key.name(), inode)};
-  op.xdata.set_gfid(rename_keys::old_parent, file.directory->gfid());
-  op.xdata.set_int(s3_keys::durable_name, 1);
-  const Result<Link::Reply> reply = files.send(std::move(op));
-  if (!reply && reply.error() != Errno::exist) return std::unexpected(reply.error());
-  if (!reply) {
-    TRY_VOID(check_name(files, file.directory, key, {}));
-    return condition_failed();
+Result<Void> take_free_name(const Files& files, const Key& key, const TemporaryFile& file) {
+  Result<Void> renamed = rename_into_place(files, key, file, Gfid::null());
+  if (!renamed && replace_condition::is_refusal(renamed.error())) return condition_failed();
+  return renamed;
+}
+
+/// Replaces the very file whose ETag was compared. If another writer was faster, the condition may
+/// hold for its file too.
+Result<Void> replace_matching(const Files& files, const Key& key, const TemporaryFile& file,
+                              const WriteCondition& condition) {
+  constexpr int attempts_max = 8;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    TRY(const Gfid current, check_name(files, file.directory, key, condition));
+    Result<Void> renamed = rename_into_place(files, key, file, current);
+    if (renamed || !replace_condition::is_refusal(renamed.error())) return renamed;
   }
-  remove_temporary_name(files, file);
-  return Void{};
+  return refuse(codes::slow_down, "Other clients keep replacing the object. Try again.");
 }
 
 Result<Void> write_directory_object(const Bucket& bucket, const Key& key, NewObject& object) {
@@ -125,18 +135,19 @@ Result<Void> check_destination(const Bucket& bucket, const Key& key,
                                const WriteCondition& condition) {
   TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
   if (!directory) return condition.check(nullptr);
-  return check_name(bucket.files(), directory->inode, key, condition);
+  TRY_VOID(check_name(bucket.files(), directory->inode, key, condition));
+  return Void{};
 }
 
 Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
                      NewObject& object) {
   const Files& files = bucket.files();
   TRY_VOID(store_attributes(files, file.fd, object));
-  if (!object.condition.is_set()) return rename_into_place(files, key, file);
-  if (object.condition.needs_free_name()) return link_into_place(files, key, file);
-  return files.with_lock(file.directory, key.name(), [&](const Files& locked) -> Result<Void> {
-    TRY_VOID(check_name(locked, file.directory, key, object.condition));
-    return rename_into_place(locked, key, file);
+  if (!object.condition.is_set()) return rename_into_place(files, key, file, std::nullopt);
+  if (object.condition.needs_free_name()) return take_free_name(files, key, file);
+  // The lock keeps a conditional deletion, which has checked the old object, from removing the new.
+  return files.with_lock(file.directory, key.name(), [&](const Files& locked) {
+    return replace_matching(locked, key, file, object.condition);
   });
 }
 

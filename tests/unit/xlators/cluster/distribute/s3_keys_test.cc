@@ -1,4 +1,4 @@
-// Durable renames and links, and listings of plain names (protocol/s3/keys.h).
+// Durable renames, and listings of plain names (protocol/s3/keys.h).
 #include <dirent.h>
 
 #include "protocol/s3/keys.h"
@@ -12,10 +12,9 @@ class S3Keys : public VolumeTest {
  public:
   S3Keys() { above_leaves = &DiskFaults::module(); }
 
-  template <class F>
-  static Result<typename F::Reply> name_durably(PathClient& user, const std::string& from,
-                                                const std::string& to) {
-    F op{.from = user.loc_of(from).value(), .to = user.loc_of(to).value()};
+  static Result<Rename::Reply> name_durably(PathClient& user, const std::string& from,
+                                            const std::string& to) {
+    Rename op{.from = user.loc_of(from).value(), .to = user.loc_of(to).value()};
     op.from.inode = user.inode(user.stat(from).value());
     op.xdata.set_int(s3_keys::durable_name, 1);
     return user.send(op);
@@ -56,36 +55,21 @@ TEST_F(S3Keys, ADurableNameIsSyncedOnItsSubvolumeAndOnNoOther) {
       script.log.clear();
       ASSERT_TRUE(user.rename(name("a"), name("b")));
       EXPECT_FALSE(script.has(0, "fsyncdir"));
-      ASSERT_TRUE(name_durably<Rename>(user, name("b"), name("c")));
+      ASSERT_TRUE(name_durably(user, name("b"), name("c")));
       EXPECT_TRUE(is_synced_after(0, "rename"));
-      ASSERT_TRUE(name_durably<Link>(user, name("c"), name("d")));
-      EXPECT_TRUE(is_synced_after(0, "link"));
       EXPECT_FALSE(script.has(1, "fsyncdir"));
-      EXPECT_EQ(user.content(name("d")).value(), "data");
+      EXPECT_EQ(user.content(name("c")).value(), "data");
     });
 }
 
-TEST_F(S3Keys, ADurableLinkOnAnotherSubvolumeSyncsItsLinktoFileToo) {
-  with(3, [&] {
-    PathClient user = client();
-    ASSERT_TRUE(user.make_file(name_on(0, "", "a"), "data"));
-    script.log.clear();
-    ASSERT_TRUE(name_durably<Link>(user, name_on(0, "", "a"), name_on(1, "", "b")));
-    EXPECT_TRUE(is_synced_after(0, "link"));
-    EXPECT_TRUE(is_synced_after(1, "mknod"));
-    EXPECT_FALSE(script.has(2, "fsyncdir"));
-  });
-}
-
-TEST_F(S3Keys, AFailedSyncFailsTheRenameAndTheLink) {
+TEST_F(S3Keys, AFailedSyncFailsTheRename) {
   for (const std::size_t count : {1, 2})
     with(count, [&] {
       PathClient user = client();
       const auto name = [&](const char* stem) { return count == 1 ? stem : name_on(0, "", stem); };
       ASSERT_TRUE(user.make_file(name("a"), "data"));
       script.fails = [](const DiskFaults::Request& request) { return request.fop == "fsyncdir"; };
-      EXPECT_EQ(name_durably<Link>(user, name("a"), name("b")).error().code, Errno::io);
-      EXPECT_EQ(name_durably<Rename>(user, name("a"), name("c")).error().code, Errno::io);
+      EXPECT_EQ(name_durably(user, name("a"), name("c")).error().code, Errno::io);
       script.fails = {};
     });
 }
