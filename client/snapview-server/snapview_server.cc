@@ -74,6 +74,7 @@ Dict acl_requests(const Dict& xdata) {
 /// whose answer would not describe the file that the snapshot's graph presents.
 bool is_file_xattr(std::string_view name) {
   constexpr std::string_view allowed[] = {"glusterfs.get_real_filename:",
+                                          "glusterfs.locations",
                                           "glusterfs.pathinfo",
                                           "glusterfs.posix.",
                                           "security.",

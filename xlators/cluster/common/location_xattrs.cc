@@ -4,6 +4,10 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <ranges>
+
+#include "protocol/cluster/locations.h"
 #include "protocol/lock_keys.h"
 #include "protocol/rebalance_keys.h"
 #include "rpc/codec/xdr.h"
@@ -81,6 +85,31 @@ Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
   reply.dict.set_text(DictKey(wanted), is_pathinfo(wanted)
                                            ? fmt::format("(<{}:{}> {})", label, group.domain(), all)
                                            : all);
+  return reply;
+}
+
+Result<DictReply> gather_holders(ChildGroup& group, Call& call, const InodePtr& file,
+                                 ChildSet children, std::string_view kind) {
+  const Answers<Getxattr> answers =
+      group.wind_all(children, call,
+                     Getxattr{.loc = Loc::of(file), .name_ = std::string(locations::holders.text)});
+  const ChildSet known = succeeded(answers);
+  if (known.empty() || failed(answers) != failed_with(answers, Errno::notconn))
+    return std::unexpected(most_relevant_error(answers));
+  std::vector<std::string_view> hosts;
+  std::string text(kind);
+  for (const std::size_t child : known) {
+    const std::string_view value =
+        (*answers[child])->dict.get_text(locations::holders).value_or("");
+    for (const auto part : std::views::split(value.substr(value.find(' ') + 1), ',')) {
+      const std::string_view host(part.begin(), part.end());
+      if (std::ranges::count(hosts, host) > 0) continue;
+      text += hosts.empty() ? ' ' : ',';
+      text += hosts.emplace_back(host);
+    }
+  }
+  DictReply reply;
+  reply.dict.set_text(locations::holders, std::move(text));
   return reply;
 }
 

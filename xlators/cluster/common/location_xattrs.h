@@ -17,6 +17,12 @@ template <class F>
 Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
                                    std::string_view label);
 
+/// Answers locations::holders with the hosts of those of `children` that are connected.
+/// kind  locations::copies or locations::fragments
+/// errors  notconn: none is connected · a child's. May suspend.
+Result<DictReply> gather_holders(ChildGroup& group, Call& call, const InodePtr& file,
+                                 ChildSet children, std::string_view kind);
+
 /// Whether the child's pathinfo names this host.
 /// cost  1 round trip. Suspends.
 bool is_on_this_host(ChildGroup& group, Call& call, std::size_t child);

@@ -12,6 +12,7 @@ distribute_sources = files(
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
   'rebalance/decommission.cc', 'rebalance/new_layouts.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
   'quota.cc',
+  'locations.cc',
 )
 distribute_lib = static_library('distribute', distribute_sources, dependencies: [recycle_protocol_dep, quota_protocol_dep],
   override_options: jumbo, cpp_args: xlator_cpp_args, pic: true)

@@ -7,7 +7,9 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/cluster/locations.h"
 #include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/locations.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
 namespace ashlar::distribute {
@@ -76,6 +78,7 @@ std::optional<Result<DictReply>> VirtualXattrs::answer_xattr(Call& call, const s
                                                              const InodePtr& inode) {
   if (name.empty() || name.starts_with("user.")) return std::nullopt;
   if (is_path_info(name)) return path_info(call, name, inode);
+  if (locations::is_question(name)) return list_locations(xlator(), call, name, inode);
   if (is_node_uuid(name) && inode->is_dir() && !is_single()) return node_uuids(call, name, inode);
   if (name.starts_with(real_filename) && inode->is_dir())
     return first_found(at_all(call, Getxattr{.loc = Loc::of(inode), .name_ = name}));

@@ -1,5 +1,6 @@
 // The xattr fops. Replicate's own xattrs are hidden from callers, and some names go to all
 // children.
+#include "protocol/cluster/locations.h"
 #include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/common/quota_move.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -34,6 +35,12 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
   if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
+  if (wanted == locations::holders.text) {
+    TRY(const ReplicaStates seen, replicas_.look_at_quorum(call, inode));
+    const ChildSet good = assess(seen, group_.arbiters()).data;
+    if (good.empty()) return raise(Errno::io, "no brick with a good replica is reachable");
+    return gather_holders(group_, call, inode, good, locations::copies);
+  }
   if (cluster::is_quota_move_question(op)) return cluster::gather_quota_move(group_, call, op);
   TRY(DictReply reply, read(call, op));
   if (op.name_.empty()) drop_own(reply.dict);

@@ -9,6 +9,7 @@
 
 #include "core/reply_attributes.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/locations.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
@@ -236,6 +237,9 @@ Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
     return cluster::gather_locations(group_, call, op, "STRIPE");
   if (cluster::is_quota_move_question(op))
     return cluster::gather_quota_move(group_, call, op, group_.all(), quota_keys::between_parts);
+  if (op.name_ == locations::holders.text)
+    return cluster::gather_holders(group_, call, InodePtr(target_inode(op)), group_.all(),
+                                   locations::fragments);
   if (LayoutXattrs::is_one(op.name_)) return raise(Errno::nodata);
   TRY(DictReply reply, group_.wind(0, call, op));
   LayoutXattrs::drop_from(reply.dict);

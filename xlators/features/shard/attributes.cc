@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/locations.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -75,18 +76,19 @@ Result<Fsetattr::Reply> Shard::handle(Call& call, Fsetattr& op) { return set_att
 
 /// errors  nodata: an internal xattr of sharding
 /// cost    1 round trip, as for all xattr fops
-Result<Getxattr::Reply> Shard::handle(Call& call, Getxattr& op) {
+template <class F>
+Result<DictReply> Shard::get_xattr(Call& call, F& op) {
   if (is_own(op.name_)) return raise(Errno::nodata);
+  if (locations::is_question(op.name_)) {
+    TRY(const File file, file_of(call, InodePtr(target_inode(op))));
+    if (file.state) return list_locations(call, file, op.name_);
+  }
   TRY(DictReply reply, pass(call, op));
   drop_own(reply.dict);
   return reply;
 }
-Result<Fgetxattr::Reply> Shard::handle(Call& call, Fgetxattr& op) {
-  if (is_own(op.name_)) return raise(Errno::nodata);
-  TRY(DictReply reply, pass(call, op));
-  drop_own(reply.dict);
-  return reply;
-}
+Result<Getxattr::Reply> Shard::handle(Call& call, Getxattr& op) { return get_xattr(call, op); }
+Result<Fgetxattr::Reply> Shard::handle(Call& call, Fgetxattr& op) { return get_xattr(call, op); }
 
 /// errors  perm: an internal xattr of sharding
 Result<Setxattr::Reply> Shard::handle(Call& call, Setxattr& op) {

@@ -1,4 +1,4 @@
-shard_sources = files('attributes.cc', 'data.cc', 'format.cc', 'names.cc', 'removals.cc', 'shard.cc',
+shard_sources = files('attributes.cc', 'data.cc', 'format.cc', 'locations.cc', 'names.cc', 'removals.cc', 'shard.cc',
   'size_keeper.cc', 'space.cc', 'store.cc', 'sync.cc', 'module.cc')
 shard_lib = static_library('shard', shard_sources, include_directories: root_inc,
   dependencies: core_dep, cpp_args: xlator_cpp_args, override_options: jumbo)

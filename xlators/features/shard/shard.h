@@ -120,12 +120,17 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<PrePostReply> set_attributes(Call& call, F& op);
   Result<Getxattr::Reply> handle(Call& call, Getxattr& op);
   Result<Fgetxattr::Reply> handle(Call& call, Fgetxattr& op);
+  template <class F>
+  Result<DictReply> get_xattr(Call& call, F& op);
   Result<Setxattr::Reply> handle(Call& call, Setxattr& op);
   Result<Fsetxattr::Reply> handle(Call& call, Fsetxattr& op);
   Result<Removexattr::Reply> handle(Call& call, Removexattr& op);
   Result<Fremovexattr::Reply> handle(Call& call, Fremovexattr& op);
   void record_write_time(const Call& call, const File& file);
   Result<Void> store_times(const InodePtr& inode, const FileStatePtr& state);
+
+  // locations.cc
+  Result<DictReply> list_locations(const Call& call, const File& file, std::string_view wanted);
 
   // data.cc
   Result<Read::Reply> handle(Call& call, Read& op);

@@ -17,6 +17,7 @@
 
 #include "core/xlator.h"
 #include "protocol/append_keys.h"
+#include "protocol/cluster/locations.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
@@ -85,6 +86,8 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   /// Every other fop waits for the unwritten data of the files that it concerns.
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
+      if (locations::is_question(op.name_)) TRY_VOID(wait_written<F>(InodePtr(target_inode(op))));
     if constexpr (!PassesBy<F>) {
       if constexpr (requires { op.fd; }) TRY_VOID(wait_written<F>(op.fd->inode()));
       if constexpr (requires { op.loc; }) TRY_VOID(wait_written<F>(op.loc.inode));

@@ -70,6 +70,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
                       std::int64_t number);
   template <class F>
   Result<Void> open_fds(const F& op);
+  Result<DictReply> name_holder(const Call& call);
   template <class F>
   bool may_replay(const F& op) const;
   template <class F>

@@ -3,6 +3,7 @@
 
 #include "protocol/all_groups.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/locations.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
@@ -102,6 +103,15 @@ Result<Void> ProtocolClient::open_fds(const F& op) {
   return Void{};
 }
 
+/// Answers locations::holders without a request. May suspend during a reconnect.
+Result<DictReply> ProtocolClient::name_holder(const Call& call) {
+  TRY_VOID(usable(call));
+  const std::string host = options_.remote_host.empty() ? "localhost" : options_.remote_host;
+  DictReply reply;
+  reply.dict.set_text(locations::holders, fmt::format("{} {}", locations::copies, host));
+  return reply;
+}
+
 template <class F>
 bool ProtocolClient::may_replay(const F& op) const {
   if constexpr (HarmlessToRepeat<F>) return true;
@@ -113,6 +123,8 @@ bool ProtocolClient::may_replay(const F& op) const {
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   TRY_VOID(prepare(op));
+  if constexpr (std::same_as<F, Getxattr>)
+    if (op.name_ == locations::holders.text) return name_holder(call);
   if constexpr (std::same_as<F, Lk>)
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Fsetxattr>)
