@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
@@ -74,6 +75,8 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
   if (remote_op.action == brick_action::has_shards)
     return Json{{"has_shards", offload([&] { return has_shards(remote_op.bricks); })},
                 {"taken_names", offload([&] { return taken_names(remote_op.bricks); })}};
+  if (remote_op.action == brick_action::examine_encryption)
+    return offload([&] { return examine_encryption(remote_op.bricks); });
   if (remote_op.action == brick_action::check) {
     TRY_VOID(services.bricks.check_start_local(volume, remote_op.force));
   } else if (remote_op.action == brick_action::start) {

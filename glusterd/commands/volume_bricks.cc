@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/checks/brick_rules.h"
+#include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
@@ -96,6 +97,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   command.force = force || is_well_placed_stripe(before, command.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));
   TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
+  TRY_VOID(check_bricks_encrypted(services, before, command.bricks));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
@@ -300,6 +302,7 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
   const bool is_replicated = before.type == VolumeType::replicate;
   const bool was_online = services.bricks.is_online(before.name, source);
   std::vector<Brick> target = {command.target};
+  TRY_VOID(check_bricks_encrypted(services, before, target));
   const auto exchange = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, before.id, target, true));
     command.target = target.front();

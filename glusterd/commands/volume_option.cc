@@ -5,6 +5,7 @@
 #include <cstring>
 #include <optional>
 
+#include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/option_rules.h"
 #include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/commands/operation.h"
@@ -61,6 +62,7 @@ Outcome<Change> change_options(Services& services, const Command& command, const
       return refuse(
           "quota needs storage.gfid2path to find a file's directory; disable quota first");
     TRY_VOID(check_taken_names(services, before, after));
+    TRY_VOID(check_encryption_option(services, before, after));
     if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
   }
   services.hooks.before(event, hook_arguments);

@@ -40,6 +40,8 @@ void check_georep(Services& services, Findings& findings);
 void check_failure_domains(const ClusterState& state, Findings& findings);
 /// Checks that volumes have spares left, and that this node's spares are usable.
 void check_spares(Services& services, Findings& findings);
+/// Checks that local bricks and spares are on dm-crypt if their volumes require that.
+void check_encryption(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks that the last post to each webhook has succeeded.
 void check_webhooks(const Services& services, Findings& findings);
 /// Checks that the last post to the collector of each traced volume has succeeded.

@@ -20,6 +20,7 @@
 #include <memory>
 
 #include "core/usable_space.h"
+#include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
@@ -314,6 +315,8 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
       return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
                                 volume_id_xattr, brick.path, reason(code)));
     }
+    // While the brick's disk is locked, heal would fill the plain file system underneath.
+    if (requires_encryption(volume) && !check_encrypted_directory(brick.path)) return false;
     // The directory may be on a new disk, and must not count as a complete copy.
     if (volume.status != VolumeStatus::created && is_self_heal_compatible(volume))
       TRY_VOID(mark_unverified(brick));

@@ -54,7 +54,8 @@ void release_brick_directory(const std::string& path, const Gfid& volume_id, boo
 
 /// Checks that the directory belongs to the volume. With `force`, a missing volume id is set, and a
 /// missing directory returns false (the brick cannot start) instead of an error. A brick of a
-/// redundant volume whose id was missing is marked for a complete heal.
+/// redundant volume whose id was missing is marked for a complete heal. An id is never set on a
+/// plain disk if the volume requires encryption; that returns false too.
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force);
 
 /// What `volume status detail` shows about a brick's file system. Unknown fields are empty or 0.

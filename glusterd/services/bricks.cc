@@ -9,6 +9,7 @@
 
 #include "core/report.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
@@ -169,8 +170,8 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
                              bool force) {
   TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
   if (!may_start)
-    return refuse(
-        fmt::format("brick directory {} is missing; check that its disk is mounted", brick.path));
+    return refuse(fmt::format("brick directory {} is missing{}; check that its disk is mounted",
+                              brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
   const Result<Void> started =
       process.run(brick_command_line(settings_, volume, brick, cluster_.state().node, ports));

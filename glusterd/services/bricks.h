@@ -36,6 +36,8 @@ inline constexpr const char* blame = "blame";
 inline constexpr const char* has_volume_id = "marked";
 /// Reports whether any of the bricks has shards.
 inline constexpr const char* has_shards = "sharded";
+/// Reports for each brick whether its directory is on dm-crypt.
+inline constexpr const char* examine_encryption = "encrypted";
 }  // namespace brick_action
 
 /// Commands and follow() add and remove the bricks. supervise() restarts those that

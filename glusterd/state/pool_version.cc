@@ -57,7 +57,8 @@ constexpr std::string_view keys_of_version_4[] = {"cluster.rebalance-equal-range
                                                   "s3.domain",
                                                   "s3.public-buckets",
                                                   "s3.tls-certificate",
-                                                  "s3.tls-key"};
+                                                  "s3.tls-key",
+                                                  "storage.require-encryption"};
 
 bool needs_version_4(const Command& command) {
   if (const auto* set = std::get_if<SetOptions>(&command))

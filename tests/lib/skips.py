@@ -20,6 +20,8 @@ EXPECTED = [
     ("e2e/permissions_test:*", "this kernel has no user namespaces"),
     # The test is about machines without RDMA.
     ("e2e/no_rdma_test:*", "this machine has RDMA devices"),
+    # Small kernels for virtual machines leave it out.
+    ("e2e/encryption_test:*", "this kernel has no device-mapper"),
     # Debian 12 has no AWS CLI that sends checksums.
     ("e2e/s3_clients_test:*", "ASHLAR_CURRENT_AWS does not name"),
 ]

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/spares/node_questions.h"
 #include "volfiles/option_value.h"
@@ -75,7 +76,7 @@ Outcome<Void> check_spare_fits(Services& services, const Volume& volume, const B
   if (!facts.is_reserved) return refuse("its directory has no volume id; is its disk mounted?");
   if (!facts.is_empty) return refuse("its directory is not empty");
   if (facts.bytes_free < bytes) return refuse("its file system has too little free space");
-  return Void{};
+  return check_bricks_encrypted(services, volume, {spare});
 }
 
 Outcome<Brick> choose_spare(Services& services, const Volume& volume, const Brick& lost) {

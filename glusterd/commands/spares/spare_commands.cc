@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/spares/node_questions.h"
 #include "glusterd/commands/spares/safety.h"
@@ -35,6 +36,7 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
   if (!facts.is_empty)
     return refuse(fmt::format(
         "{} has files, or has been a brick; give a new directory, or remove this one first", name));
+  TRY_VOID(check_bricks_encrypted(services, volume, bricks));
   const auto reserve = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, volume.id, bricks, force));
     command.brick = bricks.front();
