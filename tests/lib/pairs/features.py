@@ -2,9 +2,10 @@
 
 import os
 
-from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
+from lib import bitrot, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees
 from lib.pairs import workload
 from lib.pairs.site import TREE
+from lib.replace import Replacer
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -188,6 +189,39 @@ class ClientRestart(Feature):
         assert (site.writer / "open during the restart").read_bytes() == b"before after"
 
 
+class ConditionalReplace(Feature):
+    def use(self, site):
+        (site.writer / "versions").mkdir()
+        os.chown(site.writer / "versions", workload.ANNA, workload.ANNA)
+        (site.writer / "versions/current").write_text("old")
+
+    def check(self, site):
+        (site.writer / "versions/next").write_text("new")
+        with Replacer(site.client, site.volume, workload.ANNA) as client:
+            for name in ("current", "next"):
+                assert client.ask("hold", name, f"versions/{name}") == "ok"
+            assert client.ask("replace", "versions/next", "versions/current", "next") == "ESTALE"
+            assert client.ask("replace", "versions/next", "versions/current", "-") == "EEXIST"
+            assert (site.writer / "versions/current").read_text() == "old"
+            assert client.ask("replace", "versions/next", "versions/current", "current") == "ok"
+        wait_for("the new version", lambda: (site.writer / "versions/current").read_text() == "new")
+        assert os.listdir(site.writer / "versions") == ["current"]
+
+
+class Locations(Feature):
+    """What lies outside the lines of a file must be zeros."""
+
+    def check(self, site):
+        word = "fragments" if site.type in ("disperse", "stripe", "striped-replica") else "copies"
+        for path in (path for path in site.model.rglob("*") if path.is_file() and not path.is_symlink()):
+            rest, end = bytearray(path.read_bytes()), 0
+            for offset, length, *holders in locations.of(site.writer / TREE / path.relative_to(site.model)):
+                assert end <= offset < offset + length <= len(rest) and holders == [word, [site.node.address]], path
+                end = offset + length
+                rest[offset:end] = bytes(length)
+            assert rest.count(0) == len(rest), path
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -201,5 +235,7 @@ FEATURES = {
     "provisioner": (Provisioner,),
     "relay": (RelayedWrites,),
     "restart": (ClientRestart,),
+    "replace": (ConditionalReplace,),
+    "locations": (Locations,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)
