@@ -1,5 +1,6 @@
 """A node: one machine's worth of private state (mounts, address, host name) inside a sandbox."""
 
+import contextlib
 import glob
 import os
 import signal
@@ -160,7 +161,8 @@ class Node:
         for signum in (signal.SIGTERM, signal.SIGKILL):
             for pid in pids:
                 if is_alive(pid):
-                    os.kill(pid, signum)
+                    with contextlib.suppress(ProcessLookupError):  # it may have ended just now
+                        os.kill(pid, signum)
             deadline = time.monotonic() + 3
             while any(map(is_alive, pids)) and time.monotonic() < deadline:
                 time.sleep(0.02)

@@ -70,6 +70,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
                       std::int64_t number);
   template <class F>
   Result<Void> open_fds(const F& op);
+  Result<DictReply> name_holder(const Call& call);
   template <class F>
   bool may_replay(const F& op) const;
   template <class F>
@@ -155,6 +156,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool accepts_traces_ = false;   ///< See protocol/monitoring/trace.h.
   bool accepts_follows_ = false;  ///< See protocol/streams/keys.h.
   bool knows_clones_ = false;     ///< See protocol/cluster/clones.h.
+  bool checks_replace_ = false;   ///< See protocol/names/replace_condition.h.
   bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.
   bool has_atomic_put_ = false;   ///< See protocol/compound/atomic_put.h.
   bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.

@@ -4,11 +4,13 @@
 #include "protocol/all_groups.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/locations.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
@@ -102,6 +104,15 @@ Result<Void> ProtocolClient::open_fds(const F& op) {
   return Void{};
 }
 
+/// Answers locations::holders without a request. May suspend during a reconnect.
+Result<DictReply> ProtocolClient::name_holder(const Call& call) {
+  TRY_VOID(usable(call));
+  const std::string host = options_.remote_host.empty() ? "localhost" : options_.remote_host;
+  DictReply reply;
+  reply.dict.set_text(locations::holders, fmt::format("{} {}", locations::copies, host));
+  return reply;
+}
+
 template <class F>
 bool ProtocolClient::may_replay(const F& op) const {
   if constexpr (HarmlessToRepeat<F>) return true;
@@ -113,6 +124,8 @@ bool ProtocolClient::may_replay(const F& op) const {
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   TRY_VOID(prepare(op));
+  if constexpr (std::same_as<F, Getxattr>)
+    if (op.name_ == locations::holders.text) return name_holder(call);
   if constexpr (std::same_as<F, Lk>)
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Fsetxattr>)
@@ -201,6 +214,9 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   if constexpr (std::same_as<F, Put>)
     if (atomic_put::is_requested(op) && !has_atomic_put_)
       return raise(Errno::opnotsupp, "the brick has no atomic put");
+  if constexpr (AnyOf<F, Rename, Lookup>)
+    if (!checks_replace_ && op.xdata.contains(replace_condition::key))
+      return raise(Errno::opnotsupp, "the brick has no conditional rename; upgrade and restart it");
   XdrWriter out;
   // A brick that does not know the translator pid would squash the request.
   const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;

@@ -17,3 +17,5 @@ test('atomic-put', executable('atomic_put_test', '../common/atomic_put_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('copy-range', executable('copy_range_test', '../common/copy_range_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('replace', executable('replace_test', '../common/replace_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
