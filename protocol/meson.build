@@ -25,6 +25,11 @@ journal_reader_lib = static_library('ashlar-journal', 'journal/codec.cc', 'journ
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')
 journal_reader_dep = declare_dependency(link_with: journal_reader_lib, dependencies: core_dep)
 
+# The volume check's /lost+found.
+check_protocol_lib = static_library('ashlar-check-protocol', 'check/lost_found.cc', override_options: off_data_path,
+  dependencies: core_dep, cpp_args: '-fvisibility=hidden')
+check_protocol_dep = declare_dependency(link_with: check_protocol_lib, dependencies: core_dep)
+
 # The names and records in the recycle bin.
 recycle_protocol_lib = static_library('ashlar-recycle-protocol', 'recycle.cc', dependencies: core_dep,
   cpp_args: '-fvisibility=hidden')

@@ -4,6 +4,7 @@
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "xlators/cluster/distribute/check/name_check.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
@@ -189,6 +190,7 @@ Result<Statfs::Reply> Distribute::fop(Call& call, Statfs& op) {
 
 /// Goes to every subvolume, because it registers the xattrs of interest with all bricks.
 Result<Ipc::Reply> Distribute::fop(Call& call, Ipc& op) {
+  if (fsck::is_for_distribute(op.op)) return NameCheck(migrator_parts(), call).serve(op);
   if (is_single()) return next(call, op);
   Answers<Ipc> answers = parallel(children(), [&](Xlator* child) {
     Call own = call;

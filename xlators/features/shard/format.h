@@ -10,12 +10,11 @@
 #include "core/gfid.h"
 #include "core/keys.h"
 #include "protocol/cluster/shard_directory.h"
+#include "protocol/cluster/shard_sizes.h"
 #include "protocol/inode_keys.h"
 
 namespace ashlar::shard {
 
-inline constexpr KeyName block_size_key{"trusted.glusterfs.shard.block-size"};
-inline constexpr KeyName sizes_key{"trusted.glusterfs.shard.file-size"};
 using shard_keys::reach_key;
 inline constexpr std::string_view own_prefix = "trusted.glusterfs.shard.";
 

@@ -43,6 +43,8 @@ class Removals {
   Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                           std::uint64_t size);
 
+  /// Returns nothing if the file is durably gone. Suspends
+  Result<std::optional<Iatt>> base_of(const Gfid& file);
   /// Starts the background removal of shards. Called when the child is up.
   void start();
   void close() { nursery_.close(); }
@@ -78,7 +80,6 @@ class Removals {
   Result<std::vector<Gfid>> list();
   Result<bool> remove_shards_of(const Gfid& file);
   Result<bool> remove_locked(const Gfid& file);
-  Result<std::optional<Iatt>> base_of(const Gfid& file);
 
   Xlator& owner_;
   Store& store_;

@@ -152,6 +152,9 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
+  // check.cc
+  Result<Ipc::Reply> handle(Call& call, Ipc& op);
+
   // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "protocol/all_groups.h"
+#include "protocol/check/messages.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
@@ -147,6 +148,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if constexpr (std::same_as<F, Ipc>) {
     if (!session.is_trusted && journal::is_request(op.op))
       return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
+    if (!session.is_trusted && fsck::is_for_brick(op.op))
+      return fail(Errno::perm, "server", "only root on a node of the pool may check a volume");
   }
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))

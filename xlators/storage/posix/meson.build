@@ -15,7 +15,9 @@ posix_sources = files(
   'checksums/file_length.cc', 'backend/xfs_xattr_names.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
-posix_lib = static_library('posix', posix_sources,
+posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',
+  dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: off_data_path)
+posix_lib = static_library('posix', posix_sources, link_with: posix_check_lib,
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: jumbo)
 shared_module('posix', link_whole: posix_lib, name_prefix: '', dependencies: posix_deps,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,

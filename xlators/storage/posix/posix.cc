@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "protocol/check/messages.h"
 #include "protocol/quota_keys.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -236,6 +237,7 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(call, op);
+  if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == quota_keys::repairs_ipc) {
     Ipc::Reply reply;
     reply.xdata.set_int(quota_keys::repairs, brick_->repairs());

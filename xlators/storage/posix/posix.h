@@ -27,6 +27,11 @@
 #include "xlators/storage/posix/options.h"
 #include "xlators/storage/posix/snapshots/gate.h"
 
+namespace ashlar::fsck {
+struct Examination;
+struct Finding;
+}  // namespace ashlar::fsck
+
 namespace ashlar::posix {
 
 class Capture;
@@ -327,6 +332,9 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Fxattrop::Reply> serve(Call& call, Fxattrop& op);
   // posix.cc
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
+  // check.cc
+  Result<Ipc::Reply> serve_check(const Ipc& op);
+  Result<std::optional<fsck::Finding>> examine_while_paused(const fsck::Examination& request);
   // snapshots/capture.cc
   Result<Ipc::Reply> serve_capture(const Call& call, const Ipc& op);
   Result<Void> begin_capture(const std::string& directory, const Dict& request);

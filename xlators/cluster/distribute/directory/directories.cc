@@ -260,6 +260,22 @@ Result<Void> Directories::for_each_name(Call& call, Child child, const InodePtr&
   }
 }
 
+Result<Void> Directories::for_each_entry(Call call, Child child, const InodePtr& directory,
+                                         const Dict& xattrs,
+                                         const std::function<bool(DirEntry&)>& visit) {
+  Opendir open{.loc = Loc::of(directory)};
+  TRY(const Opendir::Reply opened, at(child, call, open));
+  for (std::uint64_t offset = 0;;) {
+    Readdirp read{.fd = opened.fd, .offset = offset, .size = 128 * 1024, .xdata = xattrs};
+    TRY(Readdirp::Reply batch, at(child, call, read));
+    for (DirEntry& entry : batch.entries) {
+      offset = entry.d_off;
+      if (!is_dot(entry.name) && !visit(entry)) return Void{};
+    }
+    if (batch.at_end || batch.entries.empty()) return Void{};
+  }
+}
+
 Result<Void> Directories::count(Call& call, const InodePtr& inode, Child mds, std::int32_t change) {
   std::string bytes;
   for (int shift = 24; shift >= 0; shift -= 8)

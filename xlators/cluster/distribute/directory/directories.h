@@ -62,6 +62,9 @@ class Directories : Component {
   /// Suspends; cost 2 round trips, and 1 for each 128 KiB
   Result<Void> for_each_name(Call& call, Child child, const InodePtr& directory,
                              const std::function<void(const DirEntry&)>& visit);
+  /// The same with attributes and the xattrs that `xattrs` asks for, until `visit` returns false.
+  Result<Void> for_each_entry(Call call, Child child, const InodePtr& directory, const Dict& xattrs,
+                              const std::function<bool(DirEntry&)>& visit);
   /// Adds `change` to the MDS counter, which is negative while an xattr change is in progress.
   /// Suspends; cost 1 round trip
   Result<Void> count(Call& call, const InodePtr& inode, Child mds, std::int32_t change);

@@ -5,6 +5,7 @@
 
 #include "protocol/qos/pacer.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
@@ -67,6 +68,9 @@ class Migrator : Component {
   ///         names
   /// Suspends; cost 3 round trips
   Result<std::vector<Loc>> find_names(Child child, const Gfid& gfid);
+  /// Undoes the migration of a migrator that died, if there is one. The caller holds the file lock
+  /// and the namespace lock. Suspends
+  Result<Void> undo_interrupted(const Loc& name, const Place& place, LockSet& file_lock);
 
  private:
   struct Job;

@@ -18,7 +18,6 @@
 
 namespace ashlar::distribute {
 
-/// Whether a name that its hashed subvolume lacks can be on another subvolume.
 bool NameLookup::must_look_everywhere(const Layout& parent) const {
   if (is_single()) return false;
   if (options_.lookup_optimize && options_.rebalance_cmd == 0)

@@ -39,9 +39,10 @@ class NameLookup : Component {
   /// errors  notconn: that subvolume may have the name, because no rebalance has completed this
   ///         directory or heal has changed its ranges
   Result<Void> check_partial_miss(const Place& miss, const Range& range) const;
+  /// Whether a name that its hashed subvolume lacks can be on another subvolume.
+  bool must_look_everywhere(const Layout& parent) const;
 
  private:
-  bool must_look_everywhere(const Layout& parent) const;
   Result<Place> look(Call& call, const Loc& loc, Child hashed, const std::optional<Range>& range,
                      const Dict& xdata);
   Result<bool> missed_in_range(Call& call, const Loc& loc, Child hashed, const Range& range,

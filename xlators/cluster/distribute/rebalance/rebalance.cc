@@ -28,8 +28,6 @@
 namespace ashlar::distribute {
 namespace {
 
-constexpr std::uint32_t readdir_bytes = 128 * 1024;
-
 std::vector<std::string> words_of(std::string_view text) {
   std::vector<std::string> words;
   while (!text.empty()) {
@@ -237,22 +235,13 @@ std::vector<Child> Rebalance::by_name() const {
 /// Lists a directory on one subvolume with attributes, until the task ends. Suspends
 Result<Void> Rebalance::for_each_entry(Child child, const InodePtr& directory,
                                        const std::function<void(DirEntry&)>& visit_entry) {
-  Call call = call_;
-  Opendir open{.loc = Loc::of(directory)};
-  TRY(const Opendir::Reply opened, at(child, call, open));
-  std::uint64_t offset = 0;
-  for (bool at_end = false; !at_end && !is_ending();) {
-    Readdirp read{.fd = opened.fd, .offset = offset, .size = readdir_bytes};
-    read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
-    TRY(const Readdirp::Reply batch, at(child, call, read));
-    for (DirEntry entry : batch.entries) {
-      offset = entry.d_off;
-      if (!is_dot(entry.name)) visit_entry(entry);
-      if (is_ending()) break;
-    }
-    at_end = batch.at_end || batch.entries.empty();
-  }
-  return Void{};
+  if (is_ending()) return Void{};
+  Dict xattrs;
+  xattrs.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  return directories_.for_each_entry(call_, child, directory, xattrs, [&](DirEntry& entry) {
+    visit_entry(entry);
+    return !is_ending();
+  });
 }
 
 Result<Void> Rebalance::read(Child child, Directory& directory) {
