@@ -16,6 +16,7 @@ volfile_source_dep = declare_dependency(link_with: volfile_source_lib, dependenc
 subdir('mount')
 if not minimal
   subdir('journal')
+  subdir('check')
   subdir('recycle')
   subdir('snapview-server')
   subdir('libgfapi')

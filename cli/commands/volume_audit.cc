@@ -1,17 +1,13 @@
 // The command volume audit. It needs a client graph, so another program (client/journal/audit.cc)
 // does the work and prints the result.
 #include <fmt/format.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <cstdio>
 #include <string>
 #include <vector>
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
-#include "cli/libexec_dir.h"
+#include "cli/commands/programs.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -25,19 +21,13 @@ Output run_audit(Session& session, Args args) {
     return {.err = "volume audit: failed: run the command on a node of the pool\n", .exit_code = 1};
   if (options.xml && !options.json)
     return {.err = "volume audit: failed: there is no XML form; use --json\n", .exit_code = 1};
-  Words words = {ASHLAR_LIBEXEC_DIR "/audit", options.json ? "json" : "text"};
+  Words words = {options.json ? "json" : "text"};
   words.insert(words.end(), args.begin(), args.end());
-  std::vector<char*> arguments(words.size() + 1);
-  for (std::size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
-  std::fflush(stdout);
-  pid_t child = 0;
-  if (const int failed =
-          ::posix_spawn(&child, arguments[0], nullptr, nullptr, arguments.data(), environ))
-    return {.err = fmt::format("volume audit: failed: cannot run {}: {}\n", words[0],
-                               describe(static_cast<Errno>(failed))),
+  const Result<int> status = run_libexec_program("audit", std::move(words));
+  if (!status)
+    return {.err = fmt::format("volume audit: failed: {}\n", status.error().detail),
             .exit_code = 1};
-  int status = 0;
-  return {.exit_code = ::waitpid(child, &status, 0) == child && status == 0 ? 0 : 1};
+  return {.exit_code = *status == 0 ? 0 : 1};
 }
 
 }  // namespace

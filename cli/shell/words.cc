@@ -22,7 +22,8 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 /// letters. Such an abbreviation keeps its meaning: "volume a" is "volume add-brick".
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
-    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner"};
+    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
+    "volume check"};
 
 }  // namespace
 
@@ -94,6 +95,7 @@ WordTree::WordTree() {
                                                volume_audit_commands(),
                                                volume_bitrot_commands(),
                                                volume_brick_commands(),
+                                               volume_check_commands(),
                                                volume_feature_commands(),
                                                volume_heal_commands(),
                                                volume_lifecycle_commands(),

@@ -11,8 +11,20 @@
 
 namespace ashlar::journal {
 
-/// Fetches the volume's graph from the local glusterd, up to distribute, and calls `work` with its
-/// top on a fiber. Logs to glusterfind.log. Blocks.
+struct Tool {
+  std::string name;     ///< Of the process and its log.
+  std::string purpose;  ///< Completes "only root may ...".
+  LogLevel log_level = LogLevel::warning;
+  bool loads_shard = false;
+};
+/// Asks glusterd, and fails unless the volume still has the bricks of the graph. Suspends.
+using ConfirmGraph = std::function<Result<Void>()>;
+using GraphWork = std::function<Result<Void>(Xlator& top, const ConfirmGraph&)>;
+
+/// Fetches the volume's graph from the local glusterd, up to distribute or shard, and calls `work`
+/// on a fiber. Blocks.
+Result<Void> with_graph(const std::string& volume, const Tool& tool, const GraphWork& work);
+/// The same up to distribute, for the tools that read the journal. Logs to glusterfind.log.
 Result<Void> with_volume(const std::string& volume, bool is_debug,
                          const std::function<Result<Void>(Xlator&)>& work);
 

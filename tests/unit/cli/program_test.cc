@@ -181,6 +181,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
       "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
+      "volume check <VOLNAME> [repair|purge] [min-age <AGE>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
