@@ -6,12 +6,13 @@ import network_rows
 import programs
 import recovery
 import rows
-from costs import checksums, data_recovery, kubernetes, redundancy, response_times, restarts, sharing
+from costs import checksums, data_recovery, kubernetes, redundancy, response_times, restarts, sharing, volume_check
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
 GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFiles(1), rows.SmallFiles(8),
           rows.LargeFile(), programs.SourceTree(), *recovery.GROUPS, *ONCE]
 # The groups of `tools/bench --costs`.
-COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes)
+COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes,
+                                  volume_check)
          for experiment in topic.EXPERIMENTS]

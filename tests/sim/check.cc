@@ -90,7 +90,7 @@ class Check {
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
         if (!path.empty() && !is_internal(path) && !path.starts_with(recycle::root_name) &&
-            copy.linkto.empty())
+            !path.starts_with("lost+found") && copy.linkto.empty())
           there.insert(path);
     for (const std::string& path : there) {
       if (is_shard(path))
@@ -118,7 +118,7 @@ class Check {
     if (!shape_.grows || cluster_.volume().groups().size() < 2) return;
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
-        if (!copy.is_dir) home(path, copy, group);
+        if (!copy.is_dir && !path.starts_with("lost+found")) home(path, copy, group);
   }
 
  private:

@@ -115,6 +115,8 @@ class Cluster {
 
   /// Begins to move files. Ended by its caller.
   std::shared_ptr<Process> start_mover(Volume::User user = Volume::User::mover);
+  /// A process for the volume check. Ended by its caller.
+  std::shared_ptr<Process> start_checker() { return start_process("check", Volume::User::checker); }
   /// From now on it changes nothing any more, anywhere. Does not suspend.
   void kill(Process& process);
 

@@ -5,12 +5,13 @@ system_calls = static_library('system_calls', 'system_calls.cc', include_directo
 cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', 'delegation_audit.cc', 'faults.cc', 'file_system.cc',
   'journal_check.cc', 'main.cc', 'model.cc', 'operator.cc', 'quota_audit.cc', 'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc',
   'tree_image.cc', 'volume.cc', 'worker.cc', 'worker_delegations.cc', 'worker_files.cc',
-  'worker_streams.cc', '../../xlators/performance/write-behind/write_queue.cc',
+  'worker_streams.cc',
+  'volume_checker.cc', '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
-  dependencies: [rpc_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep, allocator_dep])
+  dependencies: [rpc_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep, allocator_dep])
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
   last = is_sanitized ? 10 : seeds
@@ -45,6 +46,9 @@ foreach volume : ['replica3-stream', 'arbiter-stream', 'rebalance-stream']
   test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
 endforeach
 test('cluster-sim-long-streams', cluster_sim, args: ['--volume', '*-stream', '--seeds', is_sanitized ? '2-3' : '2-40'],
+  suite: 'long', timeout: 1800)
+test('cluster-sim-check', cluster_sim, args: ['--volume', 'shard-check', '--seeds', '1-1'], timeout: 300)
+test('cluster-sim-long-check', cluster_sim, args: ['--volume', '*-check*', '--seeds', is_sanitized ? '2-3' : '2-30'],
   suite: 'long', timeout: 1800)
 # Power loss and disk errors.
 foreach volume : ['replica3+redundancy', 'arbiter+redundancy', 'disperse3+redundancy', 'rebalance2x3+redundancy',

@@ -9,6 +9,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/quota_audit.h"
 #include "tests/sim/syncing_worker.h"
+#include "tests/sim/volume_checker.h"
 #include "tests/sim/worker.h"
 
 namespace ashlar::sim {
@@ -87,6 +88,11 @@ class Run {
     Nursery recounts;
     if (shape.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (!shape.delegations.empty()) share_delegations();
+    VolumeChecker checker(cluster_);
+    if (shape.has_check) {
+      checker.check_in_calm([this] { work(bursts / 2); });
+      checker.begin();
+    }
     if (shape.has_disk_faults() && shape.grows)
       change([&] { fail_redundant_disks(bursts); });
     else if (shape.has_disk_faults())
@@ -98,8 +104,10 @@ class Run {
     else
       for (int round = 0; round < rounds(); ++round) disturb(bursts, {});
     recounts.close();
+    checker.end();
     if (shape.has_bad_disks) renew_a_disk();
     if (!settle() && shape.has_disk_faults()) trace_.wrong("recovery does not finish");
+    if (shape.has_check) checker.check_at_end([this] { settle(); }, [this] { look(); });
     const std::set<std::string> seen = look();
     // Locks that were kept for more are given back, and shards of files that were removed go.
     this_fiber::sleep_for(shape.is_sharded ? 300s : 20s);

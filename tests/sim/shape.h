@@ -46,7 +46,8 @@ struct Shape {
   std::string delegations = {};
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_streams =
-      false;  ///< Writes that extend a file are pipelined, and all writes are relayed.
+      false;               ///< Writes that extend a file are pipelined, and all writes are relayed.
+  bool has_check = false;  ///< `volume check repair` runs beside the clients, and at the end.
 
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }

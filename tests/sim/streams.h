@@ -28,6 +28,7 @@ class Streams {
   RandomStream commands = source_.fork();   ///< add-brick, remove-brick and rebalance.
   RandomStream disks = source_.fork();      ///< Which sectors fail or survive a power loss.
   RandomStream recounts = source_.fork();   ///< When bricks count their quota usage.
+  RandomStream checks = source_.fork();     ///< When the volume check runs, and when it is killed.
 
  private:
   static std::uint64_t mixed(std::string_view kind, std::uint64_t seed) {

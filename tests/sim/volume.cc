@@ -137,6 +137,15 @@ const std::vector<Shape>& shapes() {
         kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
         kinds.push_back(with_disk_faults(kind, Guarantee::durability));
       }
+    for (Shape kind : kinds_of_volumes())
+      for (const char* name : {"distribute", "2x3-links", "shard", "shard-disperse", "rebalance",
+                               "rebalance-shard", "rebalance-stripe"}) {
+        if (kind.name != name) continue;
+        kind.name += "-check";
+        kind.has_check = true;
+        kinds.push_back(kind);
+        if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
+      }
     return kinds;
   }();
   return all;
@@ -153,7 +162,8 @@ Volume::Volume(const Shape& shape, RandomStream random)
   else
     draw_replicate_options();
   if (draw_half()) leaf_options_["ashlar.reconnect-wait"] = "0";
-  if (shape_.has_journal) leaf_options_.insert({{"username", "user"}, {"password", "secret"}});
+  if (shape_.has_journal || shape_.has_check)
+    leaf_options_.insert({{"username", "user"}, {"password", "secret"}});
   // Blocks that share a shard, or have one each.
   if (shape_.is_sharded) block_bytes_ = draw_half() ? shard_bytes : shard_bytes / 2;
   if (shape_.is_dispersed()) {
@@ -263,7 +273,7 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                    {"auth.addr./brick.allow", "*"}},
                   {"/brick"}});
   if (shape_.has_streams) spec.back().options["ashlar.relay-peers"] = relay_peers(brick);
-  if (shape_.has_journal || shape_.has_streams)
+  if (shape_.has_journal || shape_.has_streams || shape_.has_check)
     spec.back().options.insert(
         {{"auth.login./brick.allow", "user"}, {"auth.login.user.password", "secret"}});
   return spec;
@@ -298,7 +308,7 @@ XlatorSpec Volume::group_spec(std::size_t place, User user) const {
 OptionMap Volume::distribute_options(User user, const std::vector<std::string>& subvolumes) {
   OptionMap options = {{"min-free-disk", "0"}};
   if (leaving_) options["decommissioned-bricks"] = subvolumes[place_of(*leaving_)];
-  if (user == User::client) return options;
+  if (user == User::client || user == User::checker) return options;
   constexpr int start = 1, start_force = 5;
   options["rebalance-cmd"] = std::to_string(leaving_ ? start_force : start);
   if (user != User::other_share) ++commit_hash_;
@@ -342,7 +352,7 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
   }
   if (groups_.size() > 1 || shape_.grows)
     spec.push_back({"vol-dht", "cluster/distribute", distribute_options(user, tops), tops});
-  if (user != User::client) return spec;
+  if (user != User::client && user != User::checker) return spec;
   if (shape_.has_journal)
     spec.push_back({"journal-tap", "test/journal-tap", {}, {spec.back().name}});
   if (shape_.is_sharded)
@@ -350,6 +360,7 @@ GraphSpec Volume::graph_for(User user, const std::string& process) {
                     "features/shard",
                     {{"shard-block-size", std::to_string(shard_bytes)}},
                     {spec.back().name}});
+  if (user == User::checker) return spec;
   if (shape_.has_bin)
     spec.push_back({"vol-recycle", "features/recycle", {{"days", "1"}}, {spec.back().name}});
   if (!shape_.delegations.empty()) {

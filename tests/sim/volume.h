@@ -13,7 +13,7 @@ namespace ashlar::sim {
 /// What glusterd knows of a volume, and the graphs that it makes for who uses it. Options are drawn.
 class Volume {
  public:
-  enum class User { client, healer, mover, first_share, other_share };
+  enum class User { client, healer, mover, first_share, other_share, checker };
 
   Volume(const Shape& shape, RandomStream random);
 

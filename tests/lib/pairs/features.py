@@ -2,7 +2,7 @@
 
 import os
 
-from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
+from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees, volume_check
 from lib.pairs import workload
 from lib.pairs.site import TREE
 from lib.shell import wait_for
@@ -188,6 +188,22 @@ class ClientRestart(Feature):
         assert (site.writer / "open during the restart").read_bytes() == b"before after"
 
 
+class VolumeCheck(Feature):
+    """The check must find nothing, and must refuse to repair while a brick is down."""
+
+    def use(self, site):
+        volume_check.assert_clean(site.volume)
+
+    def check(self, site):
+        report = volume_check.check(site.volume, "repair")
+        if all(map(site.volume.is_brick_up, range(len(site.volume.bricks)))):
+            # A new layout leaves linkto files behind, and a failed write leaves data beyond the end of its file.
+            unexpected = [one for one in report["finding"] if one["kind"] not in ("stale-linkto", "shard-size")]
+            assert not unexpected and (not report["error"] or "self-heal" in report["error"]), report
+        else:
+            assert report["status"] == 2 and report["error"], report
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -201,5 +217,6 @@ FEATURES = {
     "provisioner": (Provisioner,),
     "relay": (RelayedWrites,),
     "restart": (ClientRestart,),
+    "check": (VolumeCheck,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

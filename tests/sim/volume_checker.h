@@ -1,0 +1,45 @@
+// Runs the volume check with min-age 0 in the histories of the kinds that end in -check.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/check/check.h"
+#include "tests/sim/cluster.h"
+
+namespace ashlar::sim {
+
+/// All methods suspend.
+class VolumeChecker {
+ public:
+  explicit VolumeChecker(Cluster& cluster) : cluster_(cluster) {}
+
+  /// Repairs again and again while `work` runs and nothing fails. There must be no finding.
+  void check_in_calm(const std::function<void()>& work);
+  /// Repairs now and then until end(). Some of these processes are killed.
+  void begin();
+  void end();
+  /// After the final heal: one repair must leave only what needs a purge, and that purge nothing.
+  /// `look` compares the volume with the model.
+  void check_at_end(const std::function<void()>& heal, const std::function<void()>& look);
+
+ private:
+  struct Outcome {
+    std::vector<fsck::Finding> findings;
+    std::vector<std::string> problems;
+  };
+
+  Outcome run(fsck::Mode mode, bool may_be_killed);
+  void repeat();
+  void expect(const Outcome& outcome, std::string_view when,
+              const std::function<bool(const fsck::Finding&)>& is_allowed);
+
+  Cluster& cluster_;
+  RandomStream& random_ = cluster_.streams().checks;
+  bool is_over_ = false, expects_nothing_ = false;
+  Condition due_;
+  Nursery nursery_;
+};
+
+}  // namespace ashlar::sim
