@@ -17,6 +17,7 @@ subdir('mount')
 if not minimal
   subdir('clone')
   subdir('journal')
+  subdir('check')
   subdir('recycle')
   subdir('snapview-server')
   subdir('libgfapi')

@@ -162,6 +162,9 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<CopyFileRange::Reply> copy_range(Call& call, CopyFileRange op, const File& from,
                                           const File& to);
 
+  // check.cc
+  Result<Ipc::Reply> handle(Call& call, Ipc& op);
+
   // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
