@@ -31,6 +31,7 @@ cli_sources = files(
   'commands/retention.cc', 'commands/volume_s3.cc',
   'commands/volume_provisioner.cc',
   'commands/programs.cc', 'commands/volume_check.cc',
+  'commands/volume_class.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,

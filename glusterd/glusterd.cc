@@ -110,8 +110,17 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
 
 // In the order in which they close: a component comes before those that it starts processes with.
 std::vector<Component*> Glusterd::components() {
-  return {&snapshots_,   &snapshots_.processes, &quorum_,     &recycle_daemons_, &snapshot_daemons_,
-          &s3_gateways_, &self_heal_,           &rebalances_, &georep_,          &quotas_,
+  return {&snapshots_,
+          &snapshots_.processes,
+          &quorum_,
+          &recycle_daemons_,
+          &snapshot_daemons_,
+          &s3_gateways_,
+          &self_heal_,
+          &rebalances_,
+          &rebalances_.class_runs,
+          &georep_,
+          &quotas_,
           &bricks_};
 }
 

@@ -16,8 +16,10 @@ glusterd_sources = files(
   'pool/contact.cc', 'pool/state_machine.cc',
   'state/snapshot_bricks.cc', 'state/snapshot_options.cc',
   'state/apply_provisioners.cc',
+  'state/classes/apply_classes.cc',
 )
-glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
+glusterd_deps = [class_protocol_dep, cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep,
+  nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
   override_options: off_data_path,
   include_directories: root_inc,
@@ -80,6 +82,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'services/process_supervisor.cc',
   's3/gateway.cc', 's3/volume_s3.cc', 'monitor/s3_facts.cc', 'doctor/check_s3.cc',
   'commands/volume_provisioner.cc', 'server/provisioner_server.cc',
+  'classes/volume_class.cc', 'doctor/check_classes.cc', 'rebalance/class_runs.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

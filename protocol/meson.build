@@ -35,6 +35,11 @@ recycle_protocol_lib = static_library('ashlar-recycle-protocol', 'recycle.cc', d
   cpp_args: '-fvisibility=hidden')
 recycle_protocol_dep = declare_dependency(link_with: recycle_protocol_lib, dependencies: core_dep)
 
+# The directories and rules of storage classes.
+class_protocol_lib = static_library('ashlar-class-protocol', 'classes/policy.cc', dependencies: core_dep,
+  cpp_args: '-fvisibility=hidden')
+class_protocol_dep = declare_dependency(link_with: class_protocol_lib, dependencies: core_dep)
+
 # The access keys and the status of the S3 gateway.
 s3_protocol_lib = static_library('ashlar-s3-protocol', 's3/access_key.cc', 's3/status.cc', override_options: jumbo,
   dependencies: core_dep, cpp_args: '-fvisibility=hidden')

@@ -17,6 +17,7 @@ class BrickGraph {
       : graph_(volume, GraphSide::brick),
         volume_(volume),
         brick_(brick),
+        geometry_(geometry_of(volume, brick)),
         working_directory_(working_directory),
         has_quota_(graph_.is_on("features.quota")) {}
 
@@ -116,7 +117,7 @@ class BrickGraph {
     layer("features/barrier");
     layer("features/index", [&](VolumeBlock& block) {
       block.set("index-base", brick_.path + "/.glusterfs/indices");
-      if (volume_.type == VolumeType::disperse) {
+      if (geometry_.type == VolumeType::disperse) {
         block.set("xattrop64-watchlist", "trusted.ec.dirty");
       } else {
         block.set("xattrop-dirty-watchlist", "trusted.afr.dirty");
@@ -158,14 +159,14 @@ class BrickGraph {
   // The other data bricks of this brick's replica set, which it reaches over TCP. A name with a
   // comma cannot be listed, so such a set does not relay.
   std::string relay_peers() const {
-    if (volume_.type != VolumeType::replicate || volume_.transport == VolumeTransport::rdma ||
+    if (geometry_.type != VolumeType::replicate || volume_.transport == VolumeTransport::rdma ||
         volume_.is_snapshot() || is_arbiter(volume_, brick_) ||
         graph_.value("cluster.relay-writes") == "off")
       return {};
     std::vector<std::string> peers;
     for (const std::span<const Brick> set : brick_sets(volume_)) {
       if (std::ranges::count(set, brick_.id, &Brick::id) == 0) continue;
-      for (std::size_t position = 0; position < set.size() - volume_.arbiter; ++position) {
+      for (std::size_t position = 0; position < set.size() - geometry_.arbiter; ++position) {
         const Brick& peer = set[position];
         if (peer.path.contains(',')) return {};
         if (peer.id != brick_.id)
@@ -178,6 +179,7 @@ class BrickGraph {
   GraphBuilder graph_;
   const Volume& volume_;
   const Brick& brick_;
+  Geometry geometry_;
   std::string_view working_directory_;
   bool has_quota_;
 };

@@ -28,7 +28,7 @@ Volfile client_volfile(const Volume& volume, bool is_trusted);
 Volfile client_volfile(const Volume& volume, bool is_trusted, VolumeTransport transport);
 
 /// The self-heal daemon's graph; meaningful for replicate and disperse.
-Volfile self_heal_volfile(const Volume& volume);
+Volfile self_heal_volfile(const Volume& whole);
 
 /// The rebalance process's graph.
 Volfile rebalance_volfile(const Volume& volume);

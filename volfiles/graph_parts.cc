@@ -1,6 +1,7 @@
 // The parts common to several graphs: leaves, replica and disperse sets, stripes, distribute,
 // io-stats and the server.
 #include <array>
+#include <map>
 
 #include "volfiles/graph_builder.h"
 
@@ -45,7 +46,8 @@ void set_replicate_options(const Volume& volume, VolumeBlock& block, std::span<c
                            const Brick* thin_arbiter) {
   block.set("afr-pending-xattr", pending_names(volume, group, thin_arbiter));
   block.set("volume-id", volume.id.text());
-  if (volume.arbiter != 0) block.set("arbiter-count", std::to_string(volume.arbiter));
+  if (const std::uint32_t arbiters = geometry_of(volume, group.front()).arbiter; arbiters != 0)
+    block.set("arbiter-count", std::to_string(arbiters));
   if (thin_arbiter != nullptr) {
     block.set("thin-arbiter", thin_arbiter->host + ':' + thin_arbiter->path);
   }
@@ -62,6 +64,13 @@ std::string decommissioned_children(const Volume& volume,
     if (is_leaving && i < subvolumes.size()) names += (names.empty() ? "" : ",") + subvolumes[i];
     ++i;
   }
+  return names;
+}
+
+std::string classes_of_children(const Volume& volume) {
+  std::string names;
+  for (const std::span<const Brick> group : brick_groups(volume))
+    names.append(names.empty() ? "" : ",").append(class_of(group.front()));
   return names;
 }
 
@@ -122,11 +131,13 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
   }
 
   std::vector<std::string> names;
+  std::map<VolumeType, std::size_t> counts;
   for (std::size_t i = 0; i < groups.size(); ++i) {
-    const std::string number = std::to_string(i);
-    if (volume.type == VolumeType::distribute) {
+    const Geometry geometry = geometry_of(volume, groups[i].front());
+    const std::string number = std::to_string(counts[geometry.type]++);
+    if (geometry.type == VolumeType::distribute) {
       names.push_back(members[i].front());
-    } else if (volume.type == VolumeType::replicate) {
+    } else if (geometry.type == VolumeType::replicate) {
       names.push_back(volume.subvolume_prefix() + "-replicate-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/replicate", members[i]);
       set_replicate_options(volume, block, groups[i],
@@ -136,7 +147,7 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
     } else {
       names.push_back(volume.subvolume_prefix() + "-disperse-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/disperse", members[i]);
-      block.set("redundancy", std::to_string(volume.redundancy));
+      block.set("redundancy", std::to_string(geometry.redundancy));
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
     }
@@ -151,6 +162,7 @@ void add_distribute(GraphBuilder& graph, std::string name, std::vector<std::stri
   const std::string leaving = decommissioned_children(graph.volume(), subvolumes);
   VolumeBlock& block = graph.add(std::move(name), type, std::move(subvolumes));
   if (!leaving.empty()) block.set("decommissioned-bricks", leaving);
+  if (has_labels(graph.volume())) block.set("ashlar.classes", classes_of_children(graph.volume()));
 }
 
 VolumeBlock& add_io_stats(GraphBuilder& graph, std::string name,

@@ -256,7 +256,9 @@ std::string_view type_word(VolumeType type) {
 }
 
 Checked check_volume_type(const VolumeOption& option, const Volume& volume) {
-  if (option.only_type.empty() || option.only_type == type_word(volume.type)) return Void{};
+  if (option.only_type.empty()) return Void{};
+  for (const Geometry& geometry : geometries_of(volume))
+    if (option.only_type == type_word(geometry.type)) return Void{};
   if (option.key.find("self-heal") != std::string_view::npos) {
     return refuse("Volume {} is not of {} type", volume.name, option.only_type);
   }

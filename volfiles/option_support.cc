@@ -45,9 +45,9 @@ std::string option_note(const VolumeOption& option, const Volume* volume) {
   if (option.support == OptionSupport::unnecessary)
     return fmt::format("{} has no effect. {}", option.key, option.reason);
   if (volume == nullptr || option.support != OptionSupport::works) return "";
-  if (option.xlators == "cluster/disperse" && volume->type != VolumeType::disperse)
+  if (option.xlators == "cluster/disperse" && !has_type(*volume, VolumeType::disperse))
     return fmt::format("{} has no effect. Volume {} is not dispersed.", option.key, volume->name);
-  if (option.xlators == "cluster/replicate" && volume->type != VolumeType::replicate)
+  if (option.xlators == "cluster/replicate" && !has_type(*volume, VolumeType::replicate))
     return fmt::format("{} has no effect. Volume {} is not replicated.", option.key, volume->name);
   if (option.key == "diagnostics.trace-sample" &&
       parse_integer(effective_value(*volume, option.key)) > 0 &&

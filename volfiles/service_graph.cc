@@ -77,7 +77,8 @@ Volfile bitrot_volfile(std::span<const Volume> volumes, BitrotRole role) {
 
 }  // namespace
 
-Volfile self_heal_volfile(const Volume& volume) {
+Volfile self_heal_volfile(const Volume& whole) {
+  const Volume volume = redundant_part(whole);
   GraphBuilder graph(volume, GraphSide::client);
   std::vector<std::string> groups =
       add_sets(graph, {.transport = default_transport(volume)},
@@ -96,6 +97,8 @@ Volfile rebalance_volfile(const Volume& volume) {
   GraphBuilder graph(volume, GraphSide::client);
   add_distribute(graph, volume.name + "-dht",
                  add_groups(graph, {.transport = default_transport(volume)}, [](VolumeBlock&) {}));
+  if (!volume.class_policy.empty())
+    graph.blocks().back().set("ashlar.class-policy", volume.class_policy);
   add_io_stats(graph, volume.name, {graph.top()}, GraphSide::client);
   graph.apply_options();
   return graph.take_finished();

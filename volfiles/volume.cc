@@ -7,53 +7,40 @@ namespace ashlar {
 
 namespace {
 
-std::vector<std::span<const Brick>> in_parts(const Volume& volume, std::size_t size) {
-  const std::span<const Brick> bricks(volume.bricks);
+std::vector<std::span<const Brick>> in_parts(const Volume& volume, std::size_t sets_in_part) {
   std::vector<std::span<const Brick>> parts;
-  for (std::size_t first = 0; first + size <= bricks.size(); first += size) {
-    parts.push_back(bricks.subspan(first, size));
+  for (std::span<const Brick> rest(volume.bricks); !rest.empty();) {
+    const std::size_t size = geometry_of(volume, rest.front()).set_size() * sets_in_part;
+    if (size > rest.size()) break;
+    parts.push_back(rest.first(size));
+    rest = rest.subspan(size);
   }
   return parts;
 }
 
 }  // namespace
 
-std::size_t set_size(const Volume& volume) {
-  switch (volume.type) {
-    case VolumeType::replicate:
-      return std::max(volume.replica, 1u);
-    case VolumeType::disperse:
-      return std::max(volume.disperse, 1u);
-    case VolumeType::distribute:
-      break;
-  }
-  return 1;
-}
+std::size_t set_size(const Volume& volume) { return first_geometry(volume).set_size(); }
 
 std::size_t group_size(const Volume& volume) {
   return set_size(volume) * std::max(volume.stripe, 1u);
 }
 
 std::vector<std::span<const Brick>> brick_groups(const Volume& volume) {
-  return in_parts(volume, group_size(volume));
+  return in_parts(volume, std::max(volume.stripe, 1u));
 }
 
-std::vector<std::span<const Brick>> brick_sets(const Volume& volume) {
-  return in_parts(volume, set_size(volume));
-}
+std::vector<std::span<const Brick>> brick_sets(const Volume& volume) { return in_parts(volume, 1); }
 
 bool is_arbiter(const Volume& volume, const Brick& brick) {
-  if (volume.arbiter == 0 || volume.type != VolumeType::replicate) return false;
-  const auto found = std::ranges::find_if(volume.bricks, [&](const Brick& other) {
-    return other.host == brick.host && other.path == brick.path;
+  if (geometry_of(volume, brick).arbiter == 0) return false;
+  return std::ranges::any_of(brick_sets(volume), [&](std::span<const Brick> set) {
+    return set.back().host == brick.host && set.back().path == brick.path;
   });
-  if (found == volume.bricks.end()) return false;
-  const auto index = static_cast<std::size_t>(found - volume.bricks.begin());
-  const std::size_t size = group_size(volume);
-  return index % size >= size - std::min<std::size_t>(volume.arbiter, size);
 }
 
 std::string type_text(const Volume& volume) {
+  if (has_several_geometries(volume)) return "Distributed-Mixed";
   const bool is_distributed = volume.bricks.size() > group_size(volume);
   if (volume.stripe > 1) {
     const bool is_replicated = volume.type == VolumeType::replicate;

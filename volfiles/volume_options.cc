@@ -57,8 +57,9 @@ std::vector<std::string_view> nearest(std::string_view word,
 
 // The only default that depends on the volume.
 std::optional<std::string_view> default_for(const Volume& volume, const VolumeOption& option) {
-  if (option.key == "cluster.quorum-type" && volume.type == VolumeType::replicate &&
-      volume.replica >= 3) {
+  if (option.key == "cluster.quorum-type" &&
+      std::ranges::any_of(geometries_of(volume),
+                          [](const Geometry& one) { return one.replica >= 3; })) {
     return "auto";
   }
   return option.default_value;

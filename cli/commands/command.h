@@ -86,6 +86,7 @@ std::span<const Command> volume_audit_commands();
 std::span<const Command> volume_bitrot_commands();
 std::span<const Command> volume_brick_commands();
 std::span<const Command> volume_check_commands();
+std::span<const Command> volume_class_commands();
 std::span<const Command> volume_feature_commands();
 std::span<const Command> volume_heal_commands();
 std::span<const Command> volume_lifecycle_commands();

@@ -203,6 +203,10 @@ Output show_export_classic(const Exchange& exchange) {
   for (const Json& one : list(reply.data, "dropped"))
     lines += fmt::format("Left out, as GlusterFS does not know it: {} of volume {}\n",
                          text(one, "option"), text(one, "volume"));
+  if (reply.data.contains("class_volumes"))
+    for (const Json& volume : list(reply.data, "class_volumes"))
+      lines += fmt::format("A rebalance by GlusterFS will mix the storage classes of volume {}.\n",
+                           as_text(volume));
   if (reply.data.contains("snapshots") && number(reply.data, "snapshots") > 0)
     lines += "Snapshots are left out, and keep their space on the bricks unless you delete them.\n";
   if (reply.data.contains("quota_scripts"))

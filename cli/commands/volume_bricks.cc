@@ -40,6 +40,7 @@ Parsed parse_add_brick(Session& session, Args args) {
   if (args.size() < 2) return std::unexpected(Refusal::usage());
   const std::string& volume = args[0];
   args = args.subspan(1);
+  if (args.front() == "class") return parse_add_class_bricks(session, volume, args.subspan(1));
   const auto replica = take_count(args, "replica", 2);
   if (!replica) return std::unexpected(replica.error());
   const auto arbiter = *replica > 0 ? take_count(args, "arbiter", 1) : 0;

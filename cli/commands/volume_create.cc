@@ -39,7 +39,8 @@ std::unexpected<Refusal> wrong(std::string_view line = {}) {
 /// Takes keywords off the front of `args` until a word is not a keyword.
 class ShapeParser {
  public:
-  explicit ShapeParser(Args& args) : args_(args) {}
+  explicit ShapeParser(Args& args, std::int64_t replica_min = 2)
+      : args_(args), replica_min_(replica_min) {}
 
   std::expected<Shape, Refusal> parse() {
     static constexpr std::array<std::string_view, 8> keywords = {
@@ -75,7 +76,8 @@ class ShapeParser {
     if (args_.empty()) return wrong();
     const std::int64_t count = parse_count(args_.front()).value_or(0);
     args_ = args_.subspan(1);
-    if (count < 2) return wrong("replica count should be greater than 1");
+    if (count < replica_min_)
+      return wrong(fmt::format("replica count should be greater than {}", replica_min_ - 1));
     shape_.replica = count;
     static constexpr std::array<std::string_view, 2> arbiters = {"arbiter", "thin-arbiter"};
     const std::string_view word =
@@ -99,7 +101,7 @@ class ShapeParser {
     const bool is_one = parse_count(args_[1]) == 1;
     args_ = args_.subspan(2);
     if (word == "arbiter") {
-      if (!is_one || *shape_.replica > 3)
+      if (!is_one || *shape_.replica < 2 || *shape_.replica > 3)
         return wrong(
             "For arbiter configuration, replica count must be 2 and arbiter count must be 1. The "
             "3rd brick of the replica will be the arbiter");
@@ -151,6 +153,7 @@ class ShapeParser {
   }
 
   Args& args_;
+  std::int64_t replica_min_;
   Shape shape_;
   bool seen_disperse_ = false;
 };
@@ -309,6 +312,38 @@ Parsed parse_volume_create(Session& session, Args args) {
                           {"transport", shape->transport.value_or("tcp")},
                           {"force", says_force || session.options().wignore}},
                  .command = ""};
+}
+
+Parsed parse_add_class_bricks(Session& session, const std::string& volume, Args args) {
+  if (args.empty()) return wrong();
+  const std::string& name = args.front();
+  args = args.subspan(1);
+  auto shape = ShapeParser(args, 1).parse();
+  if (!shape) return std::unexpected(std::move(shape).error());
+  if (shape->stripe || shape->transport || shape->thin_arbiter)
+    return wrong("a class cannot have a stripe count, a transport or a thin arbiter of its own");
+  const bool says_force = has_last_word(args, "force");
+  if (says_force) args = args.first(args.size() - 1);
+  if (args.empty()) return wrong();
+  std::string warnings;
+  auto bricks = parse_new_bricks(args, warnings);
+  session.warn(warnings);
+  if (!bricks) return std::unexpected(std::move(bricks).error());
+  const auto geometry =
+      shape->disperse
+          ? GeometryChooser(session, *shape, static_cast<std::int64_t>(bricks->size())).choose()
+          : Geometry{};
+  if (!geometry) return std::unexpected(geometry.error());
+  if (shape->replica == 2 && !says_force && !session.confirm(replica_2_question)) return wrong();
+  return request(cli_protocol::op::volume_add_class_bricks,
+                 {{"volname", volume},
+                  {"class", name},
+                  {"bricks", *bricks},
+                  {"replica_count", shape->replica.value_or(0)},
+                  {"arbiter_count", shape->arbiter},
+                  {"disperse_count", geometry->disperse_count},
+                  {"redundancy_count", geometry->redundancy},
+                  {"force", says_force || session.options().wignore}});
 }
 
 }  // namespace ashlar::cli

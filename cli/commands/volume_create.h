@@ -7,6 +7,8 @@
 namespace ashlar::cli {
 
 Parsed parse_volume_create(Session& session, Args args);
+/// The words after `volume add-brick VOLNAME class`, which give a geometry as in `volume create`.
+Parsed parse_add_class_bricks(Session& session, const std::string& volume, Args args);
 
 /// Asked before a volume gets two replicas and no arbiter.
 inline constexpr char replica_2_question[] =

@@ -50,6 +50,11 @@ constexpr List lists[] = {
     {"volBitrot/node"},
     {"volBitrot/node/brick"},
     {"volBitrot/node/brick/file"},
+    {"volClassRun/node"},
+    {"volClasses/class"},
+    {"volClasses/class/brick"},
+    {"volClasses/directory"},
+    {"volClasses/rule"},
     {"volGetopts/Opt"},
     {"volInfo/volumes/volume"},
     {"volInfo/volumes/volume/bricks/brick"},
@@ -140,6 +145,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "iops",
     "keepcost",
     "lag_seconds",
+    "largerThanBytes",
     "lookups",
     "lruSize",
     "maxFds",
@@ -155,6 +161,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "numberOfEntriesInHealPending",
     "numberOfEntriesInSplitBrain",
     "numberOfEntriesPossiblyHealing",
+    "olderThanSeconds",
     "op",
     "opErrno",
     "opRet",
@@ -212,8 +219,9 @@ constexpr auto numbers = std::to_array<std::string_view>({
 });
 static_assert(std::ranges::is_sorted(numbers));
 
-constexpr std::string_view booleans[] = {"connected",    "createBuckets", "enabled", "isArbiter",
-                                         "isLowerBound", "maintenance",   "online",  "readOnly"};
+constexpr std::string_view booleans[] = {"connected", "createBuckets", "enabled",   "isArbiter",
+                                         "isDryRun",  "isLowerBound",  "isRemoved", "maintenance",
+                                         "online",    "readOnly"};
 // Strings that become null when they are unknown, as for an offline brick.
 constexpr std::string_view optional_texts[] = {"hostUuid", "lastScrubTime", "lastSnapshotTime",
                                                "maxOpenTime"};

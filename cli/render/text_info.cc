@@ -12,7 +12,7 @@ namespace {
 constexpr std::array<std::string_view, 3> transports = {"tcp", "rdma", "tcp,rdma"};
 
 /// "6", "2 x 3 = 6", "1 x (2 + 1) = 3", "1 x (4 + 2) = 6".
-std::string brick_arithmetic(const nlohmann::json& volume) {
+std::string uniform_arithmetic(const nlohmann::json& volume) {
   const std::int64_t bricks = number(volume, "brick_count");
   const std::int64_t groups = number(volume, "dist_count");
   const std::int64_t disperse = number(volume, "disperse_count");
@@ -31,12 +31,25 @@ std::string brick_arithmetic(const nlohmann::json& volume) {
   return fmt::format("{} x {} = {}", groups, replica, bricks);
 }
 
+/// With several geometries: "2 x 3 + 1 x (4 + 2) = 12".
+std::string brick_arithmetic(const nlohmann::json& volume) {
+  if (!volume.contains("parts")) return uniform_arithmetic(volume);
+  std::string sum;
+  for (const nlohmann::json& part : list(volume, "parts")) {
+    const std::string term = uniform_arithmetic(part);
+    sum += (sum.empty() ? "" : " + ") + term.substr(0, term.find(" = "));
+  }
+  return fmt::format("{} = {}", sum, number(volume, "brick_count"));
+}
+
 std::string bricks_text(const nlohmann::json& volume) {
   std::string lines = "Bricks:\n";
   int position = 0;
   for (const nlohmann::json& brick : list(volume, "bricks"))
-    lines += fmt::format("Brick{}: {}{}\n", ++position, text(brick, "name"),
-                         flag(brick, "is_arbiter") ? " (arbiter)" : "");
+    lines += fmt::format(
+        "Brick{}: {}{}{}\n", ++position, text(brick, "name"),
+        flag(brick, "is_arbiter") ? " (arbiter)" : "",
+        brick.contains("class") ? fmt::format(" (class {})", text(brick, "class")) : "");
   const std::string thin_arbiter = optional_text(volume, "thin_arbiter");
   if (!thin_arbiter.empty()) lines += fmt::format("Thin-arbiter-path: {}\n", thin_arbiter);
   return lines;
@@ -72,6 +85,8 @@ std::string_view volume_type_name(std::int64_t code) {
       return "Distributed-Striped-Replicate";
     case 9:
       return "Distributed-Disperse";
+    case 10:
+      return "Distributed-Mixed";
     default:
       return "";
   }

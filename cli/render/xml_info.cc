@@ -26,6 +26,7 @@ void add_bricks(XmlDocument& xml, const nlohmann::json& volume) {
     xml.element("name", text(brick, "name"));
     xml.element("hostUuid", text(brick, "host_uuid"));
     xml.element("isArbiter", flag(brick, "is_arbiter") ? 1 : 0);
+    if (brick.contains("class")) xml.element("class", text(brick, "class"));
     xml.end();
   }
   xml.end();

@@ -23,7 +23,7 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
     "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
-    "volume check"};
+    "volume check", "volume class"};
 
 }  // namespace
 
@@ -96,6 +96,7 @@ WordTree::WordTree() {
                                                volume_bitrot_commands(),
                                                volume_brick_commands(),
                                                volume_check_commands(),
+                                               volume_class_commands(),
                                                volume_feature_commands(),
                                                volume_heal_commands(),
                                                volume_lifecycle_commands(),

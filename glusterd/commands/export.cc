@@ -47,6 +47,23 @@ Json drop_own_options(ClusterState& state) {
   return dropped;
 }
 
+/// Removes the storage classes from `state`. Returns the volumes that had several.
+/// errors  a volume has several geometries
+Outcome<std::vector<std::string>> drop_classes(ClusterState& state) {
+  std::vector<std::string> volumes;
+  for (auto& [name, record] : state.volumes) {
+    if (has_several_geometries(record.volume))
+      return refuse(fmt::format(
+          "volume {0} has storage classes with different geometries, which GlusterFS cannot serve. "
+          "Remove bricks until one geometry is left; see 'gluster volume class {0} list'",
+          name));
+    if (class_names(record.volume).size() > 1) volumes.push_back(name);
+    record.volume.class_policy.clear();
+    for (Brick& brick : record.volume.bricks) brick.storage_class.clear();
+  }
+  return volumes;
+}
+
 /// GlusterFS's usage xattrs are out of date, so it must start with quota off. Returns the script
 /// that enables quota again for each such volume, by its path in the export. Suspends.
 std::map<std::string, std::string> switch_off_quota(Services& services, ClusterState& state) {
@@ -105,7 +122,11 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
   TRY(const std::string target,
       offload([&] { return check_target(given, services.settings.working_directory, bricks); }));
   TRY_VOID(check_no_rebalance(services, state));
+  TRY(const std::vector<std::string> with_classes, drop_classes(state));
+  for (const std::string& name : with_classes) services.rebalances.class_runs.stop(name);
   Json dropped = drop_own_options(state);
+  for (const std::string& name : with_classes)
+    dropped.push_back({{"volume", name}, {"option", "the storage classes"}});
   const std::map<std::string, std::string> scripts = switch_off_quota(services, state);
   TRY_VOID(or_refuse(services.cluster.export_to(state, target)));
   Json script_paths = Json::array();
@@ -118,6 +139,7 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
   }
   return Json{{"path", target},
               {"dropped", std::move(dropped)},
+              {"class_volumes", with_classes},
               {"snapshots", state.snapshot_catalog.of("").size()},
               {"quota_scripts", std::move(script_paths)}};
 }

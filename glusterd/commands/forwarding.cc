@@ -37,15 +37,16 @@ bool asks_for_crawls(const Request& request) {
   return request.op == op::volume_heal && words.size() == 1 && words.front() == "statistics";
 }
 
-// Rebalance and remove-brick must run on the rebalance coordinator. Operations that end a rebalance
-// or conflict with one prefer the coordinator, but run locally if it is down.
+// Rebalance, remove-brick and class commands must run on the rebalance coordinator. Operations that
+// end a rebalance or conflict with one prefer the coordinator, but run locally if it is down.
 bool needs_rebalance_coordinator(const Request& request) {
-  return request.op == op::volume_rebalance || request.op == op::volume_remove_brick;
+  return request.op == op::volume_rebalance || request.op == op::volume_remove_brick ||
+         request.op == op::volume_class || request.op == op::volume_class_status;
 }
 
 bool prefers_rebalance_coordinator(const Request& request) {
   return request.op == op::volume_stop || request.op == op::volume_delete ||
-         request.op == op::volume_add_brick;
+         request.op == op::volume_add_brick || request.op == op::volume_add_class_bricks;
 }
 
 Reply run_on(Services& services, const Pool::Node& node, const Request& request) {

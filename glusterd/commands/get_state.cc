@@ -110,12 +110,14 @@ void add_local_brick(StateText& out, Services& services, const Volume& volume, c
 
 void add_bricks(StateText& out, Services& services, const Volume& volume, const std::string& prefix,
                 bool with_clients) {
+  const bool has_classes = has_labels(volume);
   for (std::size_t i = 0; i < volume.bricks.size(); ++i) {
     const Brick& brick = volume.bricks[i];
     out.set_prefix(fmt::format("{}Brick{}.", prefix, i + 1));
     out.value("path", brick_name(brick));
     out.value("hostname", brick.host);
     if (is_arbiter(volume, brick)) out.value("is_arbiter", 1);
+    if (has_classes) out.value("class", class_of(brick));
     if (services.bricks.is_local(brick))
       add_local_brick(out, services, volume, brick, with_clients);
   }
@@ -132,7 +134,7 @@ void add_counts(StateText& out, const Services& services, const ClusterState& st
   out.value("snap_count", snapshot_count(state, volume.name));
   out.value("stripe_count", volume.stripe);
   out.value("replica_count", volume.replica);
-  out.value("subvol_count", volume.bricks.size() / group_size(volume));
+  out.value("subvol_count", brick_groups(volume).size());
   out.value("arbiter_count", volume.arbiter);
   out.value("disperse_count", volume.disperse);
   out.value("redundancy_count", volume.redundancy);

@@ -82,6 +82,7 @@ struct Operation {
 std::span<const Operation> volume_create_operations();
 std::span<const Operation> volume_brick_operations();
 std::span<const Operation> volume_bitrot_operations();
+std::span<const Operation> volume_class_operations();
 std::span<const Operation> volume_heal_operations();
 std::span<const Operation> heal_progress_operations();
 std::span<const Operation> volume_rebalance_operations();

@@ -8,6 +8,7 @@ const Operation* find_operation(std::string_view name) {
   static constexpr Group groups[] = {
       volume_create_operations,
       volume_brick_operations,
+      volume_class_operations,
       volume_heal_operations,
       heal_progress_operations,
       volume_qos_operations,

@@ -69,6 +69,25 @@ Outcome<AddBricks> read_add(Services& services, const Fields& fields) {
   return command;
 }
 
+/// With a class, the counts of the request are the geometry of the new bricks.
+Outcome<Void> read_class_of_bricks(const Fields& fields, AddBricks& command) {
+  TRY(command.class_name, fields.text("class"));
+  if (command.class_name.empty()) return refuse("give the name of a class");
+  TRY(const std::uint32_t disperse, count_of(fields, "disperse_count"));
+  TRY(const std::uint32_t redundancy, count_of(fields, "redundancy_count"));
+  const std::uint32_t replica = std::exchange(command.replica, 0);
+  const std::uint32_t arbiter = std::exchange(command.arbiter, 0);
+  if (disperse > 0)
+    command.geometry =
+        Geometry{.type = VolumeType::disperse, .disperse = disperse, .redundancy = redundancy};
+  else if (replica > 1)
+    command.geometry =
+        Geometry{.type = VolumeType::replicate, .replica = replica, .arbiter = arbiter};
+  else if (replica == 1)
+    command.geometry = Geometry{};
+  return Void{};
+}
+
 // A replica that is added while another is down would miss the data that only that one has.
 Outcome<Void> check_all_online(Services& services, const Volume& volume) {
   for (const Brick& brick : volume.bricks) {
@@ -83,9 +102,11 @@ Outcome<Void> check_all_online(Services& services, const Volume& volume) {
 
 Outcome<Json> add(Services& services, const Fields& fields) {
   TRY(AddBricks command, read_add(services, fields));
+  if (fields.all().contains("class")) TRY_VOID(read_class_of_bricks(fields, command));
   const VolumeRecord* record = services.cluster.state().find(command.volume);
   const Volume before = record == nullptr ? Volume{} : record->volume;
-  const bool is_raise = record != nullptr && command.replica > before.replica;
+  const bool is_raise =
+      record != nullptr && command.replica > before.replica && !has_several_geometries(before);
   services.rebalances.refresh(command.volume);
   if (services.rebalances.is_running(command.volume))
     return refuse(fmt::format(
@@ -99,6 +120,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
   TRY_VOID(check_bricks_encrypted(services, before, command.bricks));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
+  services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, before.id, command.bricks, force));
@@ -163,11 +185,11 @@ Outcome<Void> check_connected(Services& services, const std::optional<Pool::Node
 
 // Replacing a brick loses its files unless another brick of its set is online to heal from.
 Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
-  if (volume.type == VolumeType::distribute) return Void{};
   for (const std::span<const Brick> group : brick_sets(volume)) {
     const auto named = [&](const Brick& one) { return brick_name(one) == brick; };
     const auto place = std::ranges::find_if(group, named);
     if (place == group.end()) continue;
+    if (group.size() == 1) return Void{};
     const bool wants_data = !is_arbiter(volume, *place);
     const bool has_source = std::ranges::any_of(group, [&](const Brick& one) {
       const bool has_it = !wants_data || !is_arbiter(volume, one);
@@ -299,7 +321,7 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
                            const std::function<Command()>& to_commit) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   const Brick source = *find_brick(before, command.source);
-  const bool is_replicated = before.type == VolumeType::replicate;
+  const bool is_replicated = geometry_of(before, source).type == VolumeType::replicate;
   const bool was_online = services.bricks.is_online(before.name, source);
   std::vector<Brick> target = {command.target};
   TRY_VOID(check_bricks_encrypted(services, before, target));
@@ -339,6 +361,8 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
 std::span<const Operation> volume_brick_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_add_brick, numberless<add>, Access::change, true},
+      // A name of its own, because an earlier release would ignore the class.
+      {cli_protocol::op::volume_add_class_bricks, numberless<add>, Access::change, true},
       {cli_protocol::op::volume_replace_brick, numberless<replace>, Access::change, true},
       {cli_protocol::op::volume_reset_brick, numberless<reset_brick>, Access::change, true},
   };

@@ -11,7 +11,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// A heal command: the volume, and the words after its name.
+// A heal command: the volume without its plain bricks, and the words after its name.
 struct HealQuery {
   Volume volume;
   std::vector<std::string> words;
@@ -20,12 +20,15 @@ struct HealQuery {
 
 // --- Switches -----------------------------------------------------------------------------------
 
-Outcome<Json> set_for_heal(Services& services, const HealQuery& query, const std::string& key,
-                           const std::string& value) {
-  SetOptions command{.volume = query.volume.name, .options = {{key, value}}};
-  const std::vector<std::string> arguments = {
-      "--volname=" + command.volume, "-o", key + "=" + value,
-      "--gd-workdir=" + services.settings.working_directory};
+Outcome<Json> set_for_heal(Services& services, const HealQuery& query,
+                           const std::vector<std::string>& keys, const std::string& value) {
+  SetOptions command{.volume = query.volume.name};
+  std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
+  for (const std::string& key : keys) {
+    command.options.emplace_back(key, value);
+    arguments.push_back(key + "=" + value);
+  }
+  arguments.push_back("--gd-workdir=" + services.settings.working_directory);
   TRY_VOID(services.cluster.preview(command));
   services.hooks.before("set", arguments);
   TRY_VOID(services.cluster.commit(command));
@@ -35,11 +38,7 @@ Outcome<Json> set_for_heal(Services& services, const HealQuery& query, const std
 
 Outcome<Json> switch_daemon(Services& services, const HealQuery& query) {
   if (!is_self_heal_compatible(query.volume)) return refuse("operation failed");
-  const bool is_replicate = query.volume.type == VolumeType::replicate;
-  return set_for_heal(
-      services, query,
-      is_replicate ? "cluster.self-heal-daemon" : "cluster.disperse-self-heal-daemon",
-      query.word(0));
+  return set_for_heal(services, query, self_heal_switches(query.volume), query.word(0));
 }
 
 // An error with the text and exit code of GlusterFS's heal tool, glfsheal.
@@ -53,8 +52,8 @@ Outcome<Void> check_for_tool(const HealQuery& query, bool is_for_disperse) {
   if (volume.status != VolumeStatus::started)
     return tool_error(fmt::format("{}: Not able to fetch volfile from glusterd", volume.name), EIO,
                       251);
-  if (volume.type == VolumeType::replicate) return Void{};
-  if (volume.type == VolumeType::disperse && is_for_disperse) return Void{};
+  if (has_type(volume, VolumeType::replicate)) return Void{};
+  if (has_type(volume, VolumeType::disperse) && is_for_disperse) return Void{};
   const std::string_view kinds = is_for_disperse ? "replicate/disperse" : "replicate";
   return tool_error(
       fmt::format(
@@ -98,7 +97,7 @@ Outcome<Json> launch(Services& services, const HealQuery& query) {
 }
 
 Outcome<Void> check_replicate(const HealQuery& query) {
-  if (query.volume.type == VolumeType::replicate) return Void{};
+  if (has_type(query.volume, VolumeType::replicate)) return Void{};
   return refuse(
       fmt::format("This command is supported for only volume of replicated type. Volume {} "
                   "is not of type replicate",
@@ -109,13 +108,14 @@ Outcome<Void> check_replicate(const HealQuery& query) {
 Outcome<std::vector<Json>> per_brick(Services& services, const HealQuery& query, HealOp operation,
                                      const Json& more = {}) {
   TRY(Json answer, or_refuse(ask(services, query, operation, more)));
-  const std::size_t size = set_size(query.volume);
-  std::vector<Json> facts(query.volume.bricks.size());
+  std::vector<Json> facts;
   Json& groups = answer["groups"];
-  for (std::size_t group = 0; group < groups.size(); ++group) {
-    Json& bricks = groups[group];
-    for (std::size_t i = 0; i < bricks.size() && i < size && group * size + i < facts.size(); ++i)
-      facts[group * size + i] = std::move(bricks[i]);
+  std::size_t group = 0;
+  for (const std::span<const Brick> set : brick_sets(query.volume)) {
+    Json bricks = group < groups.size() ? std::move(groups[group]) : Json::array();
+    for (std::size_t i = 0; i < set.size(); ++i)
+      facts.push_back(i < bricks.size() ? std::move(bricks[i]) : Json());
+    ++group;
   }
   return facts;
 }
@@ -228,17 +228,6 @@ Outcome<Json> switch_granular(Services& services, const HealQuery& query) {
 
 // --- Split brain --------------------------------------------------------------------------------
 
-struct BrickPlace {
-  std::size_t group = 0, child = 0;
-};
-
-std::optional<BrickPlace> place_of(const Volume& volume, const std::string& name) {
-  const std::size_t size = set_size(volume);
-  for (std::size_t i = 0; i < volume.bricks.size(); ++i)
-    if (brick_name(volume.bricks[i]) == name) return BrickPlace{i / size, i % size};
-  return std::nullopt;
-}
-
 // "/path" or "gfid:UUID", as GlusterFS checks it.
 Outcome<Void> check_file(const std::string& file) {
   constexpr std::string_view gfid = "gfid:";
@@ -258,11 +247,14 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   const std::string file = query.word(names_brick ? 3 : 2);
   Json more = {{"file", file}};
   if (names_brick) {
-    const auto place = place_of(query.volume, query.word(2));
+    const auto place = healed_place_of(query.volume, query.word(2));
     if (!place)
       return tool_error(
           fmt::format("\"{}\"- No such brick available in the volume.", query.word(2)), EINVAL, 1);
-    more.update({{"group", place->group}, {"child", place->child}});
+    if (geometry_of(query.volume, *find_brick(query.volume, query.word(2))).type !=
+        VolumeType::replicate)
+      return tool_error(fmt::format("{} is not part of a replica set.", query.word(2)), EINVAL, 1);
+    more.update({{"group", place->set}, {"child", place->child}});
   }
   if (!file.empty() || !names_brick) TRY_VOID(check_file(file));
   const HealOp operation = names_brick             ? HealOp::source_brick
@@ -292,7 +284,7 @@ Outcome<HealQuery> read_query(Services& services, const Fields& fields) {
       return tool_error(std::move(text), ENOENT, 254);
     return refuse(std::move(text));
   }
-  query.volume = record->volume;
+  query.volume = redundant_part(record->volume);
   return query;
 }
 

@@ -12,6 +12,7 @@ Outcome<nlohmann::json> list(Services& services, const Fields&) {
 }
 
 int shown_type_code(const Volume& volume) {
+  if (has_several_geometries(volume)) return 10;
   const bool is_distributed = volume.bricks.size() > group_size(volume);
   if (volume.stripe > 1) {
     const bool is_replicated = volume.type == VolumeType::replicate;
@@ -31,12 +32,21 @@ int shown_type_code(const Volume& volume) {
 
 nlohmann::json bricks_json(const Volume& volume) {
   nlohmann::json bricks = nlohmann::json::array();
+  const bool has_classes = has_labels(volume);
   for (const Brick& brick : volume.bricks) {
     bricks.push_back({{"name", brick_name(brick)},
                       {"host_uuid", brick.node.text()},
                       {"is_arbiter", is_arbiter(volume, brick)}});
+    if (has_classes) bricks.back()["class"] = class_of(brick);
   }
   return bricks;
+}
+
+nlohmann::json counts_json(const Volume& volume) {
+  return {{"brick_count", volume.bricks.size()}, {"dist_count", brick_groups(volume).size()},
+          {"replica_count", volume.replica},     {"arbiter_count", volume.arbiter},
+          {"disperse_count", volume.disperse},   {"redundancy_count", volume.redundancy},
+          {"stripe_count", volume.stripe}};
 }
 
 nlohmann::json options_json(const VolumeRecord& record, const KeyValues& cluster_options) {
@@ -50,25 +60,22 @@ nlohmann::json options_json(const VolumeRecord& record, const KeyValues& cluster
 
 nlohmann::json info_json(const ClusterState& state, const VolumeRecord& record) {
   const Volume& volume = record.volume;
-  return {
+  nlohmann::json info = {
       {"name", volume.name},
       {"id", volume.id.text()},
       {"type", shown_type_code(volume)},
       {"status", static_cast<int>(volume.status)},
       {"snapshot_count", snapshot_count(state, volume.name)},
-      {"brick_count", volume.bricks.size()},
-      {"dist_count", volume.bricks.size() / group_size(volume)},
-      {"replica_count", volume.replica},
-      {"arbiter_count", volume.arbiter},
-      {"disperse_count", volume.disperse},
-      {"redundancy_count", volume.redundancy},
-      {"stripe_count", volume.stripe},
       {"transport", static_cast<int>(volume.transport)},
       {"bricks", bricks_json(volume)},
       {"thin_arbiter",
        volume.thin_arbiters.empty() ? "" : brick_name(volume.thin_arbiters.front())},
       {"options", options_json(record, state.options)},
   };
+  info.update(counts_json(volume));
+  if (has_several_geometries(volume))
+    for (const Volume& part : uniform_parts(volume)) info["parts"].push_back(counts_json(part));
+  return info;
 }
 
 Outcome<nlohmann::json> volume_info(Services& services, const Fields& fields) {

@@ -81,6 +81,7 @@ Outcome<nlohmann::json> stop(Services& services, const Fields& fields) {
           fmt::format("rebalance session is in progress for the volume '{}'", volume.name));
     services.rebalances.stop(volume.name);
   }
+  services.rebalances.class_runs.stop(volume.name);
   const bool is_last = !is_another_started(services.cluster.state(), volume.name);
   const std::vector<std::string> arguments = {"--volname=" + volume.name,
                                               fmt::format("--last={}", is_last ? "yes" : "no")};

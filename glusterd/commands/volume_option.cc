@@ -77,7 +77,7 @@ std::optional<SwitchGranularHeal> take_granular_heal(const ClusterState& state,
                                                      SetOptions& command) {
   const VolumeRecord* record = state.find(command.volume);
   if (record == nullptr || record->volume.status != VolumeStatus::created ||
-      record->volume.type != VolumeType::replicate)
+      !has_type(record->volume, VolumeType::replicate))
     return std::nullopt;
   std::optional<SwitchGranularHeal> taken;
   std::erase_if(command.options, [&](const auto& pair) {

@@ -12,27 +12,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// Reports nodes by UUID. The node that received the command replaces these with host names.
-Json report(const Services& services, const RebalanceTask& task) {
-  Json nodes = Json::array();
-  for (const NodeJob& job : task.by_node(services.cluster.state().node)) {
-    Json node = progress_json(job.progress);
-    node.update({{"name", job.node.text()},
-                 {"id", job.node.text()},
-                 {"status", task.shown_status()},
-                 {"status_str", task.shown_text()}});
-    nodes.push_back(std::move(node));
-  }
-  const bool moves_files = task.command != RebalanceCommand::fix_layout;
-  Json all = {
-      {"task_id", task.id.text()}, {"fix_layout", !moves_files}, {"nodes", std::move(nodes)}};
-  if (const RebalanceCounts total = task.total();
-      task.is_running() && moves_files && total.run_time_s > 0)
-    all["rate"] = {{"files", static_cast<double>(total.files) / total.run_time_s},
-                   {"bytes", static_cast<double>(total.bytes) / total.run_time_s}};
-  return all;
-}
-
 /// Returns the volume's task with fresh progress, if it is of the kind `op`. Suspends.
 std::optional<RebalanceTask> current(Services& services, const std::string& volume,
                                      RebalanceOp op) {
@@ -51,7 +30,7 @@ bool is_leaving(const Volume& volume) {
 
 Outcome<Json> start_rebalance(Services& services, const Volume& volume, RebalanceCommand command) {
   const std::string name = volume.name;
-  if (volume.bricks.size() <= group_size(volume)) {
+  if (brick_groups(volume).size() < 2) {
     return refuse(
         fmt::format("Volume {} is not a distribute volume or contains only 1 brick.\nNot "
                     "performing rebalance",
@@ -87,11 +66,11 @@ Outcome<Json> rebalance(Services& services, const Fields& fields) {
     return start_rebalance(services, volume, RebalanceCommand::fix_layout);
   std::optional<RebalanceTask> task = current(services, name, RebalanceOp::rebalance);
   if (!task) return refuse(fmt::format("Rebalance not started for volume {}.", name));
-  if (action == "status") return report(services, *task);
+  if (action == "status") return rebalance_report(services.cluster.state().node, *task);
   services.rebalances.stop(name);
   task = services.rebalances.find(name).value_or(*task);
   services.rebalances.forget(name);
-  return report(services, *task);
+  return rebalance_report(services.cluster.state().node, *task);
 }
 
 // --- remove-brick -------------------------------------------------------------------------------
@@ -113,6 +92,7 @@ Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
 
 Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
+  services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("remove-brick", {"--volname=" + command.volume});
   TRY_VOID(services.cluster.commit(command));
   std::vector<Brick> gone;
@@ -124,7 +104,7 @@ Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
 
 Outcome<Json> start_removal(Services& services, const Volume& volume, const RemoveBricks& command) {
   const std::string name = volume.name;
-  if (command.replica > 0 && command.replica < volume.replica) {
+  if (command.replica > 0 && command.replica < volume.replica && !has_several_geometries(volume)) {
     return refuse(
         "Migration of data is not needed when reducing replica count. Use the 'force' "
         "option");
@@ -171,14 +151,14 @@ Outcome<Json> watch_removal(Services& services, const Volume& volume, const Remo
   for (const std::string& brick : command.bricks)
     if (std::ranges::find(task->bricks, brick) == task->bricks.end())
       return refuse(fmt::format("Incorrect brick for volume {}", name));
-  if (!stops) return report(services, *task);
+  if (!stops) return rebalance_report(services.cluster.state().node, *task);
   services.rebalances.stop(name);
   task = services.rebalances.find(name).value_or(*task);
   // The bricks receive new files again at once. Files that were already migrated stay where they
   // are.
   TRY_VOID(services.cluster.commit(Decommission{.volume = name, .bricks = task->bricks}));
   services.rebalances.forget(name);
-  return report(services, *task);
+  return rebalance_report(services.cluster.state().node, *task);
 }
 
 Outcome<Json> commit_removal(Services& services, const Volume& volume,

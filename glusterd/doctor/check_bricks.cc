@@ -104,7 +104,7 @@ std::string heal_advice(const Volume& volume) {
   std::string advice = fmt::format(
       "'gluster volume heal {} info' names them. Self-heal repairs them when all bricks are up",
       volume.name);
-  if (volume.type == VolumeType::replicate)
+  if (has_type(volume, VolumeType::replicate))
     advice += fmt::format(
         ", unless they are in split brain: 'gluster volume heal {} info split-brain' lists those, "
         "and " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md explains how to resolve them",
@@ -160,7 +160,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
           heal_advice(*volume));
   }
   parallel(volumes, [&](const Volume& volume) {
-    if (volume.type == VolumeType::replicate && is_worth_inspecting(volume, facts))
+    if (has_type(volume, VolumeType::replicate) && is_worth_inspecting(volume, facts))
       check_split_brain(services, volume, findings);
     return Void{};
   });

@@ -42,6 +42,8 @@ void check_failure_domains(const ClusterState& state, Findings& findings);
 void check_spares(Services& services, Findings& findings);
 /// Checks that local bricks and spares are on dm-crypt if their volumes require that.
 void check_encryption(Services& services, const NodeFacts& facts, Findings& findings);
+/// Checks that the class runs which this node starts do not keep failing.
+void check_class_runs(const Services& services, Findings& findings);
 /// Checks that the last post to each webhook has succeeded.
 void check_webhooks(const Services& services, Findings& findings);
 /// Checks that the last post to the collector of each traced volume has succeeded.

@@ -74,6 +74,7 @@ void check_operation(Services& services, const NodeFacts& facts, Findings& findi
   check_failure_domains(services.cluster.state(), findings);
   check_spares(services, findings);
   check_encryption(services, facts, findings);
+  check_class_runs(services, findings);
   check_webhooks(services, findings);
   check_trace_collectors(services, findings);
   check_monitoring(services, findings);

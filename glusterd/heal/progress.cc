@@ -75,7 +75,7 @@ VolumeHealProgress pool_heal_progress(Services& services, const std::string& vol
   if (record == nullptr || !is_self_heal_compatible(record->volume) ||
       record->volume.status != VolumeStatus::started)
     return {};
-  VolumeHealProgress sets(record->volume.bricks.size() / set_size(record->volume));
+  VolumeHealProgress sets(brick_sets(redundant_part(record->volume)).size());
   std::vector<std::optional<Pool::Node>> nodes = {std::nullopt};  // this node, then its peers
   for (const Pool::Node& node : services.pool.others())
     if (node.is_connected &&

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <string>
@@ -15,6 +16,7 @@
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
+#include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -30,6 +32,7 @@ const VolumeReport* find_volume_report(const PoolMember& member, const Volume& v
 
 /// How many more bricks of the set may fail, whichever they are, while clients can still write.
 /// It is -1 if they cannot write now.
+/// volume  the part with the set's geometry
 std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online) {
   const auto size = static_cast<std::int64_t>(is_online.size());
   const std::int64_t online = std::ranges::count(is_online, true);
@@ -67,6 +70,15 @@ Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>
           {"seconds_left", total.seconds_left}};
 }
 
+/// Whether clients put new files elsewhere. They read a bare number up to 100 as a percentage.
+bool is_below_min_free_disk(const Volume& volume, std::uint64_t size, std::uint64_t free) {
+  const std::string limit = effective_value(volume, "cluster.min-free-disk");
+  const std::uint64_t bytes = limit.ends_with('%') ? 0 : parse_size(limit).value_or(0);
+  if (bytes > 100) return free < bytes;
+  const double percent = bytes > 0 ? static_cast<double>(bytes) : parse_percent(limit).value_or(0);
+  return 100 * static_cast<double>(free) < percent * static_cast<double>(size);
+}
+
 class VolumeJudge {
  public:
   VolumeJudge(const Volume& volume, const std::vector<PoolMember>& members)
@@ -82,6 +94,10 @@ class VolumeJudge {
   void judge_space(std::span<const Brick> set, std::size_t number);
   void judge_heals();
   Json judge_task();
+  Json judge_classes();
+  const Volume& part_of(std::span<const Brick> set) const {
+    return *std::ranges::find(parts_, geometry_of(volume_, set.front()), first_geometry);
+  }
   void add_capacity(std::span<const Brick> set);
   const PoolMember* host_of(const Brick& brick) const {
     const auto found = std::ranges::find(members_, brick.node, &PoolMember::uuid);
@@ -93,8 +109,15 @@ class VolumeJudge {
     if (node != nullptr) problems_.back().nodes.push_back(node->name);
   }
 
+  struct ClassSpace {
+    std::uint64_t size_bytes = 0, free_bytes = 0;
+    std::size_t sets = 0, full_sets = 0;
+  };
+
   const Volume& volume_;
+  const std::vector<Volume> parts_ = uniform_parts(volume_);
   const std::vector<PoolMember>& members_;
+  std::map<std::string, ClassSpace> classes_;
   std::vector<Problem> problems_;
   std::int64_t redundancy_left_ = INT64_MAX;
   std::uint64_t size_bytes_ = 0, free_bytes_ = 0, online_ = 0, heal_files_ = 0, split_brains_ = 0;
@@ -153,9 +176,13 @@ void VolumeJudge::add_capacity(std::span<const Brick> set) {
     size = std::min(size, report.size_bytes / static_cast<std::uint64_t>(sharing));
     free = std::min(free, report.free_bytes / static_cast<std::uint64_t>(sharing));
   }
+  ClassSpace& of_class = classes_[std::string(class_of(set.front()))];
+  ++of_class.sets;
   if (size == UINT64_MAX) return;
-  const std::uint64_t data_bricks =
-      volume_.type == VolumeType::disperse ? volume_.disperse - volume_.redundancy : 1;
+  const std::uint64_t data_bricks = geometry_of(volume_, set.front()).data_bricks();
+  of_class.size_bytes += size * data_bricks;
+  of_class.free_bytes += free * data_bricks;
+  if (is_below_min_free_disk(volume_, size * data_bricks, free * data_bricks)) ++of_class.full_sets;
   size_bytes_ += size * data_bricks;
   free_bytes_ += free * data_bricks;
 }
@@ -172,7 +199,7 @@ void VolumeJudge::judge_space(std::span<const Brick> set, std::size_t number) {
     full += is_full ? 1 : 0;
     is_writable.push_back(report.state == "online" && !is_full);
   }
-  if (redundancy_of_set(volume_, is_writable) >= 0) return;
+  if (redundancy_of_set(part_of(set), is_writable) >= 0) return;
   add(Severity::critical, "space",
       fmt::format("volume {} refuses writes to set {}: {} of its {} bricks are full", volume_.name,
                   number, full, set.size()),
@@ -207,7 +234,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   }
   if (!is_started) return {{"redundancy_left", nullptr}, {"bricks", std::move(bricks)}};
   const auto online = static_cast<std::uint64_t>(std::ranges::count(is_online, true));
-  const std::int64_t left = redundancy_of_set(volume_, is_online);
+  const std::int64_t left = redundancy_of_set(part_of(set), is_online);
   online_ += online;
   heal_files_ += uninspected;
   has_uninspected_ = has_uninspected_ || uninspected > 0;
@@ -245,7 +272,7 @@ void VolumeJudge::judge_heals() {
                     "FILE'",
                     name));
   if (heal_files_ <= split_brains_) return;
-  const bool may_be_split = has_uninspected_ && volume_.type == VolumeType::replicate;
+  const bool may_be_split = has_uninspected_ && has_type(volume_, VolumeType::replicate);
   const bool heals = is_self_heal_enabled(volume_);
   add(Severity::degraded, "heals",
       fmt::format("volume {} has files that need heal: {}{}", name, heal_files_ - split_brains_,
@@ -276,6 +303,22 @@ Json VolumeJudge::judge_task() {
   return nullptr;
 }
 
+Json VolumeJudge::judge_classes() {
+  Json classes = Json::array();
+  for (const auto& [name, space] : classes_) {
+    classes.push_back(
+        {{"name", name}, {"size_bytes", space.size_bytes}, {"free_bytes", space.free_bytes}});
+    if (classes_.size() > 1 && space.full_sets == space.sets)
+      add(Severity::warning, "classes",
+          fmt::format("class {} of volume {} is full, so its new files go to other classes", name,
+                      volume_.name),
+          fmt::format("Delete files, or run 'gluster volume add-brick {0} class {1} …' and then "
+                      "'gluster volume rebalance {0} start'",
+                      volume_.name, name));
+  }
+  return classes;
+}
+
 Json VolumeJudge::judge(Severity found) {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json sets = Json::array();
@@ -283,6 +326,7 @@ Json VolumeJudge::judge(Severity found) {
     sets.push_back(judge_set(set, sets.size()));
   if (is_started) judge_heals();
   Json task = judge_task();
+  Json classes = judge_classes();
   const Severity least = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;
   return {{"name", volume_.name},
           {"type", type_text(volume_)},
@@ -297,6 +341,7 @@ Json VolumeJudge::judge(Severity found) {
           {"split_brain_files", split_brains_},
           {"heal_progress", heal_files_ > 0 ? heal_progress_of_volume(volume_, members_) : Json()},
           {"task", std::move(task)},
+          {"classes", std::move(classes)},
           {"sets", std::move(sets)}};
 }
 

@@ -243,10 +243,11 @@ Outcome<std::vector<std::string>> Quotas::recount(const Volume& volume) {
   const Answers answers = ask(volume, Caller::command, [](std::size_t) -> Json {
     return {{field(quota_keys::request), "recount"}};
   });
-  const std::size_t size = set_size(volume);
-  for (std::size_t first = 0; first < answers.size(); first += size)
-    if (std::ranges::none_of(std::span(answers).subspan(first, size), has_answered))
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    const auto first = static_cast<std::size_t>(set.data() - volume.bricks.data());
+    if (std::ranges::none_of(std::span(answers).subspan(first, set.size()), has_answered))
       return unanswered(volume, answers);
+  }
   std::vector<std::string> warnings;
   for (std::size_t i = 0; i < answers.size(); ++i)
     if (!answers[i])

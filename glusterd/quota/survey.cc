@@ -12,11 +12,11 @@
 namespace ashlar::glusterd {
 
 void Survey::add_up() {
-  const std::size_t size = set_size(volume);
-  for (std::size_t first = 0; first < bricks.size(); first += size) {
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    const auto first = static_cast<std::size_t>(set.data() - volume.bricks.data());
     quota::UsageTable highest;
     bool has_data = false;
-    for (std::size_t i = first; i < first + size; ++i) {
+    for (std::size_t i = first; i < first + set.size(); ++i) {
       const std::optional<BrickUsage>& brick = bricks[i];
       if (!brick) continue;
       has_data = has_data || !is_arbiter(volume, volume.bricks[i]);

@@ -8,15 +8,21 @@
 namespace ashlar::glusterd {
 namespace {
 
-ServiceNames names_of_rebalance(const Settings& settings, const std::string& volume,
-                                const Gfid& node) {
+ServiceNames names_of_rebalance(const Settings& settings, const RebalanceSpec& spec) {
+  const std::string& volume = spec.volume;
+  const bool is_for_classes = spec.is_for_classes();
+  const std::string stem = spec.command == RebalanceCommand::class_directory ? "class-directory"
+                           : is_for_classes                                  ? "class-run"
+                                                                             : spec.node.text();
   const std::string pid_file =
-      fmt::format("{}/vols/{}/rebalance/{}.pid", settings.working_directory, volume, node.text());
-  return {.label = fmt::format("the rebalance of volume {}", volume),
+      fmt::format("{}/vols/{}/rebalance/{}.pid", settings.working_directory, volume, stem);
+  return {.label = fmt::format("the {} of volume {}", is_for_classes ? "class run" : "rebalance",
+                               volume),
           .name = "rebalance",
           .pid_file = pid_file,
           .socket = service_socket(settings.run_directory, pid_file),
-          .log_file = fmt::format("{}/{}-rebalance.log", settings.log_directory, volume),
+          .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume,
+                                  is_for_classes ? "classes" : "rebalance"),
           .identity = {{"--volfile-id", "rebalance/" + volume}, {"--process-name", "rebalance"}}};
 }
 
@@ -58,7 +64,8 @@ std::vector<std::string> rebalance_command_line(const Settings& settings,
     option(spec.part == RebalanceSpec::Part::coordinator_job ? "rebalance-share=first"
                                                              : "rebalance-share=other");
   }
-  option(fmt::format("commit-hash={}", commit_hash));
+  if (!spec.is_for_classes()) option(fmt::format("commit-hash={}", commit_hash));
+  if (!spec.directory.is_null()) option("class-directory=" + spec.directory.text());
   words.insert(words.end(), {"--socket-file", service.socket, "--pid-file", service.pid_file, "-l",
                              service.log_file});
   if (settings.listen_port != cli_protocol::management_port)
@@ -70,11 +77,12 @@ RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, Rebalan
     : lane_(lane),
       settings_(settings),
       spec_(std::move(spec)),
-      process_(lane, names_of_rebalance(settings, spec_.volume, spec_.node)) {}
+      process_(lane, names_of_rebalance(settings, spec_)) {}
 
 Result<Void> RebalanceProcess::run() {
   backoff_.count_start(lane_.now());
-  earlier_counts_ = progress_.counts;
+  // A dry run that starts over counts the same files again.
+  if (spec_.command != RebalanceCommand::class_dry_run) earlier_counts_ = progress_.counts;
   const std::uint32_t hash = spec_.part == RebalanceSpec::Part::whole
                                  ? commit_hash_at(lane_.wall_time())
                                  : commit_hash_of_jobs(spec_.task);
@@ -93,9 +101,8 @@ void RebalanceProcess::ensure_running() {
     log_.error("{}; retrying with a backoff", started.error().detail);
 }
 
-bool RebalanceProcess::ask(bool stops) {
-  const auto answer =
-      process_.ask(msg::xlator_op, {{"action", "rebalance"}, {"op", stops ? "stop" : "status"}});
+bool RebalanceProcess::send(const char* op) {
+  const auto answer = process_.ask(msg::xlator_op, {{"action", "rebalance"}, {"op", op}});
   if (!answer) return false;
   const Result<RebalanceProgress> reported = read_progress(*answer);
   if (!reported) {

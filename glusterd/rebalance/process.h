@@ -1,4 +1,5 @@
-// RebalanceProcess: the process that migrates a volume's files. A node runs at most one per volume.
+// RebalanceProcess: the process that migrates a volume's files. A node runs at most one per volume
+// for a task, and one for a class run.
 #pragma once
 
 #include "glusterd/rebalance/task.h"
@@ -18,6 +19,9 @@ struct RebalanceSpec {
   Gfid task;
   RebalanceCommand command = RebalanceCommand::none;
   Part part = Part::whole;
+  Gfid directory = {};  ///< For RebalanceCommand::class_directory.
+
+  bool is_for_classes() const { return command >= RebalanceCommand::class_run; }
 };
 
 /// The command line of a rebalance process.
@@ -43,13 +47,17 @@ class RebalanceProcess {
   void ensure_running();
   /// Updates progress(). With `stops`, also asks the process to stop after the migrations in
   /// progress. Returns false if the process does not reply.
-  bool ask(bool stops = false);
+  bool ask(bool stops = false) { return send(stops ? "stop" : "status"); }
+  /// As ask(), and also pauses or resumes the process. A pause waits a few seconds for the
+  /// migrations in progress.
+  bool set_paused(bool is_paused) { return send(is_paused ? "pause" : "resume"); }
   void end() { process_.stop(); }
   /// Closes the connection and leaves the process running.
   void disconnect() { process_.disconnect(); }
 
  private:
   Result<Void> run();
+  bool send(const char* op);
 
   Lane& lane_;
   const Settings& settings_;

@@ -53,6 +53,7 @@ std::string Rebalances::state_file(const std::string& volume) const {
 }
 
 void Rebalances::load() {
+  class_runs.load();
   for (const auto& [volume, record] : cluster_.state().volumes) {
     const std::string file = state_file(volume);
     const Result<std::string> text = offload([&] { return read_file(file); });
@@ -157,6 +158,7 @@ RebalanceProcess& Rebalances::process_of(const std::string& volume) {
 }
 
 Outcome<Void> Rebalances::start(const std::string& volume, RebalanceTask task) {
+  class_runs.stop(volume);
   const std::lock_guard lock(changing_);
   end_processes(volume);
   task.status = RebalanceStatus::in_progress;

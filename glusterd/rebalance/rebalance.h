@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "glusterd/pool/pool.h"
+#include "glusterd/rebalance/class_runs.h"
 #include "glusterd/rebalance/node_jobs.h"
 #include "glusterd/services/component.h"
 #include "glusterd/store/cluster.h"
@@ -25,7 +26,9 @@ class Rebalances : public Component {
  public:
   /// The arguments must outlive this object.
   Rebalances(Lane& lane, const Settings& settings, Cluster& cluster, const Pool& pool, FileOps& ops)
-      : lane_(lane),
+      : class_runs(lane, settings, cluster, ops,
+                   [this](const std::string& volume) { return is_running(volume); }),
+        lane_(lane),
         settings_(settings),
         cluster_(cluster),
         pool_(pool),
@@ -60,6 +63,9 @@ class Rebalances : public Component {
   void supervise() override;
   /// Stops this node's jobs. Processes that crawl a whole volume keep running. Suspends.
   void close() override;
+
+  /// A component of its own. start() stops the volume's run.
+  ClassRuns class_runs;
 
  private:
   struct Entry {

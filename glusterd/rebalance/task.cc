@@ -98,4 +98,24 @@ std::vector<NodeJob> RebalanceTask::by_node(const Gfid& coordinator) const {
   return nodes;
 }
 
+nlohmann::json rebalance_report(const Gfid& coordinator, const RebalanceTask& task) {
+  nlohmann::json nodes = nlohmann::json::array();
+  for (const NodeJob& job : task.by_node(coordinator)) {
+    nlohmann::json node = progress_json(job.progress);
+    node.update({{"name", job.node.text()},
+                 {"id", job.node.text()},
+                 {"status", task.shown_status()},
+                 {"status_str", task.shown_text()}});
+    nodes.push_back(std::move(node));
+  }
+  const bool moves_files = task.command != RebalanceCommand::fix_layout;
+  nlohmann::json all = {
+      {"task_id", task.id.text()}, {"fix_layout", !moves_files}, {"nodes", std::move(nodes)}};
+  if (const RebalanceCounts total = task.total();
+      task.is_running() && moves_files && total.run_time_s > 0)
+    all["rate"] = {{"files", static_cast<double>(total.files) / total.run_time_s},
+                   {"bytes", static_cast<double>(total.bytes) / total.run_time_s}};
+  return all;
+}
+
 }  // namespace ashlar::glusterd

@@ -15,7 +15,15 @@ enum class RebalanceStatus { not_started, in_progress, stopped, completed, faile
 /// The values are those of `rebalance_op` in node_state.info.
 enum class RebalanceOp { none = 0, remove_brick = 9, rebalance = 19 };
 /// The values are those of distribute's option `rebalance-cmd`.
-enum class RebalanceCommand { none = 0, start = 1, fix_layout = 4, start_force = 5 };
+enum class RebalanceCommand {
+  none = 0,
+  start = 1,
+  fix_layout = 4,
+  start_force = 5,
+  class_run = 16,
+  class_dry_run = 17,
+  class_directory = 18,
+};
 
 struct RebalanceCounts {
   std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
@@ -66,6 +74,10 @@ struct RebalanceTask {
   std::vector<NodeJob> by_node(const Gfid& coordinator) const;
   RebalanceCounts total() const;
 };
+
+/// The reply that shows a task's progress. It names nodes by UUID, which the node that has received
+/// the command replaces with host names.
+nlohmann::json rebalance_report(const Gfid& coordinator, const RebalanceTask& task);
 
 /// Print and parse node_state.info.
 /// errors  inval: a line is damaged, which the message names

@@ -318,7 +318,7 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
     // While the brick's disk is locked, heal would fill the plain file system underneath.
     if (requires_encryption(volume) && !check_encrypted_directory(brick.path)) return false;
     // The directory may be on a new disk, and must not count as a complete copy.
-    if (volume.status != VolumeStatus::created && is_self_heal_compatible(volume))
+    if (volume.status != VolumeStatus::created && geometry_of(volume, brick).is_redundant())
       TRY_VOID(mark_unverified(brick));
     TRY_VOID(claim_brick_directory(brick, volume.id, true));
     return true;

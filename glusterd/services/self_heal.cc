@@ -40,13 +40,31 @@ ServiceNames names_of_healer(const Settings& settings, const std::string& volume
           .daemon_of = volume};
 }
 
-bool is_self_heal_compatible(const Volume& volume) { return volume.type != VolumeType::distribute; }
+bool is_self_heal_compatible(const Volume& volume) { return has_redundant_sets(volume); }
+
+std::vector<std::string> self_heal_switches(const Volume& volume) {
+  std::vector<std::string> keys;
+  if (has_type(volume, VolumeType::replicate)) keys.emplace_back("cluster.self-heal-daemon");
+  if (has_type(volume, VolumeType::disperse))
+    keys.emplace_back("cluster.disperse-self-heal-daemon");
+  return keys;
+}
 
 bool is_self_heal_enabled(const Volume& volume) {
   return is_self_heal_compatible(volume) &&
-         is_enabled(volume, volume.type == VolumeType::replicate
-                                ? "cluster.self-heal-daemon"
-                                : "cluster.disperse-self-heal-daemon");
+         std::ranges::all_of(self_heal_switches(volume),
+                             [&](const std::string& key) { return is_enabled(volume, key); });
+}
+
+std::optional<HealedPlace> healed_place_of(const Volume& volume, const std::string& brick) {
+  HealedPlace place;
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    if (set.size() == 1) continue;
+    for (place.child = 0; place.child < set.size(); ++place.child)
+      if (brick_name(set[place.child]) == brick) return place;
+    ++place.set;
+  }
+  return std::nullopt;
 }
 
 std::vector<std::string> self_heal_command_line(const Settings& settings,

@@ -14,6 +14,16 @@ namespace ashlar::glusterd {
 
 /// Whether the volume has redundancy from which a daemon can heal.
 bool is_self_heal_compatible(const Volume& volume);
+/// The options that switch the daemon on and off for the volume's types of sets.
+std::vector<std::string> self_heal_switches(const Volume& volume);
+
+/// Where a brick is in the daemon's graph.
+struct HealedPlace {
+  std::size_t set = 0, child = 0;
+};
+/// brick  "HOST:/path"
+std::optional<HealedPlace> healed_place_of(const Volume& volume, const std::string& brick);
+
 /// Whether the volume's options allow the daemon to heal.
 bool is_self_heal_enabled(const Volume& volume);
 

@@ -52,7 +52,7 @@ bool ServerQuorum::may_start(const Volume& volume) {
 
 bool ServerQuorum::may_be_outdated(const Volume& volume) const {
   if (is_current_ || pool_.others().empty()) return false;
-  return spare_after(volume).count() > 0 || (is_starting_ && set_size(volume) > 1);
+  return spare_after(volume).count() > 0 || (is_starting_ && has_redundant_sets(volume));
 }
 
 // Returns false if it must be repeated. See docs/internals/spares.md.

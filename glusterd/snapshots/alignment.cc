@@ -38,6 +38,7 @@ std::map<std::string, std::string> changes_owed(
     const Volume& volume, const std::map<std::string, nlohmann::json>& replies) {
   std::map<std::string, std::string> owed;
   for (const std::span<const Brick> set : brick_sets(volume)) {
+    if (geometry_of(volume, set.front()).type != VolumeType::disperse) continue;
     std::vector<std::string> late;
     for (const Brick& brick : set) {
       if (!replies.contains(brick_name(brick))) continue;
@@ -89,7 +90,7 @@ Outcome<Void> pause_and_catch_up(SnapshotNodes& nodes, const Snapshot& capture) 
 
 Outcome<Void> pause_aligned(SnapshotNodes& nodes, const Snapshot& capture) {
   // No client writes to the source of a clone.
-  if (capture.origin.type == VolumeType::disperse && !capture.is_clone()) {
+  if (has_type(capture.origin, VolumeType::disperse) && !capture.is_clone()) {
     // A brick of an earlier release refuses the request. With all bricks, heal needs no alignment.
     Outcome<Void> watched = watch_changes(nodes, capture);
     if (!watched && !capture.missing_bricks.empty()) return watched;

@@ -42,7 +42,7 @@ Outcome<bool> restore_own_copy(const Snapshot& snapshot, const Brick& brick) {
   if (!has_captured(snapshot, brick)) return false;
   const Result<Void> restored = capture::restore_brick(brick.path, snapshot.id);
   if (restored) return true;
-  if (restored.error() == Errno::noent && snapshot.origin.type != VolumeType::distribute)
+  if (restored.error() == Errno::noent && geometry_of(snapshot.origin, brick).is_redundant())
     return false;
   return refuse(restored.error());
 }
@@ -143,7 +143,7 @@ Outcome<Void> SnapshotBrickWork::prepare_refill(const Snapshot& snapshot, const 
   // The brick stays stopped, and a later restore replaces its content.
   if (std::ranges::any_of(cluster_.state().snapshot_catalog.list, supersedes)) return Void{};
   TRY(const std::vector<Brick> sources, await_restored_peers(volume, brick));
-  const bool is_replicated = volume.type == VolumeType::replicate;
+  const bool is_replicated = geometry_of(volume, brick).type == VolumeType::replicate;
   const Blame blame{.counters = {"trusted.afr." + leaf_name(volume, brick)},
                     .is_granular = is_enabled(volume, "cluster.granular-entry-heal")};
   if (is_replicated) TRY_VOID(blame_on(bricks_, volume, sources, blame));

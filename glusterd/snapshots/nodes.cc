@@ -29,7 +29,7 @@ constexpr Nanos heal_inspection_wait = std::chrono::hours(1);
 /// The essential xattrs of the brick whose names depend on the volume.
 std::string volume_xattr_names(const Volume& volume, const Brick& brick) {
   std::vector<std::string> names;
-  if (volume.type == VolumeType::replicate)
+  if (geometry_of(volume, brick).type == VolumeType::replicate)
     for (const Brick& replica : set_containing(volume, brick))
       names.push_back("trusted.afr." + leaf_name(volume, replica));
   // A file keeps the name that its stripe had when the file was created.
@@ -239,6 +239,8 @@ Outcome<Json> SnapshotNodes::serve_send(const Json& args) {
   const Json changes = object_in(args, "changes");
   TRY(const Snapshot capture,
       find_capture(id_in(args, "id"), request == capture::requests::prepare));
+  // This pauses a class run, which goes on when the capture has ended.
+  if (request == capture::requests::prepare) rebalances_.class_runs.refresh(capture.origin.name);
   std::vector<Brick> bricks = capturing_bricks(capture);
   std::erase_if(bricks, [&](const Brick& brick) { return !bricks_.is_local(brick); });
   const auto answers = parallel(bricks, [&](const Brick& brick) {
@@ -262,7 +264,7 @@ Result<Json> SnapshotNodes::send_local(const Snapshot& capture, const Brick& bri
                    {"request", request},
                    {"directory", snapshot_directory(capture, brick)},
                    {"volume_id", capture.is_clone() ? capture.id : capture.origin.id},
-                   {"is_redundant", capture.origin.type != VolumeType::distribute}};
+                   {"is_redundant", geometry_of(capture.origin, brick).is_redundant()}};
   if (request == capture::requests::prepare) {
     question["keep_free"] = fmt::format("{}", percent_to_keep_free(brick));
     question["volume_xattrs"] = volume_xattr_names(capture.origin, brick);

@@ -116,16 +116,17 @@ ProcessSpecs SnapshotProcesses::leftovers() {
 bool SnapshotProcesses::needs_healer(const Snapshot& snapshot, std::size_t index) {
   const Volume& origin = snapshot.origin;
   const std::string directory = snapshot_directory(snapshot, origin.bricks[index]);
-  if (!is_self_heal_compatible(origin) || !offload([&] { return has_heal_work(directory); }))
-    return false;
-  const std::size_t size = set_size(origin);
+  const std::optional<HealedPlace> place =
+      healed_place_of(origin, brick_name(origin.bricks[index]));
+  if (!place || !offload([&] { return has_heal_work(directory); })) return false;
+  const Geometry geometry = geometry_of(origin, origin.bricks[index]);
   const auto copies = static_cast<std::size_t>(
       std::ranges::count_if(set_containing(origin, origin.bricks[index]),
                             [&](const Brick& brick) { return has_captured(snapshot, brick); }));
-  if (copies == size) return true;
-  const std::size_t sources = origin.type == VolumeType::disperse ? size - origin.redundancy : 1;
+  if (copies == geometry.set_size()) return true;
   const std::shared_ptr<ServiceProcess> healer = find(snapshot_volume_name(snapshot));
-  return copies > sources && !(healer && has_swept_in_vain(*healer, index / size, index % size));
+  return copies > geometry.data_bricks() &&
+         !(healer && has_swept_in_vain(*healer, place->set, place->child));
 }
 
 SnapshotProcesses::Status SnapshotProcesses::status(const Snapshot& snapshot,

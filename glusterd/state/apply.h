@@ -36,6 +36,7 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command);
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command);
 Outcome<Change> apply_command(ClusterState& state, const SetQosRule& command);
+Outcome<Change> apply_command(ClusterState& state, const ChangeClasses& command);
 Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command);
 Outcome<Change> apply_command(ClusterState& state, const LabelNode& command);
 Outcome<Change> apply_command(ClusterState& state, const SetMaintenance& command);
@@ -82,6 +83,8 @@ Outcome<Void> check_volume_name(const std::string& name);
 
 // Checks for both volume creation and expansion. Their errors use GlusterFS's texts.
 
+/// Checks the type and the counts of a volume with one geometry against its bricks.
+Outcome<Void> check_counts(const Volume& volume);
 /// Checks that the volfile names, which contain volume, host and path, fit into a file name.
 Outcome<Void> check_lengths(const Volume& volume, const std::vector<Brick>& bricks);
 /// Checks that each brick has the form "HOST:/path".

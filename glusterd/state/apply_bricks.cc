@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/state/apply.h"
+#include "glusterd/state/classes/checks.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -79,6 +80,8 @@ void insert_bricks(Volume& volume, const std::vector<Brick>& bricks, std::size_t
     const auto first = bricks.begin() + static_cast<std::ptrdiff_t>(i * added_per_set);
     volume.bricks.insert(volume.bricks.begin() + static_cast<std::ptrdiff_t>((i + 1) * size), first,
                          first + static_cast<std::ptrdiff_t>(added_per_set));
+    for (std::size_t added = 0; added < added_per_set; ++added)
+      volume.bricks[(i + 1) * size + added].storage_class = volume.bricks[i * size].storage_class;
   }
   if (groups == 0) volume.bricks.insert(volume.bricks.end(), bricks.begin(), bricks.end());
 }
@@ -102,15 +105,63 @@ void set_replica(VolumeRecord& record, const ReplicaCounts& counts) {
     set_option(record, "performance.client-io-threads", is_replicated ? "off" : "on");
 }
 
+Outcome<Change> add_class_bricks(ClusterState& state, VolumeRecord& record,
+                                 const AddBricks& command) {
+  Volume& volume = record.volume;
+  TRY(const Geometry geometry, geometry_for_new_bricks(volume, command));
+  Volume added = volume;
+  added.bricks = with_new_ids(volume, command.bricks);
+  for (Brick& brick : added.bricks) {
+    brick.storage_class = label_for(command.class_name);
+    brick.geometry = geometry;
+  }
+  const std::vector<Brick> bricks = added.bricks;
+  adopt_first_geometry(added);
+  TRY_VOID(check_counts(added));
+  TRY_VOID(check_lengths(volume, bricks));
+  if (!command.force) TRY_VOID(check_order(added, group_size(added), bricks));
+  TRY_VOID(check_places(state, command.node_names, bricks));
+  insert_bricks(volume, bricks, 0);
+  adopt_first_geometry(volume);
+  ++volume.version;
+  update_op_versions(record);
+  return Change{.volumes = {volume.name}};
+}
+
+std::unexpected<CommandError> refuse_replica_change(const Volume& volume) {
+  return refuse(fmt::format(
+      "the replica count cannot change while volume {} has several geometries. Add a class with "
+      "the new count, and move the files there",
+      volume.name));
+}
+
+/// Turns a command without a class into one for `default`, on a volume with several geometries.
+Outcome<AddBricks> for_default_class(const Volume& volume, AddBricks command) {
+  const Geometry geometry = geometry_of(volume, *first_of_class(volume, default_class));
+  if (command.replica != 0 &&
+      (command.replica != geometry.replica || command.arbiter > geometry.arbiter))
+    return refuse_replica_change(volume);
+  command.class_name = default_class;
+  return command;
+}
+
 // --- remove-brick -------------------------------------------------------------------------------
 
-std::string kind_text(const Volume& volume) {
+std::string kind_text(const Volume& volume, const Brick& brick) {
   if (volume.stripe > 1) return "stripe";
-  return volume.type == VolumeType::disperse ? "disperse" : "replica";
+  return geometry_of(volume, brick).type == VolumeType::disperse ? "disperse" : "replica";
 }
 
 // Returns how many bricks each subvolume loses, or 0 if whole subvolumes are removed.
 Outcome<std::size_t> loss_of_each(const Volume& volume, const RemoveBricks& command) {
+  if (has_several_geometries(volume)) {
+    for (const std::string& name : command.bricks)
+      if (const Brick* brick = find_brick(volume, name);
+          brick != nullptr && command.replica > 0 &&
+          command.replica != geometry_of(volume, *brick).replica)
+        return refuse_replica_change(volume);
+    return 0;
+  }
   const std::size_t size = group_size(volume), given = command.bricks.size();
   if (volume.stripe > 1 && command.replica > 0 && command.replica != volume.replica) {
     return refuse(
@@ -145,7 +196,7 @@ Outcome<std::size_t> loss_of_each(const Volume& volume, const RemoveBricks& comm
   }
   if (given % size != 0) {
     return refuse(fmt::format("Remove brick incorrect brick count of {} for {} {}", given,
-                              kind_text(volume), size));
+                              kind_text(volume, volume.bricks.front()), size));
   }
   return 0;
 }
@@ -159,7 +210,8 @@ Outcome<Void> check_groups(const Volume& volume, const RemoveBricks& command, st
     const auto lost = static_cast<std::size_t>(
         std::ranges::count_if(group, [&](const Brick& brick) { return is_named(command, brick); }));
     if (loss == 0 && lost != 0 && lost != group.size())
-      return refuse(fmt::format("Bricks not from same subvol for {}", kind_text(volume)));
+      return refuse(
+          fmt::format("Bricks not from same subvol for {}", kind_text(volume, group.front())));
     if (loss != 0 && lost != loss)
       return refuse(fmt::format("Remove exactly {} brick(s) from each subvolume.", loss));
     const bool keeps_arbiter = volume.arbiter > 0 && !is_named(command, group.back());
@@ -192,6 +244,19 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
     return refuse(fmt::format("Unable to get volinfo for volume name {}", command.volume));
   VolumeRecord& record = found->second;
   Volume& volume = record.volume;
+  if (!command.class_name.empty()) return add_class_bricks(state, record, command);
+  const bool is_mixed = has_several_geometries(volume);
+  // New bricks of the class `default` would take the root away from the other classes.
+  if (first_of_class(volume, default_class) == nullptr &&
+      (is_mixed || command.replica <= volume.replica))
+    return refuse(fmt::format(
+        "every brick of volume {0} has a class; give one: 'gluster volume add-brick {0} class NAME "
+        "BRICK ...'",
+        volume.name));
+  if (is_mixed) {
+    TRY(const AddBricks classed, for_default_class(volume, command));
+    return add_class_bricks(state, record, classed);
+  }
   TRY(const ReplicaCounts wanted, wanted_counts(volume, command));
   TRY_VOID(check_number(volume, command, wanted));
   TRY_VOID(check_spelling(command.bricks));
@@ -225,7 +290,12 @@ Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command) 
       return refuse(fmt::format("Incorrect brick {} for volume {}", name, volume.name));
   }
   TRY_VOID(check_groups(volume, command, loss));
-  forget_bricks(*record, command);
+  VolumeRecord shrunk = *record;
+  forget_bricks(shrunk, command);
+  TRY_VOID(check_named_classes_stay(shrunk.volume));
+  TRY_VOID(check_root_class_stays(volume, shrunk.volume));
+  *record = std::move(shrunk);
+  adopt_first_geometry(volume);
   if (loss > 0) set_replica(*record, {.replica = command.replica});
   fit_thin_arbiters(volume);
   ++volume.version;
@@ -251,7 +321,9 @@ Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command) 
   TRY(VolumeRecord* const record, get_mutable(state, command.volume));
   Volume& volume = record->volume;
   const bool is_reset = brick_name(command.target) == command.source;
-  if (!is_reset && volume.type == VolumeType::distribute) {
+  const Brick* source = find_brick(volume, command.source);
+  if (!is_reset && !(source != nullptr ? geometry_of(volume, *source).is_redundant()
+                                       : has_redundant_sets(volume))) {
     return refuse(
         "replace-brick is not permitted on distribute only volumes. Please use add-brick "
         "and remove-brick operations instead.");
@@ -268,9 +340,11 @@ Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command) 
   TRY_VOID(check_lengths(volume, {command.target}));
   if (!is_reset) TRY_VOID(check_places(state, command.node_names, {command.target}));
   record->brick_extras.erase(command.source);
-  const std::uint32_t id = old->id;
-  *old = command.target;
-  old->id = id;
+  Brick target = command.target;
+  target.id = old->id;
+  target.storage_class = old->storage_class;
+  target.geometry = old->geometry;
+  *old = std::move(target);
   ++volume.version;
   return Change{.volumes = {volume.name}};
 }

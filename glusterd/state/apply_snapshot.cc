@@ -48,8 +48,9 @@ Volume layout_of(Volume volume) {
 
 /// A brick that replaces another keeps its id.
 bool has_same_sets(const Volume& a, const Volume& b) {
-  return a.replica == b.replica && a.arbiter == b.arbiter &&
-         std::ranges::equal(a.bricks, b.bricks, {}, &Brick::id, &Brick::id);
+  return std::ranges::equal(a.bricks, b.bricks, [&](const Brick& of_a, const Brick& of_b) {
+    return of_a.id == of_b.id && geometry_of(a, of_a) == geometry_of(b, of_b);
+  });
 }
 
 /// The bricks of `volume` that are not in the same place of `origin`, which has the same sets.

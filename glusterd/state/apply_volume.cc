@@ -25,6 +25,8 @@ Outcome<Void> check_stripe(const Volume& volume) {
       volume.bricks.size(), volume.stripe, size / volume.stripe));
 }
 
+}  // namespace
+
 Outcome<Void> check_counts(const Volume& volume) {
   if (volume.bricks.empty()) return refuse("No bricks specified");
   TRY_VOID(check_spelling(volume.bricks));
@@ -49,8 +51,6 @@ Outcome<Void> check_counts(const Volume& volume) {
   }
   return Void{};
 }
-
-}  // namespace
 
 Outcome<Void> check_volume_name(const std::string& name) {
   const auto is_allowed = [](char c) {

@@ -6,6 +6,7 @@
 // rename them.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -61,6 +62,7 @@ struct ResetOptions {
 /// Adds whole subvolumes, or, with a higher replica count, adds replicas to every replica set.
 /// bricks   filled in as in CreateVolume
 /// replica  0 if not given; the same holds for `arbiter`
+/// class_name  empty if not given. With a class, `geometry` takes the place of the two counts.
 struct AddBricks {
   std::string volume;
   std::vector<Brick> bricks;
@@ -68,6 +70,8 @@ struct AddBricks {
   std::uint32_t arbiter = 0;
   std::vector<std::string> node_names;
   bool force = false;
+  std::string class_name = {};
+  std::optional<Geometry> geometry = {};
 };
 
 /// Removes bricks at once, without migrating data: whole subvolumes, or, with a lower replica
@@ -143,6 +147,18 @@ struct SetQosRule {
   bool is_removal = false;
 };
 
+/// verb       "label", "set", "unset", "rule add" or "rule remove"
+/// words      the bricks of a label, or the words after "rule add" or "rule remove"
+/// directory  the one that `path`, or the condition `path` of the rule, has led to
+struct ChangeClasses {
+  std::string volume;
+  std::string verb;
+  std::string class_name = {};
+  std::vector<std::string> words = {};
+  std::string path = {};
+  Gfid directory = {};
+};
+
 struct BarrierVolume {
   std::string volume;
   std::string value;
@@ -176,6 +192,6 @@ using Command =
                  ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
                  SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
                  ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key,
-                 AddProvisioner, RemoveProvisioner>;
+                 AddProvisioner, RemoveProvisioner, ChangeClasses>;
 
 }  // namespace ashlar::glusterd

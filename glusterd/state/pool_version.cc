@@ -51,7 +51,8 @@ constexpr std::string_view features_of_version_2[] = {
 /// Version 2 does not know these keys.
 constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
 /// Version 3 does not know these keys.
-constexpr std::string_view keys_of_version_4[] = {"cluster.rebalance-equal-ranges",
+constexpr std::string_view keys_of_version_4[] = {"cluster.class-interval",
+                                                  "cluster.rebalance-equal-ranges",
                                                   "cluster.relay-writes",
                                                   "s3.address",
                                                   "s3.domain",
@@ -67,7 +68,9 @@ bool needs_version_4(const Command& command) {
     });
   if (const auto* reset = std::get_if<ResetOptions>(&command))
     return is_key_in(keys_of_version_4, reset->key);
-  return is_one_of<SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner, RemoveProvisioner>(command);
+  if (const auto* add = std::get_if<AddBricks>(&command)) return !add->class_name.empty();
+  return is_one_of<SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner, RemoveProvisioner,
+                   ChangeClasses>(command);
 }
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {

@@ -29,7 +29,8 @@ bool are_enough_bricks(const Volume& volume, std::span<const Brick> set,
                        const BrickFilter& is_present) {
   const auto count = static_cast<std::size_t>(std::ranges::count_if(set, is_present));
   if (count == 0) return false;
-  if (volume.type == VolumeType::disperse) return count + volume.redundancy >= set.size();
+  const Geometry geometry = geometry_of(volume, set.front());
+  if (geometry.type == VolumeType::disperse) return count >= geometry.data_bricks();
   return set.size() <= 2 || 2 * count > set.size() ||
          (2 * count == set.size() && is_present(set.front()));
 }

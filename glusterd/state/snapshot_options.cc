@@ -82,7 +82,9 @@ std::map<std::string, std::string> reading_options(const ClusterState& state,
 CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) {
   const VolumeRecord origin = recorded_origin(state, source);
   const bool is_supported = pool_version(state) >= snapshot_redundancy_version;
-  const bool has_same_sets = set_size(origin.volume) == set_size(source.origin);
+  const bool has_same_sets =
+      std::ranges::equal(geometries_of(origin.volume), geometries_of(source.origin), {},
+                         &Geometry::set_size, &Geometry::set_size);
   CloneSettings settings;
   for (const auto& [key, value] : origin.volume.options) {
     if (follows_origin(key) || key == "features.shard") continue;

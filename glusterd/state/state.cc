@@ -82,7 +82,7 @@ void drop_option(VolumeRecord& record, const std::string& key) {
 void update_op_versions(VolumeRecord& record) {
   Volume& volume = record.volume;
   volume.op_version = 2;
-  volume.client_op_version = volume.type == VolumeType::disperse ? 30600 : 2;
+  volume.client_op_version = has_type(volume, VolumeType::disperse) ? 30600 : 2;
   for (const auto& [key, value] : volume.options) {
     if (is_user_key(key)) continue;
     const VolumeOption* option = find_option(key);

@@ -21,14 +21,22 @@ NLOHMANN_JSON_SERIALIZE_ENUM(VolumeTransport, {{VolumeTransport::tcp, "tcp"},
                                                {VolumeTransport::tcp_rdma, "tcp,rdma"}})
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepTarget, host, volume, id)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepAcceptance, names, id, is_forced)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Geometry, type, replica, arbiter, disperse,
+                                                redundancy)
+static void to_json(nlohmann::json& json, const std::optional<Geometry>& geometry) {
+  json = geometry ? nlohmann::json(*geometry) : nlohmann::json();
+}
+static void from_json(const nlohmann::json& json, std::optional<Geometry>& geometry) {
+  geometry = json.is_null() ? std::nullopt : std::optional(json.get<Geometry>());
+}
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Brick, host, path, node, id, real_path, mount_dir,
-                                                fsid, is_decommissioned)
+                                                fsid, is_decommissioned, storage_class, geometry)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Volume, name, id, type, replica, arbiter, disperse,
                                                 redundancy, stripe, bricks, thin_arbiters, options,
                                                 username, password, transport, status, version,
                                                 op_version, client_op_version, quota_version,
                                                 snapshot, parent, restored_from, snapshots_max,
-                                                leaf_prefix)
+                                                leaf_prefix, class_policy)
 
 namespace s3 {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessKey, name, id, secret, uid, gid, groups,
@@ -42,7 +50,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartVolume, volume, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StopVolume, volume, force)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteVolume, volume, nodes)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddBricks, volume, bricks, replica, arbiter,
-                                                node_names, force)
+                                                node_names, force, class_name, geometry)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveBricks, volume, bricks, replica)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Decommission, volume, bricks, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, target, node_names)
@@ -78,6 +86,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQosRule, volume, words, is_removal)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeClasses, volume, verb, class_name, words,
+                                                path, directory)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepSession, secondary, state, config,
                                                 checkpoint_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Georep, sessions, generations, acceptance)
@@ -163,7 +173,8 @@ constexpr std::array<std::string_view, std::variant_size_v<Command>> command_nam
     "add-s3-key",
     "remove-s3-key",
     "add-provisioner",
-    "remove-provisioner"};
+    "remove-provisioner",
+    "change-classes"};
 static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>

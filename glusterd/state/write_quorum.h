@@ -13,6 +13,7 @@ namespace ashlar::glusterd {
 
 /// Any this many bricks of a set suffice. With the quorum type `auto`, exactly half of the replicas
 /// also do if the first is among them. An arbiter needs a brick with data beside it.
+/// volume  has one geometry; see part_with()
 inline std::int64_t write_quorum(const Volume& volume) {
   const auto count = [&](const char* key) {
     return parse_integer(effective_value(volume, key)).value_or(0);

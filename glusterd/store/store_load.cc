@@ -219,19 +219,22 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
     if (!record.volume.parent.empty() && one.leaf_prefix != name)
       record.volume.leaf_prefix = one.leaf_prefix;  // a clone keeps its origin's names
     if (one.port != 0) ports_[{name, brick_name(one.brick)}] = one.port;
+    const ParsedInfo::BrickClass& its_class = parsed.brick_classes[record.volume.bricks.size()];
+    one.brick.storage_class = its_class.name;
+    one.brick.geometry = its_class.geometry;
     record.volume.bricks.push_back(std::move(one.brick));
   }
   for (const std::string& file : parsed.thin_arbiter_files) {
     TRY(ParsedBrick one, read_brick(file));
     record.volume.thin_arbiters.push_back(std::move(one.brick));
   }
-  if (record.volume.bricks.empty() ||
-      record.volume.bricks.size() % group_size(record.volume) != 0) {
+  for (const Volume& part : uniform_parts(record.volume)) {
+    if (!part.bricks.empty() && part.bricks.size() % group_size(part) == 0) continue;
     return fail(
         Errno::inval, "glusterd",
         fmt::format(
             "{}/info: the brick count {} is not a positive multiple of the subvolume size {}",
-            directory, record.volume.bricks.size(), group_size(record.volume)));
+            directory, part.bricks.size(), group_size(part)));
   }
   state.volumes.emplace(name, std::move(record));
   return Void{};

@@ -100,10 +100,10 @@ VolfileSet make_volfiles(const Volume& stored, const Gfid& node,
     add_client_files(volume, VolumeTransport::tcp, files);
   if (volume.transport != VolumeTransport::tcp)
     add_client_files(volume, VolumeTransport::rdma, files);
-  if (volume.type != VolumeType::distribute) {
+  if (has_redundant_sets(volume)) {
     files[self_heal_volfile_name(volume)] = print_volfile(self_heal_volfile(volume));
   }
-  if (volume.bricks.size() > group_size(volume)) {
+  if (brick_groups(volume).size() > 1) {
     files[rebalance_volfile_name(volume)] = print_volfile(rebalance_volfile(volume));
   }
   files[gfproxyd_volfile_name(volume)] = print_volfile(gfproxyd_volfile(volume));

@@ -22,6 +22,10 @@ constexpr std::uint32_t type_code(VolumeType type, bool is_striped) {
   return is_striped ? 1 : 0;
 }
 
+/// Added to the code of a volume with several geometries. GlusterFS and earlier releases would
+/// group its bricks wrongly, so they must refuse it.
+constexpr std::uint32_t mixed_code_offset = 100;
+
 constexpr std::size_t bricks_max = 1 << 16;
 
 class Writer {
@@ -35,7 +39,8 @@ class Writer {
 };
 
 // Keys of `info` that are not volume options. Brick keys are recognized by their prefix.
-constexpr std::array<std::string_view, 21> info_keys = {
+constexpr std::array<std::string_view, 22> info_keys = {
+    "class-policy",
     "type",
     "count",
     "status",
@@ -120,23 +125,51 @@ class Reader {
   Error error_;
 };
 
-void read_shape(Reader& in, Volume& volume) {
-  switch (in.number("type")) {
+VolumeType read_type(Reader& in, std::string_view key) {
+  const std::uint32_t code = in.number(key);
+  switch (code < mixed_code_offset ? code : code - mixed_code_offset) {
     case 0:
     case 1:
-      volume.type = VolumeType::distribute;
-      break;
+      return VolumeType::distribute;
     case 2:
     case 3:
-      volume.type = VolumeType::replicate;
-      break;
+      return VolumeType::replicate;
     case 4:
-      volume.type = VolumeType::disperse;
-      break;
+      return VolumeType::disperse;
     default:
-      in.wrong("type",
-               "is none of 0 (distribute), 1 (stripe), 2 (replicate), 3 (both), 4 (disperse)");
+      in.wrong(key, "is none of 0 (distribute), 1 (stripe), 2 (replicate), 3 (both), 4 (disperse)");
+      return VolumeType::distribute;
   }
+}
+
+// The class and the geometry of a brick are in `info` and not in the brick's file, so that they
+// change together with the list of bricks.
+void write_brick_class(Writer& out, std::size_t index, const Brick& brick) {
+  const std::string prefix = fmt::format("brick-{}.", index);
+  if (!brick.storage_class.empty()) out.add(prefix + "class", brick.storage_class);
+  if (!brick.geometry) return;
+  out.add(prefix + "type", type_code(brick.geometry->type, false));
+  out.add(prefix + "replica_count", brick.geometry->replica);
+  out.add(prefix + "arbiter_count", brick.geometry->arbiter);
+  out.add(prefix + "disperse_count", brick.geometry->disperse);
+  out.add(prefix + "redundancy_count", brick.geometry->redundancy);
+}
+
+ParsedInfo::BrickClass read_brick_class(Reader& in, std::size_t index) {
+  const std::string prefix = fmt::format("brick-{}.", index);
+  ParsedInfo::BrickClass read{.name = in.text_or(prefix + "class", "")};
+  if (in.text_or(prefix + "type", "").empty()) return read;
+  read.geometry = Geometry{.type = read_type(in, prefix + "type"),
+                           .replica = in.number(prefix + "replica_count", bricks_max),
+                           .arbiter = in.number(prefix + "arbiter_count", 1),
+                           .disperse = in.number(prefix + "disperse_count", bricks_max),
+                           .redundancy = in.number(prefix + "redundancy_count", bricks_max)};
+  return read;
+}
+
+void read_shape(Reader& in, Volume& volume) {
+  volume.type = read_type(in, "type");
+  volume.class_policy = in.text_or("class-policy", "");
   volume.stripe = std::max(in.number_or("stripe_count", 1, bricks_max), 1u);
   volume.replica = in.number("replica_count", bricks_max);
   volume.arbiter = in.number_or("arbiter_count", 0, 1);
@@ -175,7 +208,8 @@ Result<Void> check_file_name(std::string_view name, std::string_view file) {
 std::string print_volume_info(const VolumeRecord& record) {
   const Volume& volume = record.volume;
   Writer out;
-  out.add("type", type_code(volume.type, volume.stripe > 1));
+  out.add("type", type_code(volume.type, volume.stripe > 1) +
+                      (has_several_geometries(volume) ? mixed_code_offset : 0));
   out.add("count", volume.bricks.size());
   out.add("status", static_cast<std::uint64_t>(volume.status));
   out.add("sub_count", group_size(volume) == 1 ? 0 : group_size(volume));
@@ -200,6 +234,9 @@ std::string print_volume_info(const VolumeRecord& record) {
   for (const std::string& key : record.option_order) out.add(key, volume.options.at(key));
   for (std::size_t i = 0; i < volume.bricks.size(); ++i)
     out.add(fmt::format("brick-{}", i), brick_file_name(volume.bricks[i]));
+  for (std::size_t i = 0; i < volume.bricks.size(); ++i)
+    write_brick_class(out, i, volume.bricks[i]);
+  if (!volume.class_policy.empty()) out.add("class-policy", volume.class_policy);
   for (std::size_t i = 0; i < volume.thin_arbiters.size(); ++i)
     out.add(fmt::format("ta-brick-{}", i), brick_file_name(volume.thin_arbiters[i]));
   return out.text();
@@ -256,8 +293,10 @@ Result<ParsedInfo> parse_volume_info(std::string_view name, std::string_view tex
   read_identity(in, volume);
   const std::uint32_t count = in.number("count", bricks_max);
   TRY_VOID(in.outcome());
-  for (std::uint32_t i = 0; i < count; ++i)
+  for (std::uint32_t i = 0; i < count; ++i) {
     parsed.brick_files.push_back(in.text(fmt::format("brick-{}", i)));
+    parsed.brick_classes.push_back(read_brick_class(in, i));
+  }
   for (const auto& [key, value] : pairs) {
     if (key.starts_with("ta-brick-")) {
       parsed.thin_arbiter_files.push_back(value);

@@ -24,6 +24,11 @@ struct ParsedInfo {
   VolumeRecord record;
   std::vector<std::string> brick_files;
   std::vector<std::string> thin_arbiter_files;
+  struct BrickClass {
+    std::string name;
+    std::optional<Geometry> geometry = {};
+  };
+  std::vector<BrickClass> brick_classes;  // one for each of `brick_files`
 };
 
 /// errors  inval: names `file`, the line and what is wrong with it

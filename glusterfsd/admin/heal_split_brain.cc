@@ -139,7 +139,10 @@ Result<Json> resolve_all(Graph& graph, const Resolver& resolver, Xlator& group, 
 Result<Json> resolve_split_brain(Graph& graph, HealOp op, const Json& question) {
   TRY(std::vector<Xlator*> groups, replica_sets(graph));
   const std::string file = question.value("file", "");
-  if (op != HealOp::source_brick) return resolve_file(Resolver(graph, op, {}), groups, file);
+  if (op != HealOp::source_brick) {
+    std::erase_if(groups, [](const Xlator* set) { return set->type() != "cluster/replicate"; });
+    return resolve_file(Resolver(graph, op, {}), groups, file);
+  }
   const auto number = question.at("group").get<std::size_t>();
   const auto child = question.at("child").get<std::size_t>();
   if (number >= groups.size() || child >= groups[number]->children().size())

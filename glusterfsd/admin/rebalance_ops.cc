@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "protocol/classes/keys.h"
 #include "protocol/rebalance_keys.h"
 
 namespace ashlar {
@@ -16,9 +17,11 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   });
   if (dht == xlators.end())
     return fail(Errno::opnotsupp, "rebalance", "the volfile has no cluster/distribute");
-  const bool is_stop = question.at("op") == "stop";
-  const std::string name =
-      is_stop ? rebalance_keys::rebalance_stop : rebalance_keys::rebalance_status;
+  const nlohmann::json& op = question.at("op");
+  const std::string name = op == "stop"     ? rebalance_keys::rebalance_stop
+                           : op == "pause"  ? class_keys::rebalance_pause
+                           : op == "resume" ? class_keys::rebalance_resume
+                                            : rebalance_keys::rebalance_status;
   Call call{.pid = pids::rebalance};
   Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = name};
   TRY(const Getxattr::Reply reply, (*dht)->fop(call, ask));

@@ -7,8 +7,8 @@
 
 namespace ashlar {
 
-/// Executes glusterd's request `{"action":"rebalance", "op":"status"}`, or "stop"; see
-/// docs/internals/cli-protocol.md. Suspends.
+/// Executes glusterd's request `{"action":"rebalance", "op":"status"}`, or "stop", "pause" or
+/// "resume"; see docs/internals/cli-protocol.md. Suspends.
 /// cost    0 round trips
 /// errors  opnotsupp: the graph has no cluster/distribute
 Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::json& question);

@@ -60,7 +60,7 @@ class Check {
       else if (copy.looks != other->second.looks)
         wrong("{} differs on brick {}: {}\n    from {}", path, brick, copy.looks,
               other->second.looks);
-      else if (!shape_.is_dispersed() && !shape_.is_arbiter(brick) &&
+      else if (!shape_.is_dispersed(brick / shape_.replica) && !shape_.is_arbiter(brick) &&
                copy.data != other->second.data)
         wrong("{} differs on brick {}: {}, not {}", path, brick, summary(copy.data),
               summary(other->second.data));
@@ -80,10 +80,10 @@ class Check {
   }
   /// Whatever fragments a file is made of, it must be the same.
   void fragments() {
-    if (!shape_.is_dispersed()) return;
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
-        if (!copy.data.empty()) fragments_of(path, group * shape_.replica);
+        if (shape_.is_dispersed(group) && !copy.data.empty())
+          fragments_of(path, group * shape_.replica);
   }
   void spread(const std::set<std::string>& seen) {
     std::set<std::string> there;
@@ -185,13 +185,45 @@ class Check {
         wrong("{} has a linkto file in group {}, and hashes to {}", path, group, *hashed);
       return;
     }
+    // The handle is a link too. A file with several names stays where it is.
+    if (shape_.has_classes && copy.links <= 2) class_of(path, copy, group);
     if (group == *hashed) return;
     const auto linkto = first_of(*hashed).find(path);
     const bool is_clone = copy.looks.contains("dht.clone");
-    if (copy.links < 2 && !is_clone)
+    if (copy.links < 2 && !is_clone && !shape_.has_classes)
       wrong("{} is in group {}, and belongs to {}", path, group, *hashed);
     if (linkto == first_of(*hashed).end())
       wrong("{} is in group {}, and there is no linkto file in {}", path, group, *hashed);
+  }
+  /// A shard is in the class of its file, and any other file in that of its rule or directory.
+  void class_of(const std::string& path, const Copy& copy, std::size_t group) {
+    if (is_internal(path) || path.starts_with(".shard/.remove_me")) return;
+    const std::optional<bool> is_cold =
+        is_shard(path) ? is_file_of_shard_cold(path) : belongs_to_cold(path, copy, group);
+    if (is_cold && *is_cold != shape_.is_cold(group))
+      wrong("{} is in group {}, which has the wrong class", path, group);
+  }
+  std::optional<bool> is_file_of_shard_cold(const std::string& path) const {
+    const std::string name = path.substr(path.rfind('/') + 1);
+    const std::optional<Gfid> gfid = Gfid::parse(name.substr(0, name.find('.')));
+    for (const std::size_t group : cluster_.volume().groups())
+      for (const auto& [other, copy] : first_of(group))
+        if (copy.is_file() && gfid_of(copy) == gfid) return shape_.is_cold(group);
+    return std::nullopt;
+  }
+  /// Nothing if that depends on the size, which a brick does not show.
+  std::optional<bool> belongs_to_cold(const std::string& path, const Copy& copy,
+                                      std::size_t group) const {
+    const classes::Policy& policy = cluster_.volume().policy;
+    classes::Scope scope = policy.enter({}, Gfid::root());
+    for (std::size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
+      scope =
+          policy.enter(scope, gfid_of(first_of(group).at(path.substr(0, end))).value_or(Gfid{}));
+    const std::string name = path.substr(path.rfind('/') + 1);
+    const classes::Rule* rule =
+        copy.is_regular ? policy.match(scope, {.name = name, .bytes = UINT64_MAX}) : nullptr;
+    if (rule != nullptr && rule->larger_than_bytes) return std::nullopt;
+    return (rule != nullptr ? rule->class_name : scope.class_name) == "cold";
   }
   /// Of a file that is there, and not beyond its end.
   void shard(const std::string& path) {

@@ -306,7 +306,10 @@ Cluster::Processes Cluster::renew() {
 }
 
 std::shared_ptr<Process> Cluster::start_mover(Volume::User user) {
-  return start_process(user == Volume::User::mover ? "mover" : "share", user);
+  return start_process(user == Volume::User::mover       ? "mover"
+                       : user == Volume::User::class_run ? "run"
+                                                         : "share",
+                       user);
 }
 
 // --- The net ------------------------------------------------------------------------------------

@@ -113,6 +113,7 @@ class Cluster {
   Processes renew();
   void end(const Processes& processes);
 
+  void set_policy(classes::Policy policy) { volume_.policy = std::move(policy); }
   /// Begins to move files. Ended by its caller.
   std::shared_ptr<Process> start_mover(Volume::User user = Volume::User::mover);
   /// A process for the volume check. Ended by its caller.

@@ -23,7 +23,7 @@ std::string hex(std::string_view bytes) {
 Copy copy_at(const std::string& path) {
   struct stat st{};
   ::lstat(path.c_str(), &st);
-  Copy copy{.is_dir = S_ISDIR(st.st_mode)};
+  Copy copy{.is_dir = S_ISDIR(st.st_mode), .is_regular = S_ISREG(st.st_mode)};
   if (!copy.is_dir) copy.links = st.st_nlink;
   copy.looks = fmt::format("{:o} {}:{} links {}", st.st_mode, st.st_uid, st.st_gid, copy.links);
   for (const auto& [name, value] : xattrs_of(path)) {
@@ -48,6 +48,13 @@ Copy copy_at(const std::string& path) {
 }
 
 }  // namespace
+
+std::optional<Gfid> gfid_of(const Copy& copy) {
+  std::string text = copy.gfid;
+  if (text.size() != 32) return std::nullopt;
+  for (const std::size_t dash : {20u, 16u, 12u, 8u}) text.insert(dash, "-");
+  return Gfid::parse(text);
+}
 
 Copies copies_on(const std::string& brick) {
   Copies copies;

@@ -2,15 +2,18 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
+
+#include "core/gfid.h"
 
 namespace ashlar::sim {
 
 /// One object as it lies on a brick.
 struct Copy {
-  bool is_dir = false;
+  bool is_dir = false, is_regular = false;
   std::size_t links = 0;  ///< Of a file.
   std::string gfid;
   std::string linkto;  ///< Where a linkto file points; empty for all else.
@@ -23,6 +26,8 @@ struct Copy {
 /// By path; the root is "".
 using Copies = std::map<std::string, Copy>;
 
+/// Nothing if it has none yet.
+std::optional<Gfid> gfid_of(const Copy& copy);
 Copies copies_on(const std::string& brick);
 /// Gfids that have a handle.
 std::set<std::string> handles_on(const std::string& brick);

@@ -11,7 +11,8 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
-  dependencies: [rpc_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep, allocator_dep])
+  dependencies: [rpc_dep, check_dep, class_protocol_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
+    allocator_dep])
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,
     '2x3-links': 100, 'disperse3-links': 100}
   last = is_sanitized ? 10 : seeds
@@ -23,7 +24,7 @@ endforeach
 foreach volume, seeds : {'rebalance': 300, 'rebalance2x3': 60, 'shard': 100, 'rebalance-shard': 75,
     'replica3-disks': 100, 'disperse3-disks': 100, 'rebalance-shares': 100, 'rebalance2x3-shares': 40,
     'rebalance-disperse': 60, 'shard-disperse': 100, 'rebalance-stripe': 100, 'rebalance-shard2x3': 40,
-    'rebalance-user': 100, 'rebalance2x3-user': 40, 'rebalance-stripe-user': 60}
+    'rebalance-user': 100, 'rebalance2x3-user': 40, 'rebalance-stripe-user': 60, 'classes': 40, 'classes-shard': 30}
   last = is_sanitized ? 6 : seeds
   test('cluster-sim-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '1-1'], timeout: 300)
   test('cluster-sim-long-' + volume, cluster_sim, args: ['--volume', volume, '--seeds', '2-@0@'.format(last + 3)],

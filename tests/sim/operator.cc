@@ -1,8 +1,10 @@
 #include "tests/sim/operator.h"
 
+#include <array>
 #include <sstream>
 
 #include "tests/sim/check.h"
+#include "tests/sim/copies.h"
 
 namespace ashlar::sim {
 namespace {
@@ -54,10 +56,37 @@ void Operator::act() {
     say("group {} is to stay", *volume.leaving());
     return cluster_.let_stay();
   }
+  if (cluster_.shape().has_classes && draw(4) != 0) {
+    change_policy();
+    crawl_whole(Volume::User::class_run);
+    return;
+  }
   const std::uint64_t what = draw(5);
   if (what < 2 && volume.groups().size() < groups_max) return grow();
   if (what < 4 && volume.groups().size() > 1) return shrink();
   rebalance();
+}
+
+/// Gives some directories a class, and replaces the rules.
+void Operator::change_policy() {
+  const auto any_class = [&] { return draw(2) == 0 ? "cold" : "default"; };
+  classes::Policy policy;
+  const std::size_t brick = cluster_.volume().bricks().front();
+  for (const auto& [path, copy] : copies_on(cluster_.path(brick))) {
+    const std::optional<Gfid> gfid = gfid_of(copy);
+    if (!copy.is_dir || !gfid || path.starts_with('.') || draw(3) != 0) continue;
+    policy.directories.push_back({.gfid = *gfid, .path = path, .class_name = any_class()});
+    say("/{} gets the class {}", path, policy.directories.back().class_name);
+  }
+  for (std::uint64_t count = draw(3); count > 0; --count) {
+    classes::Rule& rule = policy.rules.emplace_back();
+    rule.class_name = draw(4) == 0 ? "default" : "cold";
+    rule.pattern = std::array{"*", "*a", "*b"}[draw(3)];
+    if (draw(3) == 0) rule.larger_than_bytes = draw(3) * cluster_.volume().block_bytes();
+    say("files named {} with more than {} bytes belong to {}", rule.pattern,
+        rule.larger_than_bytes ? std::to_string(*rule.larger_than_bytes) : "any", rule.class_name);
+  }
+  cluster_.set_policy(std::move(policy));
 }
 
 void Operator::grow() {
@@ -70,6 +99,11 @@ void Operator::grow() {
 void Operator::shrink() {
   const auto& groups = cluster_.volume().groups();
   const std::size_t group = groups[draw(groups.size())];
+  const Shape& shape = cluster_.shape();
+  const auto is_of_class = [&](std::size_t one) {
+    return shape.is_cold(one) == shape.is_cold(group);
+  };
+  if (std::ranges::count_if(groups, is_of_class) == 1) return;  // glusterd refuses
   say("group {} is to leave", group);
   cluster_.let_leave(group);
   take_out();
@@ -127,10 +161,10 @@ Cluster::Processes Operator::move_shares() {
   return shares;
 }
 
-bool Operator::crawl_whole() {
+bool Operator::crawl_whole(Volume::User user) {
   constexpr int lives_max = 8;
   for (int life = 0; life < lives_max; ++life) {
-    const std::shared_ptr<Process> mover = cluster_.start_mover();
+    const std::shared_ptr<Process> mover = cluster_.start_mover(user);
     if (!mover->graph) return false;
     say("{} moves files", mover->name);
     if (!is_over_ && draw(2) == 0) plan_death(mover);
@@ -162,7 +196,11 @@ void Operator::finish() {
   constexpr int attempts_max = 10;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     if (cluster_.volume().leaving()) take_out();
-    if (!cluster_.volume().leaving() && rebalance()) return;
+    // A run alone must bring every file to its class, and leave every name reachable.
+    const bool has_classes = cluster_.shape().has_classes;
+    if (!cluster_.volume().leaving() &&
+        (has_classes ? crawl_whole(Volume::User::class_run) : rebalance()))
+      return;
     this_fiber::sleep_for(10s);
   }
   cluster_.trace().wrong("files do not come to where they belong: {}", last_status_);

@@ -34,7 +34,8 @@ class Operator {
   void take_out();
   bool rebalance();
   Cluster::Processes move_shares();
-  bool crawl_whole();
+  bool crawl_whole(Volume::User user = Volume::User::mover);
+  void change_policy();
   void plan_death(const std::shared_ptr<Process>& mover);
   void renew();
   std::uint64_t draw(std::uint64_t bound) { return random_.below(bound); }

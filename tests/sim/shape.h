@@ -50,10 +50,18 @@ struct Shape {
   bool has_check = false;  ///< `volume check repair` runs beside the clients, and at the end.
   bool has_clones = false;  ///< Applications copy ranges with copy_file_range.
 
+  /// Groups with odd numbers are the class "cold", and only they are dispersed. Its rules change.
+  bool has_classes = false;
+
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool allows_hard_links() const { return has_links || !has_redundancy(); }
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   bool is_dispersed() const { return redundancy > 0; }
+  bool is_cold(std::size_t group) const { return has_classes && group % 2 == 1; }
+  bool is_dispersed(std::size_t group) const {
+    return has_classes ? is_cold(group) : is_dispersed();
+  }
+  bool has_replicas() const { return replica > 1 && (has_classes || !is_dispersed()); }
   bool is_arbiter(std::size_t brick) const { return has_arbiter && brick % replica == replica - 1; }
 };
 /// All kinds. Those with disk faults are named KIND+redundancy and KIND+durability.

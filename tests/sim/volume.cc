@@ -1,6 +1,7 @@
 #include "tests/sim/volume.h"
 
 #include <algorithm>
+#include <span>
 
 namespace ashlar::sim {
 namespace {
@@ -54,7 +55,22 @@ std::vector<Shape> kinds_of_volumes() {
        .replica = 2,
        .grows = true,
        .is_striped = true,
-       .user = 1000}};
+       .user = 1000},
+      {.name = "classes",
+       .groups = 2,
+       .replica = 3,
+       .redundancy = 1,
+       .grows = true,
+       .is_optimistic = true,
+       .has_classes = true},
+      {.name = "classes-shard",
+       .groups = 2,
+       .replica = 3,
+       .redundancy = 1,
+       .grows = true,
+       .is_sharded = true,
+       .is_optimistic = true,
+       .has_classes = true}};
 }
 
 Shape with_delegations(Shape shape, const std::string& mode) {
@@ -172,13 +188,18 @@ const std::vector<Shape>& shapes() {
 Volume::Volume(const Shape& shape, RandomStream random)
     : random_(random), shape_(shape), may_kill_clients_(draw_half()) {
   for (std::size_t group = 0; group < shape_.groups; ++group) groups_.push_back(group);
-  if (shape_.is_dispersed())
+  if (shape_.has_classes) {
     draw_disperse_options();
-  else if (shape_.is_striped)
+    cold_options_ = group_options_;
+    draw_replicate_options();
+  } else if (shape_.is_dispersed()) {
+    draw_disperse_options();
+  } else if (shape_.is_striped) {
     group_options_ = {{"block-size", std::to_string(chunk_bytes)},
                       {"coalesce", either("on", "off")}};
-  else
+  } else {
     draw_replicate_options();
+  }
   if (draw_half()) leaf_options_["ashlar.reconnect-wait"] = "0";
   if (shape_.has_journal || shape_.has_check)
     leaf_options_.insert({{"username", "user"}, {"password", "secret"}});
@@ -270,7 +291,7 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
   OptionMap index = {{"index-base", directory + "/.glusterfs/indices"},
                      {"mount-id", boot_id},
                      {"record-clean-stop", "off"}};
-  if (shape_.is_dispersed()) {
+  if (shape_.is_dispersed(brick / shape_.replica)) {
     index["xattrop64-watchlist"] = "trusted.ec.dirty";
   } else {
     index["xattrop-dirty-watchlist"] = "trusted.afr.dirty";
@@ -307,14 +328,20 @@ std::string Volume::relay_peers(std::size_t brick) const {
   return peers;
 }
 
-/// Without its children. Groups are named by their place, so they change their names when one before
+/// Without its children. Groups are named by their place among those of their type, so they change their names when one before
 /// them leaves.
 XlatorSpec Volume::group_spec(std::size_t place, User user) const {
-  const std::string type = shape_.is_dispersed() ? "disperse"
-                           : shape_.is_striped   ? "stripe"
-                                                 : "replicate";
-  XlatorSpec spec{
-      "vol-" + type + "-" + std::to_string(place), "cluster/" + type, group_options_, {}};
+  const bool is_cold = shape_.is_cold(groups_[place]);
+  const auto number =
+      std::ranges::count_if(std::span(groups_).first(place),
+                            [&](std::size_t group) { return shape_.is_cold(group) == is_cold; });
+  const std::string type = shape_.is_dispersed(groups_[place]) ? "disperse"
+                           : shape_.is_striped                 ? "stripe"
+                                                               : "replicate";
+  XlatorSpec spec{"vol-" + type + "-" + std::to_string(number),
+                  "cluster/" + type,
+                  is_cold ? cold_options_ : group_options_,
+                  {}};
   if (user == User::healer && shape_.has_redundancy()) {
     spec.options["iam-self-heal-daemon"] = "on";
     spec.options["node-uuid"] = node_uuid;
@@ -327,12 +354,20 @@ OptionMap Volume::distribute_options(User user, const std::vector<std::string>& 
   OptionMap options = {{"min-free-disk", "0"}};
   if (leaving_) options["decommissioned-bricks"] = subvolumes[place_of(*leaving_)];
   if (shape_.has_clones) options["ashlar.clone-min-size"] = "1";
+  if (shape_.has_classes)
+    for (const std::size_t group : groups_)
+      options["ashlar.classes"] += shape_.is_cold(group) ? "cold," : "default,";
   if (user == User::client || user == User::checker) return options;
-  constexpr int start = 1, start_force = 5;
-  options["rebalance-cmd"] = std::to_string(leaving_ ? start_force : start);
-  if (user != User::other_share) ++commit_hash_;
-  options["commit-hash"] = std::to_string(commit_hash_);
-  if (user != User::mover) {
+  if (shape_.has_classes) options["ashlar.class-policy"] = policy.encode();
+  constexpr int start = 1, start_force = 5, class_run = 16;
+  if (user == User::class_run) {
+    options["rebalance-cmd"] = std::to_string(class_run);
+  } else {
+    options["rebalance-cmd"] = std::to_string(leaving_ ? start_force : start);
+    if (user != User::other_share) ++commit_hash_;
+    options["commit-hash"] = std::to_string(commit_hash_);
+  }
+  if (user == User::first_share || user == User::other_share) {
     options["rebalance-share"] = user == User::first_share ? "first" : "other";
     options["node-uuid"] =
         node_uuid;  // all want the same files, as where they see different bricks

@@ -6,6 +6,7 @@
 
 #include "core/graph.h"
 #include "core/random_stream.h"
+#include "protocol/classes/policy.h"
 #include "tests/sim/shape.h"
 
 namespace ashlar::sim {
@@ -13,7 +14,7 @@ namespace ashlar::sim {
 /// What glusterd knows of a volume, and the graphs that it makes for who uses it. Options are drawn.
 class Volume {
  public:
-  enum class User { client, healer, mover, first_share, other_share, checker };
+  enum class User { client, healer, mover, first_share, other_share, checker, class_run };
 
   Volume(const Shape& shape, RandomStream random);
 
@@ -46,6 +47,9 @@ class Volume {
   /// Name of the xlator through which everybody's requests to the brick go.
   static std::string child(std::size_t brick) { return "vol-client-" + std::to_string(brick); }
 
+  /// For the next process that moves files.
+  classes::Policy policy;
+
  private:
   void draw_replicate_options();
   void draw_disperse_options();
@@ -61,7 +65,7 @@ class Volume {
   const bool may_kill_clients_;
   std::size_t block_bytes_ = 512;
   bool writes_in_parallel_ = false;
-  OptionMap group_options_, leaf_options_;
+  OptionMap group_options_, cold_options_, leaf_options_;
   std::vector<std::size_t> groups_;
   std::optional<std::size_t> leaving_;
   std::uint32_t commit_hash_ = 1000;

@@ -61,7 +61,9 @@ bool Worker::may_see_old_attributes() const {
 /// Between a brick's failed sync and the blame for it, that replica is still read (docs/internals/replication.md).
 bool Worker::may_see_discarded_data() const {
   constexpr Nanos blame_delay_max = 20ms;
-  if (!cluster_.shape().has_disk_faults() || cluster_.shape().is_dispersed()) return false;
+  if (!cluster_.shape().has_disk_faults() ||
+      (cluster_.shape().is_dispersed() && !cluster_.shape().has_classes))
+    return false;
   return std::ranges::any_of(cluster_.volume().bricks(), [&](std::size_t brick) {
     const std::optional<Nanos> at = cluster_.file_system(brick).discarded_at();
     return at && cluster_.lane().now() - *at < blame_delay_max;
@@ -279,7 +281,7 @@ void Worker::look() {
   const Shape& shape = cluster_.shape();
   const bool is_dispersed = shape.redundancy > 0;
   const bool may_miscount = is_dispersed && shape.has_links;
-  const bool may_have_old_name = !is_dispersed && shape.replica > 1 && !cluster_.is_calm;
+  const bool may_have_old_name = shape.has_replicas() && !cluster_.is_calm;
   // A deletion that failed for lack of bricks can leave the file a second name in the recycle bin.
   const bool may_be_in_bin = is_dispersed && shape.has_bin;
   const auto fits = [&](const State& state) {

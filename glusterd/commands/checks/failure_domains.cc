@@ -135,7 +135,7 @@ Outcome<Void> check_labels(const ClusterState& state, std::span<const Brick> bri
   return Void{};
 }
 
-/// volume  the volume with the `fresh` bricks in it
+/// volume  the volume with the `fresh` bricks in it, or its part with their geometry
 Outcome<Void> check_fresh_bricks(const ClusterState& state, const Volume& volume,
                                  const std::vector<Brick>& fresh) {
   if (set_size(volume) < 2) return Void{};
@@ -174,8 +174,10 @@ Outcome<Void> check_set_domains(const ClusterState& state, const Volume& volume,
   TRY_VOID(check_labels(state, set));
   std::map<std::string, std::vector<std::string>> by_domain;
   for (const Brick& brick : set) by_domain[domain_of(state, brick)].push_back(brick_name(brick));
+  const std::size_t per_domain =
+      bricks_per_domain(part_with(volume, geometry_of(volume, set.front())));
   for (const auto& [domain, names] : by_domain)
-    if (names.size() > bricks_per_domain(volume))
+    if (names.size() > per_domain)
       return refuse(fmt::format("{} and {} are {} in {} {}.",
                                 fmt::join(names.begin(), names.end() - 1, ", "), names.back(),
                                 names.size() == 2 ? "both" : "all", kind, domain));
@@ -191,17 +193,21 @@ Outcome<Void> check_placement(const ClusterState& state, AddBricks command) {
   if (std::exchange(command.force, true)) return Void{};
   ClusterState next = state;
   if (!next.apply(command)) return Void{};
-  return check_fresh_bricks(state, next.find(command.volume)->volume, command.bricks);
+  const Volume& grown = next.find(command.volume)->volume;
+  // New subvolumes come last, and new replicas need a volume with one geometry.
+  return check_fresh_bricks(state, part_with(grown, geometry_of(grown, grown.bricks.back())),
+                            command.bricks);
 }
 
 Outcome<Void> check_replacement_place(const ClusterState& state, const Volume& volume,
                                       const Brick& source, const Brick& target) {
   TRY_VOID(check_labels(state, std::span(&target, 1)));
+  const Volume before = part_with(volume, geometry_of(volume, source));
   const auto place = static_cast<std::size_t>(
-      std::ranges::find(volume.bricks, brick_name(source), brick_name) - volume.bricks.begin());
-  Volume after = volume;
+      std::ranges::find(before.bricks, brick_name(source), brick_name) - before.bricks.begin());
+  Volume after = before;
   after.bricks.at(place) = target;
-  if (BrickOrder(state, after, {}).excess(place) <= BrickOrder(state, volume, {}).excess(place))
+  if (BrickOrder(state, after, {}).excess(place) <= BrickOrder(state, before, {}).excess(place))
     return Void{};
   const std::string kind = failure_domain(state);
   return refuse(fmt::format("with {}, too many bricks of the set would be in one {}.",

@@ -66,11 +66,12 @@ Outcome<Void> GraphCheck::check(const Volume& stored) {
       volume.transport == VolumeTransport::rdma ? VolumeTransport::rdma : VolumeTransport::tcp;
   const auto build_both = [&]() -> Result<Void> {
     TRY_VOID(check_may_serve(volume));
-    // All bricks of a volume have the same graph, except arbiters, which come last in their replica
-    // set.
-    TRY_VOID(build(brick_volfile(volume, volume.bricks.front(), 1, "/")));
-    if (volume.arbiter > 0) TRY_VOID(build(brick_volfile(volume, volume.bricks.back(), 1, "/")));
-    if (volume.type != VolumeType::distribute) TRY_VOID(build(self_heal_volfile(volume), false));
+    // All bricks of a geometry have the same graph, except arbiters, which come last in their set.
+    for (const Volume& part : uniform_parts(volume)) {
+      TRY_VOID(build(brick_volfile(part, part.bricks.front(), 1, "/")));
+      if (part.arbiter > 0) TRY_VOID(build(brick_volfile(part, part.bricks.back(), 1, "/")));
+    }
+    if (has_redundant_sets(volume)) TRY_VOID(build(self_heal_volfile(volume), false));
     return build(client_volfile(volume, true, transport));
   };
   if (const Result<Void> built = build_both(); !built)

@@ -130,6 +130,7 @@ constexpr CommandEvent command_events[] = {
      add_option_pairs},
     {op::volume_reset, "", "VOLUME_RESET", "", {as_name}, add_reset_option},
     {op::volume_add_brick, "", "VOLUME_ADD_BRICK", "VOLUME_ADD_BRICK_FAILED", {with_bricks}},
+    {op::volume_add_class_bricks, "", "VOLUME_ADD_BRICK", "VOLUME_ADD_BRICK_FAILED", {with_bricks}},
     {op::volume_remove_brick, "start", "VOLUME_REMOVE_BRICK_START",
      "VOLUME_REMOVE_BRICK_START_FAILED", {with_bricks}},
     {op::volume_remove_brick, "stop", "VOLUME_REMOVE_BRICK_STOP",

@@ -94,9 +94,8 @@ Outcome<Brick> choose_spare(Services& services, const Volume& volume, const Bric
   return refuse(fmt::format("no spare is suitable ({})", fmt::join(reasons, "; ")));
 }
 
-}  // namespace
-
-Outcome<Void> check_may_use_spares(const Volume& volume) {
+/// volume  has one geometry
+Outcome<Void> check_sets_may_use_spares(const Volume& volume) {
   if (volume.type == VolumeType::disperse) return Void{};
   if (volume.type != VolumeType::replicate || volume.replica < 3)
     return refuse(fmt::format(
@@ -112,6 +111,17 @@ Outcome<Void> check_may_use_spares(const Volume& volume) {
       "spares need writes to reach a majority; run 'gluster volume set {} cluster.quorum-type "
       "auto'",
       volume.name));
+}
+
+}  // namespace
+
+Outcome<Void> check_may_use_spares(const Volume& volume) {
+  Outcome<Void> suitable = Void{};
+  for (const Volume& part : uniform_parts(volume)) {
+    suitable = check_sets_may_use_spares(part);
+    if (suitable) break;
+  }
+  return suitable;
 }
 
 Outcome<Void> check_spare_after(const Services& services, const Volume& before,
@@ -163,7 +173,7 @@ Outcome<Void> check_can_be_stopped(Services& services, const Volume& volume, con
 }
 
 Outcome<Brick> plan_replacement(Services& services, const Volume& volume, const Brick& lost) {
-  TRY_VOID(check_may_use_spares(volume));
+  TRY_VOID(check_sets_may_use_spares(part_with(volume, geometry_of(volume, lost))));
   TRY_VOID(check_pool_is_ready(services, volume));
   TRY_VOID(check_only_loss(services, volume, lost));
   TRY(Brick spare, choose_spare(services, volume, lost));

@@ -3,10 +3,11 @@
 import os
 import shutil
 
-from lib import bitrot, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees, volume_check
+from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
+                 volume_check)
 from lib.clones import clone
 from lib.pairs import workload
-from lib.pairs.site import TREE
+from lib.pairs.site import TREE, is_redundant
 from lib.replace import Replacer
 from lib.shell import wait_for
 from lib.volume import Volume
@@ -254,6 +255,26 @@ class VolumeCheck(Feature):
             assert report["status"] == 2 and report["error"], report
 
 
+class StorageClasses(Feature):
+    """A directory and the files of two rules belong to a class, which has another geometry on a redundant volume."""
+
+    def switch_on(self, site):
+        geometry = ("replica", "3") if site.type == "disperse" else classes.DISPERSE3
+        if is_redundant(site.type) and site.set_size == site.subvolume_size:
+            classes.add_class(site.volume, "cold", 3, geometry, site.store)
+        else:
+            classes.add_class(site.volume, "cold", site.subvolume_size, store=site.store)
+
+    def use(self, site):
+        classes.command(site.volume, "set", f"/{TREE}/ben", "cold")
+        classes.command(site.volume, "rule", "add", "large", "cold", "path", f"/{TREE}", "larger-than", "4MB")
+        classes.command(site.volume, "rule", "add", "odd", "cold", "path", f"/{TREE}", "name", "file*[13579]")
+        assert classes.run(site.volume)["files"] > 10
+
+    def check(self, site):
+        assert [classes.class_of(site.writer / TREE / name) for name in ("ben", "anna")] == ["cold", "default"]
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -271,5 +292,6 @@ FEATURES = {
     "replace": (ConditionalReplace,),
     "locations": (Locations,),
     "check": (VolumeCheck,),
+    "classes": (StorageClasses,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/layout/placement.h"
@@ -13,8 +14,10 @@ namespace ashlar::distribute {
 
 /// Decides whether the file with the name `destination` may be placed on `child`, which has its
 /// source and can share extents. Suspends.
+/// peer  a subvolume of the class to which the destination belongs
 /// cost  0 while the layout and the free space are cached
-bool Clones::may_join_source(Call& call, const Loc& destination, Child child) {
+bool Clones::may_join_source(Call& call, const Loc& destination, Child child, Child peer) {
+  if (!parts_.placement.is_same_class(child, peer)) return false;
   const Result<LayoutPtr> layout = parts_.directories.layout_of(call, destination.parent);
   if (!layout || (**layout)[child].presence != Presence::present) return false;
   parts_.placement.refresh_space(call, destination.parent);
@@ -99,7 +102,7 @@ Result<bool> Clones::migrate(const InodePtr& file, Child from, Child to) {
       policy.mounted_directory = names.front().pargfid();
       names.front() = in_root.loc;
     }
-  if (!may_join_source(call, names.front(), to)) return false;
+  if (!may_join_source(call, names.front(), to, from)) return false;
   TRY(const Migrator::Outcome outcome, Migrator(parts_, call, policy).migrate(names.front()));
   return outcome.verdict == Verdict::moved;
 }
@@ -125,8 +128,11 @@ std::optional<Child> Clones::take_place(Call& call, Mknod& op) {
   if (!source || is_single() || !op.loc.parent) return std::nullopt;
   // After an error the file gets its usual place, and the copy goes through the client.
   const Result<Child> child = parts_.lookup.cached_of(call, inodes().intern(*source, S_IFREG));
-  if (!child || clones::ask(subvolume(*child), call, *source) != clones::Support::shares ||
-      !may_join_source(call, op.loc, *child))
+  const std::optional<Gfid> first_block = op.xdata.get_gfid(class_keys::beside);
+  const Result<Child> peer =
+      first_block ? parts_.lookup.cached_of(call, inodes().intern(*first_block, S_IFREG)) : child;
+  if (!child || !peer || !may_join_source(call, op.loc, *child, *peer) ||
+      clones::ask(subvolume(*child), call, *source) != clones::Support::shares)
     return std::nullopt;
   return *child;
 }

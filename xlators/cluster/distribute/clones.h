@@ -31,7 +31,7 @@ class Clones : Component {
 
  private:
   Xlator& subvolume(Child child) const { return *xlator().children()[child]; }
-  bool may_join_source(Call& call, const Loc& destination, Child child);
+  bool may_join_source(Call& call, const Loc& destination, Child child, Child peer);
   Result<Iatt> attributes(Call& call, const InodePtr& file, Child child);
   Result<bool> has_data(Call& call, const InodePtr& file, Child child);
   Result<bool> bring_destination(Call& call, const CopyFileRange& op, Child child,

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 
@@ -44,9 +45,13 @@ Result<Void> Commands::run(Call& call, const InodePtr& inode, const Dict& xattrs
 
 Result<Migrator::Outcome> Commands::try_to_migrate(const InodePtr& inode, bool is_forced) {
   Call call{.pid = pids::rebalance};
-  Migrator migrator(parts_.migrator, call,
-                    {.even_to_fuller = is_forced, .moves_clones = is_forced});
   TRY(const Child source, parts_.migrator.lookup.relocate(call, inode));
+  // A client does not know the rules, so the file stays in its class.
+  const StorageClasses& classes = parts_.migrator.placement.classes();
+  Migrator migrator(parts_.migrator, call,
+                    {.even_to_fuller = is_forced,
+                     .moves_clones = is_forced,
+                     .classes = classes.are_several() ? classes.of(source) : ClassSet{}});
   TRY(const std::vector<Loc> names, migrator.find_names(source, inode->gfid()));
   if (names.empty()) return raise(Errno::again, "it was removed or has migrated meanwhile");
   TRY_VOID(parts_.migrator.directories.refresh_layout(call, names.front().parent));

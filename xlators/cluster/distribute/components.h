@@ -50,7 +50,7 @@ struct Components {
                     lookup,  linkto,     steps,       remove};
   DirectoryFops directory_fops{context, directories};
   ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};
-  VirtualXattrs virtual_xattrs{context, directories, lookup};
+  VirtualXattrs virtual_xattrs{context, placement, directories, lookup};
   SingleSubvolume single{context, linkto, remove};
 };
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/classes/keys.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
@@ -43,6 +44,12 @@ Result<Void> Distribute::apply_options() {
     return detail::bad_option(
         name(), "directory-layout-spread", std::to_string(context_.options.spread),
         fmt::format("at most the number of subvolumes, {}", children().size()));
+  std::vector<std::string> classes = split(context_.options.classes);
+  if (classes.empty()) classes.assign(children().size(), std::string(StorageClasses::default_name));
+  if (classes.size() != children().size())
+    return detail::bad_option(name(), "ashlar.classes", context_.options.classes,
+                              "one name for each subvolume");
+  parts_.placement.set_classes(StorageClasses(std::move(classes)));
   context_.is_decommissioned.assign(children().size(), false);
   for (const std::string& leaving : split(context_.options.decommissioned_bricks)) {
     const auto child = child_named(*this, leaving);
@@ -149,12 +156,14 @@ void Distribute::fini() {
   if (rebalance_) rebalance_->stop();
 }
 
-/// Answers glusterd's status or stop request with one line of numbers, followed by the failure
-/// text.
+/// Answers glusterd's requests to the task with one line of numbers, followed by the failure text.
+/// Suspends for a pause
 DictReply Distribute::rebalance_report(const std::string& name) const {
   DictReply reply;
   if (!rebalance_) return reply;
   if (name == rebalance_stop) rebalance_->stop();
+  if (name == class_keys::rebalance_pause) rebalance_->pause();
+  if (name == class_keys::rebalance_resume) rebalance_->resume();
   const Rebalance::Counters counters = rebalance_->counters();
   const auto seconds = [](Nanos time) { return static_cast<double>(time.count()) / 1e9; };
   reply.dict.set_text(
@@ -174,6 +183,7 @@ void Distribute::dump(StateDump& out) const {
               fmt::format("{}.{}", children()[child]->type(), children()[child]->name()));
     out.value(fmt::format("subvolume_status[{}]", child), context_.is_up[child] ? 1 : 0);
     out.value(fmt::format("decommissioned[{}]", child), context_.is_decommissioned[child] ? 1 : 0);
+    out.value(fmt::format("class[{}]", child), parts_.placement.classes().name_of(child));
     const Space& space = parts_.placement.space()[child];
     if (!space.is_known) continue;
     out.value(fmt::format("avail_percent[{}]", child), space.available_percent);

@@ -1,12 +1,13 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
+#include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
-#include "xlators/cluster/distribute/clones.h"
 #include "xlators/cluster/distribute/check/name_check.h"
+#include "xlators/cluster/distribute/clones.h"
 #include "xlators/cluster/distribute/commands.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
@@ -62,7 +63,8 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr>)
       TRY_VOID(parts_.virtual_xattrs.refuse_own(call, op));
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>) {
-      if (op.name_ == rebalance_status || op.name_ == rebalance_stop)
+      if (op.name_ == rebalance_status || op.name_ == rebalance_stop ||
+          op.name_ == class_keys::rebalance_pause || op.name_ == class_keys::rebalance_resume)
         return rebalance_report(op.name_);
       if (auto answer = parts_.virtual_xattrs.answer_xattr(call, op.name_, inode))
         return *std::move(answer);
@@ -96,6 +98,7 @@ Result<Put::Reply> Distribute::fop(Call& call, Put& op) {
 }
 
 Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) {
+  if (!parts_.placement.classes().are_several()) op.xdata.erase(class_keys::beside);
   const std::optional<Child> beside =
       Clones(migrator_parts(), parts_.migration).take_place(call, op);
   return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op, beside);

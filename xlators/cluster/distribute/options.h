@@ -39,6 +39,9 @@ struct Options {
   std::string rebalance_filter;
   Size clone_size_min{.bytes = 16 << 20};
   Seconds du_refresh_interval{60};
+  std::string classes;
+  std::string class_policy;
+  std::string class_directory;
 
   static constexpr auto keys = std::tuple{
       key("lookup-unhashed", &Options::lookup_unhashed,
@@ -94,6 +97,12 @@ struct Options {
       key("du-refresh-interval-sec", &Options::du_refresh_interval,
           "Seconds for which the free space of a subvolume is cached")
           .range(0, 3600),
+      key("ashlar.classes", &Options::classes,
+          "The storage class of each subvolume, separated by commas"),
+      key("ashlar.class-policy", &Options::class_policy,
+          "For a rebalance process: the encoded directories and rules of the classes"),
+      key("class-directory", &Options::class_directory,
+          "For a rebalance process: the gfid of the directory whose class has been set"),
   };
 };
 

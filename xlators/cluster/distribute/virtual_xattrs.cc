@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/classes/keys.h"
 #include "protocol/cluster/locations.h"
 #include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/locations.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
@@ -79,6 +81,7 @@ std::optional<Result<DictReply>> VirtualXattrs::answer_xattr(Call& call, const s
   if (name.empty() || name.starts_with("user.")) return std::nullopt;
   if (is_path_info(name)) return path_info(call, name, inode);
   if (locations::is_question(name)) return list_locations(xlator(), call, name, inode);
+  if (name == class_keys::class_xattr) return storage_class(call, inode);
   if (is_node_uuid(name) && inode->is_dir() && !is_single()) return node_uuids(call, name, inode);
   if (name.starts_with(real_filename) && inode->is_dir())
     return first_found(at_all(call, Getxattr{.loc = Loc::of(inode), .name_ = name}));
@@ -131,6 +134,19 @@ Result<DictReply> VirtualXattrs::path_info(Call& call, const std::string& name,
     text += "))";
   }
   return one_text(name, std::move(text));
+}
+
+/// Suspends; cost 1 round trip on a volume with several classes, because a run tells no client
+Result<DictReply> VirtualXattrs::storage_class(Call& call, const InodePtr& inode) {
+  const StorageClasses& classes = placement_.classes();
+  if (!classes.are_several()) return one_text(class_keys::class_xattr, classes.name_of(0));
+  Call own = as_root(call);
+  Lookup look{.loc = Loc::of(inode)};
+  TRY(const Lookup::Reply found, lookup_.discover(own, look));
+  const InodeState& state = state_of(*inode);
+  return one_text(class_keys::class_xattr, found.stat.is_dir()
+                                               ? classes.text(classes.of(*state.layout))
+                                               : classes.name_of(*state.cached));
 }
 
 Result<DictReply> VirtualXattrs::node_uuids(Call& call, const std::string& name,

@@ -7,12 +7,14 @@ namespace ashlar::distribute {
 
 class Directories;
 class NameLookup;
+class Placement;
 
 /// Answers queries such as pathinfo and node-uuid, and protects distribute's own xattrs.
 class VirtualXattrs : Component {
  public:
-  VirtualXattrs(Context& context, Directories& directories, NameLookup& lookup)
-      : Component(context), directories_(directories), lookup_(lookup) {}
+  VirtualXattrs(Context& context, const Placement& placement, Directories& directories,
+                NameLookup& lookup)
+      : Component(context), placement_(placement), directories_(directories), lookup_(lookup) {}
 
   /// Checks a setxattr or removexattr.
   /// errors  opnotsupp: distribute's own xattr, or a GlusterFS command that is not implemented
@@ -24,8 +26,10 @@ class VirtualXattrs : Component {
 
  private:
   Result<DictReply> path_info(Call& call, const std::string& name, const InodePtr& inode);
+  Result<DictReply> storage_class(Call& call, const InodePtr& inode);
   Result<DictReply> node_uuids(Call& call, const std::string& name, const InodePtr& inode);
 
+  const Placement& placement_;
   Directories& directories_;
   NameLookup& lookup_;
 };

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "protocol/caller_flags.h"
+#include "protocol/classes/keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/features/shard/allocation.h"
@@ -144,6 +145,7 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
     op.xdata = xdata;
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
+    op.xdata.set_gfid(class_keys::beside, file);
     Result<Mknod::Reply> made = owner_.next(call, op);
     if (made) {
       InodePtr shard = owner_.inodes().intern(made->stat);

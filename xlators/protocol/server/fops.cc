@@ -2,8 +2,8 @@
 #include <array>
 
 #include "protocol/all_groups.h"
-#include "protocol/cluster/clones.h"
 #include "protocol/check/messages.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"

@@ -4,8 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "protocol/cluster/clones.h"
 #include "protocol/check/messages.h"
+#include "protocol/cluster/clones.h"
 #include "protocol/quota_keys.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 

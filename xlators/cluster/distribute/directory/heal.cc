@@ -60,18 +60,23 @@ Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gf
   return heal_one(caller, loc, gfid);
 }
 
-Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
+Result<Child> DirectoryHeal::any_copy(Call& call, const InodePtr& inode) {
   const auto child = std::ranges::find_if(all_, [&](Child one) {
     Lookup look{.loc = Loc::of(inode)};
     return bool(at(one, call, look));
   });
   if (child == all_.end()) return raise(Errno::stale);
-  TRY(const std::vector<std::string> steps, path_on(call, *child, inode));
+  return *child;
+}
+
+Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
+  TRY(const Child child, any_copy(call, inode));
+  TRY(const std::vector<std::string> steps, path_on(call, child, inode));
   InodePtr parent = inodes().root();
   for (const std::string& step : steps) {
     const Loc loc = Loc::of(parent, step);
     Lookup look{.loc = loc};
-    TRY(const Lookup::Reply found, at(*child, call, look));
+    TRY(const Lookup::Reply found, at(child, call, look));
     TRY(const DirectoryView view, heal_one(call, loc, found.stat.gfid));
     directories_.cache_view(view);
     parent = inodes().intern(found.stat);
@@ -336,7 +341,6 @@ std::uint32_t DirectoryHeal::common_commit(const DirectoryView& view) {
   return common.value_or(Range::no_commit);
 }
 
-/// The names that lead to a directory on the subvolume, from the root. Suspends; cost 1 round trip
 Result<std::vector<std::string>> DirectoryHeal::path_on(Call& call, Child child,
                                                         const InodePtr& inode) {
   constexpr KeyName path_key{"glusterfs.ancestry.path"};
@@ -454,9 +458,11 @@ Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
   std::vector<Child> writes;
   if (anomalies.needs_ranges()) {
     const bool is_first = !view.layout.has(Presence::present);
+    const ClassSet classes = placement_.classes_of(inode->gfid(), view.layout);
     view.layout.drop_ranges();
     placement_.exclude_unusable(view.layout);
     if (is_first) TRY_VOID(leave_names_in_place(call, inode, view.layout));
+    placement_.exclude_other_classes(view.layout, classes);
     assign_ranges(view.layout, placement_.assignment_for(
                                    inode->gfid(), is_first ? Range::no_commit : Range::changed));
     writes = all_;

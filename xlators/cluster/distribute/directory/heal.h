@@ -35,6 +35,12 @@ class DirectoryHeal : Component {
   /// Creates the missing copies of a directory and of its ancestors, from the root down. Suspends;
   /// cost 2 round trips and those of heal for each level
   Result<Void> heal_path(Call& call, const InodePtr& inode);
+  /// The first subvolume that has the directory.
+  /// errors  stale: none has it. Suspends; cost 1 round trip for each that is asked
+  Result<Child> any_copy(Call& call, const InodePtr& inode);
+  /// The names that lead to a directory on the subvolume, from the root. Suspends; cost 1 round
+  /// trip
+  Result<std::vector<std::string>> path_on(Call& call, Child child, const InodePtr& inode);
   /// As `heal`, without the ancestors.
   /// is_renamed  `loc` is the result of a rename and is the directory's name in any case
   Result<DirectoryView> heal_one(Call& call, const Loc& loc, const Gfid& gfid,
@@ -94,7 +100,6 @@ class DirectoryHeal : Component {
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);
   Result<Void> copy_xattrs(Call& call, const InodePtr& inode, Child mds);
   Result<Void> merge_xattrs(Call& call, const InodePtr& inode);
-  Result<std::vector<std::string>> path_on(Call& call, Child child, const InodePtr& inode);
   Result<std::optional<Loc>> name_of_all_others(Call& call, const InodePtr& inode, Child lone,
                                                 const Answers<Lookup>& answers);
   Result<std::optional<Loc>> other_name(Call& call, Child child, const InodePtr& inode);

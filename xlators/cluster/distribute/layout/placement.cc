@@ -9,6 +9,7 @@
 
 #include "core/report.h"
 #include "protocol/quota_keys.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::distribute {
 
@@ -47,15 +48,29 @@ void Placement::report_if_filled(Child child, const Space& before) const {
     post("DHT_INODES_USAGE", now.available_inode_percent);
 }
 
+/// The layout ignores which subvolumes are full, so that every process computes the same one.
+Child Placement::home_of(const Loc& name, Child hashed, const ClassSet& classes) const {
+  if (classes[hashed]) return hashed;
+  Layout layout(all_.size());
+  for (const Child child : all_)
+    layout[child].presence =
+        classes[child] && !is_decommissioned_[child] ? Presence::present : Presence::excluded;
+  assign_ranges(layout, assignment_for(name.pargfid(), Range::no_commit));
+  return layout.child_at(rules_.hash(name.name)).value_or(hashed);
+}
+
 Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Layout& layout,
-                                   Child hashed) {
+                                   Child home) {
   refresh_space(call, parent);
-  if (!is_full(hashed) && !is_decommissioned_[hashed]) return hashed;
-  const auto chosen = limits_.best(space_, [&](Child child) {
+  if (!is_full(home) && !is_decommissioned_[home]) return home;
+  const auto is_usable = [&](Child child) {
     return is_up_[child] && !is_decommissioned_[child] &&
            layout[child].presence == Presence::present;
-  });
-  return chosen.value_or(hashed);
+  };
+  const auto of_class = limits_.best(
+      space_, [&](Child child) { return is_usable(child) && is_same_class(child, home); });
+  if (of_class && !is_full(*of_class)) return *of_class;
+  return limits_.best(space_, is_usable).value_or(home);
 }
 
 /// The option local-volume-name names a subvolume or a host. Suspends
@@ -78,18 +93,19 @@ bool Placement::is_local(Child child) {
 }
 
 Result<Child> Placement::place_new_file(Call& call, const InodePtr& parent, const Layout& layout,
-                                        Child hashed) {
+                                        Child home) {
   if (prefers_local_) {
     refresh_space(call, parent);
     // Starting at the hashed subvolume avoids a linkto file, and spreads files over local bricks.
     for (std::size_t step = 0; step < all_.size(); ++step) {
-      const Child child = all_[(hashed + step) % all_.size()];
+      const Child child = all_[(home + step) % all_.size()];
       if (is_up_[child] && !is_decommissioned_[child] && !is_full(child) &&
-          layout[child].presence == Presence::present && is_local(child))
+          layout[child].presence == Presence::present && is_same_class(child, home) &&
+          is_local(child))
         return child;
     }
   }
-  return place_for(call, parent, layout, hashed);
+  return place_for(call, parent, layout, home);
 }
 
 Assignment Placement::assignment_for(const Gfid& gfid, std::uint32_t commit) const {
@@ -118,8 +134,28 @@ void Placement::exclude_unusable(Layout& layout) const {
   }
 }
 
-std::vector<LayoutGoal::Subvolume> Placement::subvolumes_for(const Layout& old) const {
-  auto subvolumes = limits_.subvolumes_for(old, space_, is_decommissioned_);
+ClassSet Placement::classes_of(const Gfid& directory, const Layout& model) const {
+  return recycle::is_bin(directory) ? classes_.all() : classes_.of(model);
+}
+
+void Placement::exclude_other_classes(Layout& layout, const ClassSet& classes) const {
+  const auto is_candidate = [&](Child child) {
+    const Presence presence = layout[child].presence;
+    return presence == Presence::no_range || presence == Presence::no_space;
+  };
+  if (std::ranges::none_of(all_,
+                           [&](Child child) { return classes[child] && is_candidate(child); }))
+    return;
+  for (const Child child : all_)
+    if (!classes[child] && is_candidate(child)) layout[child].presence = Presence::excluded;
+}
+
+std::vector<LayoutGoal::Subvolume> Placement::subvolumes_for(const Layout& old,
+                                                             const ClassSet& classes) const {
+  std::vector<bool> is_leaving = is_decommissioned_;
+  for (const Child child : all_)
+    if (!classes[child]) is_leaving[child] = true;
+  auto subvolumes = limits_.subvolumes_for(old, space_, is_leaving);
   if (!options_.weighted_rebalance)
     for (LayoutGoal::Subvolume& one : subvolumes) one.weight = 1;
   return subvolumes;

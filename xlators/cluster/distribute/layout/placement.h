@@ -2,6 +2,7 @@
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/layout/classes.h"
 #include "xlators/cluster/distribute/layout/space.h"
 
 namespace ashlar::distribute {
@@ -20,23 +21,38 @@ class Placement : Component {
   /// use the old values meanwhile.
   /// Suspends; cost 1 round trip per du-refresh-interval-sec, and near the limit per 20 ms
   void refresh_space(Call& call, const InodePtr& parent);
-  /// The subvolume for a file: the hashed one, unless that is full or decommissioned. Suspends;
-  /// cost as refresh_space
-  Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child hashed);
+  /// Where a file of `classes` belongs: on its hashed subvolume if that is of these classes, and
+  /// otherwise where its name would hash to in a layout of these classes.
+  Child home_of(const Loc& name, Child hashed, const ClassSet& classes) const;
+  /// The subvolume for a file: `home`, unless that is full or decommissioned. Then it is one of the
+  /// same class that has room, or else any. Suspends; cost as refresh_space
+  Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child home);
   /// As `place_for`, but cluster/nufa prefers a subvolume of this host. Migrations do not use this.
   /// Suspends; cost as place_for, and for nufa 1 round trip after a subvolume has connected
   Result<Child> place_new_file(Call& call, const InodePtr& parent, const Layout& layout,
-                               Child hashed);
+                               Child home);
   /// The parameters of a new layout for the directory `gfid`.
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
   void exclude_unusable(Layout& layout) const;
-  /// The subvolumes as a rebalance is to treat them when it changes the layout `old`.
-  std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old) const;
+  /// The same for the subvolumes outside `classes`, unless that would leave none. Call it last.
+  void exclude_other_classes(Layout& layout, const ClassSet& classes) const;
+  /// The subvolumes as a rebalance is to treat them when it gives the layout `old` to `classes`.
+  std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old,
+                                                    const ClassSet& classes) const;
+  bool is_full(Child child) const;
   /// By child, as of the last `refresh_space`.
   const std::vector<Space>& space() const { return space_; }
-  bool is_full(Child child) const;
   void set_limits(const SpaceLimits& limits) { limits_ = limits; }
+
+  const StorageClasses& classes() const { return classes_; }
+  void set_classes(StorageClasses classes) { classes_ = std::move(classes); }
+  /// The classes for a new layout of a directory, if `model` is its old one or that of its parent.
+  /// The directories of the recycle bin take deleted files on every subvolume.
+  ClassSet classes_of(const Gfid& directory, const Layout& model) const;
+  bool is_same_class(Child one, Child other) const {
+    return classes_.name_of(one) == classes_.name_of(other);
+  }
 
  private:
   /// Where a subvolume's bricks are, as of one connection.
@@ -51,6 +67,7 @@ class Placement : Component {
   const bool prefers_local_ = xlator().type() == "cluster/nufa";
   std::vector<Location> locations_{xlator().children().size()};  ///< By child.
   SpaceLimits limits_;
+  StorageClasses classes_{std::vector<std::string>(xlator().children().size())};
   std::vector<Space> space_;  ///< By child.
   Nanos space_read_at_ = Nanos::min();
   bool space_is_read_ = false;

@@ -195,18 +195,13 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   }
   // Migrating would remove the xattrs of a rename, which alone show which of two files counts.
   TRY_VOID(linkto_.check_no_stray(job.names[0], place));
-  TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
-  TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
+  TRY_VOID(choose_target(job));
   job.target = policy_.target.value_or(job.target);
   if (job.target == job.source) {
-    if (hashed == job.source) {
-      TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
-      // A migrator died, and the name now hashes to the source again.
-      TRY_VOID(check_last_target(job, left));
-      TRY_VOID(restore_source(job, left, true));
-      return Outcome{};
-    }
-    return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
+    if (job.home != job.source)
+      return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
+    TRY_VOID(settle(job));
+    return Outcome{};
   }
   // By name, because the parent directory shows which replicas have the right link count.
   Lookup look{.loc = job.names[0]};
@@ -235,13 +230,53 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
 
 /// A clone that migrates becomes a full copy. A migration that was interrupted is completed.
 bool Migrator::stays_as_clone(const Job& job, const Lookup::Reply& source) const {
-  return job.is_clone && !policy_.moves_clones && !is_decommissioned_[job.source] &&
+  const bool is_in_class = policy_.classes.empty() || policy_.classes[job.source];
+  return job.is_clone && is_in_class && !policy_.moves_clones && !is_decommissioned_[job.source] &&
          phase_of(source.stat) == Phase::normal;
+}
+
+/// Sets the job's home and target. Suspends; cost as Placement::place_for
+Result<Void> Migrator::choose_target(Job& job) {
+  Call call = call_;
+  TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
+  job.home = job.hashed[0];
+  if (!policy_.classes.empty()) {
+    const bool may_stay = policy_.only_between_classes && policy_.classes[job.source];
+    job.target = job.home =
+        may_stay ? job.source : placement_.home_of(job.name, job.hashed[0], policy_.classes);
+    if (job.home == job.source && !is_decommissioned_[job.source]) return Void{};
+  }
+  TRY(job.target, placement_.place_for(call, job.name.parent, *layout, job.home));
+  return Void{};
+}
+
+/// Removes what a migrator that died has left of a file that now belongs on its source: the state
+/// of the source, and data in the linkto file on the hashed subvolume.
+/// Suspends; cost 2 round trips, and up to 5 more if something is left
+Result<Void> Migrator::settle(Job& job) {
+  Call call = call_;
+  const Child hashed = job.hashed[0];
+  TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
+  if (hashed == job.source || !left.is_ordinary()) {
+    TRY_VOID(check_last_target(job, left));
+    TRY_VOID(restore_source(job, left, true));
+  }
+  if (hashed == job.source) return Void{};
+  TRY(const MigrationState linkto, steps_.read_state(call, job.inode, hashed));
+  if (!linkto.is_linkto() || linkto.role != MigrationState::Role::disposable ||
+      linkto.stat.size == 0)
+    return Void{};
+  Ftruncate empty{.fd = Fd::anonymous(job.inode, O_RDWR)};
+  TRY_VOID(at(hashed, call, empty));
+  return Void{};
 }
 
 std::optional<std::string> Migrator::space_objection(Job& job, const Iatt& stat,
                                                      Child target) const {
-  if (policy_.even_to_fuller || is_decommissioned_[job.source]) return std::nullopt;
+  if (is_decommissioned_[job.source]) return std::nullopt;
+  if (!policy_.classes.empty() && (!policy_.classes[target] || placement_.is_full(target)))
+    return "no subvolume of its class has room";
+  if (policy_.even_to_fuller || !placement_.is_same_class(job.source, target)) return std::nullopt;
   const Space &from = placement_.space()[job.source], &to = placement_.space()[target];
   if (!from.is_known || !to.is_known) return std::nullopt;
   const double bytes = static_cast<double>(stat.blocks) * 512;

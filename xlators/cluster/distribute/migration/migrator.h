@@ -1,9 +1,10 @@
-// Migrates one file at a time to its hashed subvolume.
+// Migrates one file at a time to the subvolume where it belongs.
 #pragma once
 
 #include <vector>
 
 #include "protocol/qos/pacer.h"
+#include "xlators/cluster/distribute/layout/classes.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
@@ -32,7 +33,7 @@ struct MigratorParts {
 
 /// The result of an attempt to migrate a file.
 enum class Verdict : std::uint8_t {
-  stays,  ///< It is on its hashed subvolume, or was removed meanwhile.
+  stays,  ///< It is where it belongs, or was removed meanwhile.
   moved,
   skipped,  ///< It cannot migrate now, which is not an error; `why` has the reason.
 };
@@ -51,6 +52,8 @@ class Migrator : Component {
     bool moves_clones = false;         ///< Even a file that would stop sharing its extents.
     std::optional<Child> target = {};  ///< If set, the file goes there and not to its usual place.
     Gfid mounted_directory = {};  ///< If not null, the subdirectory that is this client's root.
+    ClassSet classes = {};  ///< Where the file belongs; empty on a volume with only one class.
+    bool only_between_classes = false;  ///< A file on any subvolume of `classes` stays there.
   };
   struct Outcome {
     Verdict verdict = Verdict::stays;
@@ -60,7 +63,7 @@ class Migrator : Component {
 
   Migrator(const MigratorParts& parts, const Call& call, Policy policy);
 
-  /// Migrates the file that has this name, if it is not on its hashed subvolume.
+  /// Migrates the file that has this name, if it is not where it belongs.
   /// errors  what kept the file from migrating; it is still where it was. Suspends
   Result<Outcome> migrate(const Loc& name);
   /// The same for a file that a listing has just shown on `source`, and that was not migrating.
@@ -89,6 +92,8 @@ class Migrator : Component {
   Result<Void> fill_target(Job& job, const Lookup::Reply& source, const MigrationState& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
   bool stays_as_clone(const Job& job, const Lookup::Reply& source) const;
+  Result<Void> choose_target(Job& job);
+  Result<Void> settle(Job& job);
   Result<Void> drop_duplicate(Job& job, Child other);
   Result<Void> drop_hidden_empty_file(Job& job);
   Result<bool> has_same_data(const Iatt& hidden, Child child, Child other);

@@ -15,6 +15,7 @@ struct Migrator::Job {
   std::vector<Child> hashed;  ///< Of each name.
   std::vector<Loc> strays;    ///< Linkto files on the target under names that the file has lost.
   Child source = 0, target = 0;
+  Child home = 0;  ///< Where the file belongs. It is the target unless it is full.
   InodePtr inode;
   Iatt stat;
   CopyEnds ends;

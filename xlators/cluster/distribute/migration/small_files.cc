@@ -10,9 +10,7 @@
 
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/as_owner.h"
-#include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
-#include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 
@@ -40,7 +38,11 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   std::optional<Outcome> general_path;
   Call call = call_;
   const Child hashed = job.hashed[0];
-  if (job.names.size() > 1 || hashed == job.source || !job.stat.is_regular()) return general_path;
+  if (job.names.size() > 1 || !job.stat.is_regular()) return general_path;
+  TRY_VOID(choose_target(job));
+  // With the hashed subvolume at one end, the name needs no linkto file on a third one.
+  const bool has_hashed_end = job.source == hashed || job.target == hashed;
+  if (job.target == job.source || job.target != job.home || !has_hashed_end) return general_path;
   if (policy_.target) return general_path;
   Lookup look{.loc = job.names[0], .xdata = with_own_keys({})};
   look.xdata.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
@@ -54,11 +56,12 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
                         recorded_names(now->xdata, job.names).empty();
   if (!is_plain || now->xdata.contains(xattrs_.clone)) return general_path;
   job.stat = now->stat;
-  TRY(const LayoutPtr layout, directories_.layout_of(call, job.name.parent));
-  TRY(job.target, placement_.place_for(call, job.name.parent, *layout, hashed));
-  if (job.target != hashed || space_objection(job, job.stat, hashed)) return general_path;
+  if (space_objection(job, job.stat, job.target)) return general_path;
   TRY(const bool is_made, make_target(job));
   if (!is_made) return general_path;
+  // As in `begin`. The hashed subvolume has the namespace lock instead.
+  if (job.target != hashed)
+    TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, dht_keys::turn_domain, Flock::write));
 
   job.ends = {.inode = job.inode,
               .source = job.source,

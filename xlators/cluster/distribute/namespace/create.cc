@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include "protocol/classes/keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/georep.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -36,7 +37,9 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     Child target = hashed;
     if constexpr (!std::same_as<F, Symlink>) {
-      const Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
+      Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
+      if (const std::optional<Gfid> neighbor = op.xdata.get_gfid(class_keys::beside))
+        preferred = home_beside(call, op.loc, *layout, hashed, *neighbor);
       TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, preferred));
     }
     target = chosen.value_or(target);
@@ -44,6 +47,7 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
     if (std::same_as<F, Put> && target != hashed)
       return raise(Errno::opnotsupp, "the file does not go to its hashed subvolume");
     F copy = op;
+    if constexpr (std::same_as<F, Mknod>) copy.xdata.erase(class_keys::beside);
     Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
                                                       : make_elsewhere(call, copy, target);
     bool is_taken = !made && made.error() == Errno::exist;
@@ -99,6 +103,18 @@ std::optional<Child> CreateFops::future_child(Call& call, const Dict& xdata,
   if (!layout) return std::nullopt;  // any subvolume is correct, and this one only saves a linkto
   const std::optional<Child> child = (*layout)->child_at(rules_.hash(*entry));
   return child && current[*child].presence == Presence::present ? child : std::nullopt;
+}
+
+/// The subvolume for a new file that belongs in the class of the file `neighbor`. If that cannot be
+/// used, the hashed one is correct too, and a run moves the file later.
+/// Suspends; cost 0 if this client knows where `neighbor` is, else 1 round trip
+Child CreateFops::home_beside(Call& call, const Loc& loc, const Layout& layout, Child hashed,
+                              const Gfid& neighbor) {
+  const Result<Child> there = lookup_.cached_of(call, inodes().intern(neighbor));
+  if (!there) return hashed;
+  placement_.refresh_space(call, loc.parent);
+  const Child home = placement_.home_of(loc, hashed, placement_.classes().of(*there));
+  return is_up_[home] && layout[home].presence == Presence::present ? home : hashed;
 }
 
 /// Makes the brick create the name only if the parent still has this range.
@@ -218,6 +234,15 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
                                       describe(op.loc), retry_limits::create));
 }
 
+/// Divides a new directory among the classes of its parent, whose layout the caller's namespace
+/// lock has read and keeps current.
+void CreateFops::assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid,
+                                   std::uint32_t commit) {
+  placement_.exclude_unusable(layout);
+  placement_.exclude_other_classes(layout, placement_.classes_of(gfid, *state_of(parent).layout));
+  assign_ranges(layout, placement_.assignment_for(gfid, commit));
+}
+
 /// The caller holds the namespace lock.
 Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
@@ -226,9 +251,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   Layout layout(all_.size());
   for (const Child child : all_)
     layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
-  placement_.exclude_unusable(layout);
-  const std::uint32_t commit = commit_for_new_directory();
-  assign_ranges(layout, placement_.assignment_for(gfid, commit));
+  assign_new_ranges(layout, *op.loc.parent, gfid, commit_for_new_directory());
   auto copy_for = [&](Child child) {
     Mkdir copy = op;
     copy.xdata.set_bytes(DictKey(xattrs_.layout), layout[child].range.bytes());
@@ -262,8 +285,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   if (!is_complete && is_sure) {
     // Every name needs a subvolume: divide the hash space among those that have the directory.
     layout.drop_ranges();
-    placement_.exclude_unusable(layout);
-    assign_ranges(layout, placement_.assignment_for(gfid, Range::no_commit));
+    assign_new_ranges(layout, *op.loc.parent, gfid, Range::no_commit);
     std::vector<Child> copies;
     for (const Child child : all_)
       if (layout[child].presence != Presence::down) copies.push_back(child);

@@ -13,12 +13,16 @@
 namespace ashlar::distribute {
 
 /// The new ranges for a layout. Returns the old ones if they can stay.
-Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const Histogram& files) const {
+Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const ClassSet& classes,
+                             const Histogram& files) const {
   const bool uses_some_subvolumes = options_.spread > 0 && options_.spread < all_.size();
-  if (uses_some_subvolumes || old.anomalies().needs_ranges()) {
+  const bool keeps_a_class = std::ranges::any_of(
+      all_, [&](Child child) { return classes[child] && old[child].range.takes_part(); });
+  if (uses_some_subvolumes || !keeps_a_class || old.anomalies().needs_ranges()) {
     Layout fresh = old;
     fresh.drop_ranges();
     placement_.exclude_unusable(fresh);
+    placement_.exclude_other_classes(fresh, classes);
     assign_ranges(fresh, placement_.assignment_for(gfid, Range::no_commit));
     const bool are_equal = std::ranges::all_of(placement_.space(), [&](const Space& space) {
       return space.weight == placement_.space().front().weight;
@@ -26,7 +30,7 @@ Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const Histogra
     if (!options_.weighted_rebalance || are_equal) keep_in_place(fresh, old, by_name());
     return fresh;
   }
-  LayoutGoal goal{.subvolumes = placement_.subvolumes_for(old),
+  LayoutGoal goal{.subvolumes = placement_.subvolumes_for(old, classes),
                   .wants_equal_ranges = options_.equal_ranges,
                   .is_large = gfid == shard::directory_gfid,
                   .seed = rules_.hash(gfid.text()),
@@ -47,6 +51,7 @@ Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const Histogra
 /// not depend on `files`.
 /// Suspends; cost 1 round trip
 Result<std::optional<Rebalance::LayoutChange>> Rebalance::plan_layout(const InodePtr& inode,
+                                                                      const ClassSet& classes,
                                                                       const Histogram& files) {
   Call call = call_;
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
@@ -61,7 +66,7 @@ Result<std::optional<Rebalance::LayoutChange>> Rebalance::plan_layout(const Inod
     return raise(Errno::io, "a subvolume lacks the directory or has another object under its name");
   for (const Child child : all_)
     if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
-  Layout fresh = ranges_for(inode->gfid(), view.layout, files);
+  Layout fresh = ranges_for(inode->gfid(), view.layout, classes, files);
   const auto same = [&](Child child) {
     return view.layout[child].presence == Presence::present &&
            fresh[child].range.has_bounds_of(view.layout[child].range);
@@ -92,24 +97,24 @@ Histogram Rebalance::survey(const InodePtr& directory) {
 
 /// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
 /// changed. Suspends
-Result<bool> Rebalance::fix_layout(const InodePtr& inode) {
+Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classes) {
   Call call = call_;
   Histogram files;
   // Without the locks, a directory that is being created looks broken.
-  const auto first_look = plan_layout(inode, files);
+  const auto first_look = plan_layout(inode, classes, files);
   if (!first_look || *first_look) {
     if (first_look && !options_.equal_ranges) files = survey(inode);
     // A sub-directory that is broken counts as a failure when the crawl comes to it.
     const Result<Void> complete = heal_.complete_subdirectories(call, inode);
     if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
-  } else if (is_node_job()) {
+  } else if (is_node_job() || is_class_task()) {
     return false;
   }
   if (is_node_job()) call.locks_since = lane().now();
   LockSet locks(context_, call);
   for (const Child child : by_name())
     TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
-  TRY(const std::optional<LayoutChange> planned, plan_layout(inode, files));
+  TRY(const std::optional<LayoutChange> planned, plan_layout(inode, classes, files));
   if (!planned) return false;
   if (is_node_job()) TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;

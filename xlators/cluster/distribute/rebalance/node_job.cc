@@ -79,12 +79,12 @@ Result<Void> Rebalance::stop_if_superseded() {
 /// job would wait for them until the first job's files have migrated, and clients would queue
 /// behind it.
 /// Suspends; cost 2 round trips more
-Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode) {
+Result<bool> Rebalance::fix_layout_in_turn(const InodePtr& inode, const ClassSet& classes) {
   TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
   LockSet turn(context_, call_);
   TRY_VOID(turn.lock_inode(by_name().front(), inode, dht_keys::turn_domain, Flock::write));
-  return fix_layout(inode);
+  return fix_layout(inode, classes);
 }
 
 }  // namespace ashlar::distribute

@@ -23,6 +23,7 @@
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
+#include "xlators/cluster/distribute/rebalance/crawled_directory.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
@@ -39,13 +40,6 @@ std::vector<std::string> words_of(std::string_view text) {
 }
 
 }  // namespace
-
-struct Rebalance::Directory {
-  InodePtr inode;
-  LayoutPtr layout;
-  std::set<std::string> subdirectories;
-  bool is_consistent = true;  ///< Every name's hashed subvolume has the data or a linkto file.
-};
 
 Rebalance::Rebalance(const RebalanceParts& parts, Command command)
     : Component(parts.migrator.context),
@@ -75,9 +69,11 @@ void Rebalance::run() {
   began_at_ = lane().now();
   log_.info("rebalance begins");
   Result<Void> done = prepare();
-  if (done) done = crawl(inodes().root());
+  if (done)
+    done = command_ == Command::class_directory ? visit_named_directory() : crawl(inodes().root());
   if (done && removes_bricks_ && !is_node_job()) done = drain_decommissioned();
-  if (done && !is_node_job()) done = sync_all(inodes().root());
+  if (done && !is_node_job() && command_ != Command::class_dry_run)
+    done = sync_all(inodes().root());
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -92,8 +88,11 @@ void Rebalance::run() {
 Result<Void> Rebalance::prepare() {
   Call call = call_;
   const InodePtr root = inodes().root();
-  removes_bricks_ = std::ranges::count(is_decommissioned_, true) > 0;
-  if (options_.rebalance_share == "other") {
+  TRY_VOID(destinations_.load());
+  removes_bricks_ = !is_class_task() && std::ranges::count(is_decommissioned_, true) > 0;
+  if (is_class_task()) {
+    TRY_VOID(directories_.refresh_layout(call, root));  // reads the commit hash that stays
+  } else if (options_.rebalance_share == "other") {
     TRY_VOID(await_first_job());
   } else if (options_.commit_hash != 0) {
     Setxattr hash{.loc = Loc::of(root)};
@@ -157,22 +156,63 @@ Result<double> Rebalance::files_on(Child child) {
 }
 
 Result<Void> Rebalance::crawl(const InodePtr& top) {
-  std::vector<Loc> ahead = {Loc::of(top)};
+  Call call = call_;
+  Result<Destinations::Scope> scope =
+      has_classes() ? destinations_.scope_of(call, top) : Destinations::Scope{};
+  // The caller finds again what it is looking for in a directory that has just been renamed.
+  if (!scope && (is_absent(scope.error().code) || scope.error() == Errno::again)) return Void{};
+  if (!scope) return std::unexpected(scope.error());
+  std::vector<Unvisited> ahead = {{Loc::of(top), *std::move(scope)}};
   while (!ahead.empty() && !is_ending()) {
-    const Loc name = std::move(ahead.back());
+    const Unvisited next = std::move(ahead.back());
     ahead.pop_back();
-    Result<Void> visited = visit(name, ahead);
+    Result<Void> visited = visit(next, ahead);
     if (visited || is_absent(visited.error().code)) continue;
     if (visited.error() == Errno::notconn) return visited;
     ++counters_.failures;
-    log_.error("{}: not rebalanced: {}", describe(name), describe(visited.error()));
+    log_.error("{}: not rebalanced: {}", describe(next.name), describe(visited.error()));
   }
   return Void{};
 }
 
-/// Rebalances one directory, and adds its subdirectories to `found`.
-Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
+/// The commit hash that this task gives the directories that it has completed, if any.
+std::optional<std::uint32_t> Rebalance::commit_hash() const {
+  if (command_ == Command::class_dry_run) return std::nullopt;
+  if (is_class_task()) return context_.commit_hash;
+  return options_.commit_hash != 0 ? std::optional(options_.commit_hash) : std::nullopt;
+}
+
+/// Gives the directory its new layout, if this task writes one. Suspends
+Result<Void> Rebalance::prepare_directory(const Loc& name, Directory& directory) {
   Call call = call_;
+  const InodePtr& inode = directory.inode;
+  placement_.refresh_space(call, inode);
+  const ClassSet classes = destinations_.of_directory(directory.scope);
+  await_resume();
+  if (is_class_task()) {
+    TRY(directory.layout, directories_.layout_of(call, inode));
+    if (directory.layout->has(Presence::down))
+      return raise(Errno::notconn, "a subvolume is down; bring its bricks up and start again");
+  }
+  if (!is_class_task() ||
+      (command_ != Command::class_dry_run && !is_laid_out_for(*directory.layout, classes))) {
+    is_writing_layout_ = true;
+    const Result<bool> is_new =
+        is_node_job() ? fix_layout_in_turn(inode, classes) : fix_layout(inode, classes);
+    is_writing_layout_ = false;
+    TRY(directory.is_new, Result<bool>(is_new));
+    TRY_VOID(directories_.refresh_layout(call, inode));
+    TRY(directory.layout, directories_.layout_of(call, inode));
+  }
+  directory.has_commit_hash = directory.layout->commit() == commit_hash();
+  if (!is_node_job() && !is_class_task()) TRY_VOID(reassign_mds(name, inode));
+  return is_class_task() && !directory.is_new ? Void{} : sync_once(directory);
+}
+
+/// Rebalances one directory, and adds its subdirectories to `found`.
+Result<Void> Rebalance::visit(const Unvisited& next, std::vector<Unvisited>& found) {
+  Call call = call_;
+  const Loc& name = next.name;
   Directory directory{.inode = name.inode};
   if (name.is_named()) {
     TRY(const Place place, lookup_.find(call, name, {}));
@@ -182,33 +222,33 @@ Result<Void> Rebalance::visit(const Loc& name, std::vector<Loc>& found) {
     Lookup look{.loc = name};
     TRY_VOID(xlator().fop(call, look));
   }
-  placement_.refresh_space(call, directory.inode);
-  TRY(const bool is_new,
-      is_node_job() ? fix_layout_in_turn(directory.inode) : fix_layout(directory.inode));
-  TRY_VOID(directories_.refresh_layout(call, directory.inode));
-  TRY(directory.layout, directories_.layout_of(call, directory.inode));
-  if (!is_node_job()) TRY_VOID(reassign_mds(name, directory.inode));
-  // The directory and its ranges are durable before a file depends on them.
-  TRY_VOID(sync_all(directory.inode));
+  directory.scope = destinations_.enter(next.parent_scope, name, directory.inode->gfid());
+  if (is_class_task() && directory.scope.kind == Destinations::Scope::Kind::bin) return Void{};
+  TRY_VOID(prepare_directory(name, directory));
   // The previous crawl may have left files that a lookup which trusts the commit hash would miss.
-  const std::uint32_t hash = options_.commit_hash;
-  const bool reads_all =
-      !is_repeat_crawl_ || is_new || (hash != 0 && directory.layout->commit() != hash);
+  const bool lacks_commit_hash = commit_hash() && !directory.has_commit_hash;
+  const bool reads_all = !is_repeat_crawl_ || directory.is_new || lacks_commit_hash;
   std::vector<Child> places;
   for (const Child child : all_)
     if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
   const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
   migrations_.join();
   // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it
-  // has seen.
-  for (const std::string& subdirectory : std::views::reverse(directory.subdirectories))
-    found.push_back(Loc::of(directory.inode, subdirectory));
+  // has seen. Shards follow their files into a class, so they come last.
+  std::vector<std::string> names(directory.subdirectories.begin(), directory.subdirectories.end());
+  if (has_classes() && directory.inode->is_root())
+    std::ranges::stable_partition(names,
+                                  [](const auto& one) { return one != shard::directory_name; });
+  for (const std::string& subdirectory : std::views::reverse(names))
+    found.push_back({Loc::of(directory.inode, subdirectory), directory.scope});
   for (const auto& outcome : outcomes)
     if (!outcome) return std::unexpected(outcome.error());
   // The commit hash makes a miss on the hashed subvolume final. So subdirectories must exist there
   // too, and all names must be durable.
-  if (command_ != Command::fix_layout && !is_node_job() && directory.is_consistent &&
-      !is_ending() && heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
+  const bool completes =
+      is_class_task() ? lacks_commit_hash : command_ != Command::fix_layout && !is_node_job();
+  if (completes && directory.is_consistent && !is_ending() &&
+      heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
     TRY_VOID(sync_all(directory.inode));
     write_commit_hash(directory.inode, *directory.layout);
   }
@@ -220,7 +260,8 @@ Result<Void> Rebalance::fix_directory(const InodePtr& directory) {
   TRY_VOID(heal_.heal_path(call, directory));
   placement_.refresh_space(call, directory);
   count_files();
-  TRY_VOID(fix_layout(directory));
+  TRY(const LayoutPtr old, directories_.refresh_layout(call, directory));
+  TRY_VOID(fix_layout(directory, placement_.classes_of(directory->gfid(), *old)));
   TRY_VOID(directories_.refresh_layout(call, directory));
   return sync_all(directory);
 }
@@ -238,6 +279,7 @@ Result<Void> Rebalance::for_each_entry(Child child, const InodePtr& directory,
   if (is_ending()) return Void{};
   Dict xattrs;
   xattrs.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  destinations_.add_keys(xattrs);
   return directories_.for_each_entry(call_, child, directory, xattrs, [&](DirEntry& entry) {
     visit_entry(entry);
     return !is_ending();
@@ -261,6 +303,7 @@ Result<Void> Rebalance::read(Child child, Directory& directory) {
 bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& entry) {
   Call call = call_;
   Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
+  destinations_.add_keys(look.xdata);
   Result<Lookup::Reply> found = at(child, call, look);
   if (found) {
     entry.stat = found->stat;
@@ -287,16 +330,36 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   // file with data may be the last copy of a file.
   const bool is_done = is_linkto ? entry.stat.size == 0
                                  : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
-  if (hashed == child && is_done) return;
+  ClassSet classes;
+  if (!is_linkto && has_classes()) {
+    std::optional<ClassSet> wanted = classify(child, directory, entry, is_done);
+    if (!wanted) return;
+    classes = *std::move(wanted);
+  } else if ((hashed == child && is_done) || (is_class_task() && command_ != Command::class_run)) {
+    return;
+  }
   while (migrations_.size() >= concurrency() && !is_ending())
     this_fiber::sleep_for(std::chrono::microseconds(200));
   pacer_.pause();
+  await_resume();
   if (is_ending()) return;
   const Loc name = Loc::of(directory.inode, entry.name);
-  migrations_.spawn([this, &directory, name, is_linkto, child, stat = entry.stat] {
-    if (!is_linkto) return migrate(directory, name, child, stat);
+  migrations_.spawn([this, &directory, name, is_linkto, child, classes, stat = entry.stat] {
+    if (!is_linkto) return migrate(directory, name, child, stat, policy_for(child, classes));
     repair_linkto(directory, name, child, stat);
   });
+}
+
+/// How a file on `child` is to migrate to `classes`.
+Migrator::Policy Rebalance::policy_for(Child child, ClassSet classes) {
+  // Files with hard links migrate only if they must: each name would pull the file to its own
+  // hashed subvolume in turn.
+  return {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
+          .with_hard_links = is_decommissioned_[child],
+          .pacer = &pacer_,
+          .moves_clones = command_ == Command::start_force && !removes_bricks_,
+          .classes = std::move(classes),
+          .only_between_classes = is_class_task()};
 }
 
 /// Handles a linkto file that an interrupted migration or an old layout has left. Suspends
@@ -307,7 +370,18 @@ void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child
   const bool is_leaving = is_decommissioned_[child];
   if (place && place->cached == child && place->hashed != child && stat.size > 0) {
     found_on_decommissioned_ += is_leaving;
-    return migrate(directory, name, child, place->stat);  // it was the last copy
+    // It was the last copy.
+    const ClassSet classes =
+        has_classes() ? destinations_.of_resident(directory.scope, child) : ClassSet{};
+    return migrate(directory, name, child, place->stat, policy_for(child, classes));
+  }
+  if (place && has_classes() && place->hashed == child && place->has_linkto && stat.size > 0) {
+    // The linkto file stays, so only a migrator, which holds the file's lock, can drop its data.
+    const Child cached = *place->cached;
+    Migrator::Policy in_place{.classes = placement_.classes().of(cached),
+                              .only_between_classes = true};
+    if (!is_decommissioned_[cached])
+      migrate(directory, name, cached, place->stat, std::move(in_place));
   }
   if (place) return;
   directory.is_consistent = false;
@@ -328,26 +402,25 @@ bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
 
 /// Migrates one file and counts the result. Clients that change the file can cancel its migration,
 /// so the pause between attempts doubles.
-void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat) {
-  // Files with hard links migrate only if they must: each name would pull the file to its own
-  // hashed subvolume in turn.
-  const bool must_leave = is_decommissioned_[child];
-  // For remove-brick, the counters report only what stays on the decommissioned bricks.
-  const bool counts = !removes_bricks_ || must_leave;
-  Migrator migrator(migrator_parts_, call_,
-                    {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
-                     .with_hard_links = must_leave,
-                     .pacer = &pacer_,
-                     .moves_clones = command_ == Command::start_force && !removes_bricks_});
+void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat,
+                        Migrator::Policy policy) {
+  // For remove-brick, the counters report only what stays on the decommissioned bricks, and for a
+  // class run what stays in the wrong class.
+  const bool is_in_place =
+      policy.only_between_classes && !policy.classes.empty() && policy.classes[child];
+  const bool counts = !removes_bricks_ || is_decommissioned_[child];
+  Migrator migrator(migrator_parts_, call_, std::move(policy));
   for (int attempt = 1;; ++attempt) {
     const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
-    const Result<Migrator::Outcome> outcome =
-        is_as_listed ? migrator.migrate_from(name, child, stat) : migrator.migrate(name);
+    const Result<Migrator::Outcome> outcome = [&]() -> Result<Migrator::Outcome> {
+      TRY_VOID(sync_once(directory));
+      return is_as_listed ? migrator.migrate_from(name, child, stat) : migrator.migrate(name);
+    }();
     if (outcome) {
       if (outcome->verdict == Verdict::moved) {
         ++counters_.files;
         counters_.bytes += outcome->bytes;
-      } else if (outcome->verdict == Verdict::skipped) {
+      } else if (outcome->verdict == Verdict::skipped && !is_in_place) {
         counters_.skipped += counts;
         log_.info("{}: skipped: {}", describe(name), outcome->why);
       }
@@ -382,7 +455,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
 /// Gives the directory the volume's commit hash, unless a client's heal has changed the layout
 /// since it was `crawled`.
 void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
-  if (options_.commit_hash == 0) return;
+  const std::optional<std::uint32_t> hash = commit_hash();
+  if (!hash) return;
   Call call = call_;
   LockSet locks(context_, call);
   const std::vector<Child> order = by_name();
@@ -399,11 +473,11 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
                  inode->gfid().text());
       return;
     }
-    if (view.layout[child].range.commit != options_.commit_hash) behind.push_back(child);
+    if (view.layout[child].range.commit != *hash) behind.push_back(child);
   }
   const Answers<Setxattr> written = at_some<Setxattr>(behind, call, [&](Child child) {
     Range range = view.layout[child].range;
-    range.commit = options_.commit_hash;
+    range.commit = *hash;
     return directories_.range_write(inode, range);
   });
   for (const auto& answer : written)

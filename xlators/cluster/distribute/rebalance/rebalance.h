@@ -1,4 +1,4 @@
-// The task of a rebalance process, for `volume rebalance` and `remove-brick`.
+// The task of a rebalance process, for `volume rebalance`, `remove-brick` and `volume class`.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 #include "core/sync.h"
 #include "xlators/cluster/distribute/layout/planner.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
+#include "xlators/cluster/distribute/rebalance/destinations.h"
 
 namespace ashlar::distribute {
 
@@ -23,13 +24,21 @@ struct RebalanceParts {
   DirectoryHeal& heal;  ///< Creates missing directories on new subvolumes.
 };
 
-/// Gives every directory its new layout and migrates every file to its hashed subvolume. The task
+/// Gives every directory its new layout and migrates every file to where it belongs. The task
 /// can be stopped or killed at any moment. It keeps no state: a new run continues from what it
 /// finds, and a file that is already in place costs only its entry in a listing.
 /// source  docs/internals/rebalance.md
 class Rebalance : Component {
  public:
-  enum class Command { none = 0, start = 1, fix_layout = 4, start_force = 5 };
+  enum class Command {
+    none = 0,
+    start = 1,
+    fix_layout = 4,
+    start_force = 5,
+    class_run = 16,      ///< Changes only the layouts and files that have the wrong storage class.
+    class_dry_run = 17,  ///< Counts those files.
+    class_directory = 18,  ///< Gives one directory the layout of its class, and migrates nothing.
+  };
   /// The numbers are those of glusterd's status replies.
   enum class Status { not_started = 0, in_progress = 1, stopped = 2, completed = 3, failed = 4 };
   struct Counters {
@@ -44,8 +53,13 @@ class Rebalance : Component {
   void run();
   /// Makes `run` return after the migrations in progress. Does not suspend.
   void stop() { is_stopping_ = true; }
+  /// Begins no migration and writes no layout until `resume`. Suspends until those in progress have
+  /// ended, for a few seconds at most.
+  void pause();
+  void resume() { is_paused_ = false; }
 
-  /// Instead of `run`: gives one directory its new layout, and migrates nothing. Suspends
+  /// Instead of `run`: gives one directory a new layout in the classes that it has, and migrates
+  /// nothing. Suspends
   Result<Void> fix_directory(const InodePtr& directory);
 
   Status status() const { return status_; }
@@ -54,6 +68,10 @@ class Rebalance : Component {
 
  private:
   struct Directory;
+  struct Unvisited {
+    Loc name;
+    Destinations::Scope parent_scope;
+  };
   struct LayoutChange {
     Layout old, fresh;
   };
@@ -63,7 +81,9 @@ class Rebalance : Component {
   void count_files();
   Result<double> files_on(Child child);
   Result<Void> crawl(const InodePtr& top);
-  Result<Void> visit(const Loc& name, std::vector<Loc>& found);
+  Result<Void> visit(const Unvisited& next, std::vector<Unvisited>& found);
+  Result<Void> prepare_directory(const Loc& name, Directory& directory);
+  std::optional<std::uint32_t> commit_hash() const;
   std::vector<Child> by_name() const;
   Result<Void> for_each_entry(Child child, const InodePtr& directory,
                               const std::function<void(DirEntry&)>& visit_entry);
@@ -72,17 +92,31 @@ class Rebalance : Component {
   void consider(Child child, Directory& directory, const DirEntry& entry);
   void repair_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
   bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
-  void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat);
+  void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat,
+               Migrator::Policy policy);
+  Migrator::Policy policy_for(Child child, ClassSet classes);
   void write_commit_hash(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
   std::size_t concurrency() const;
 
   // new_layouts.cc
-  Layout ranges_for(const Gfid& gfid, const Layout& old, const Histogram& files) const;
+  Layout ranges_for(const Gfid& gfid, const Layout& old, const ClassSet& classes,
+                    const Histogram& files) const;
   Result<std::optional<LayoutChange>> plan_layout(const InodePtr& directory,
-                                                  const Histogram& files);
+                                                  const ClassSet& classes, const Histogram& files);
   Histogram survey(const InodePtr& directory);
-  Result<bool> fix_layout(const InodePtr& directory);
+  Result<bool> fix_layout(const InodePtr& directory, const ClassSet& classes);
+
+  // class_run.cc
+  bool has_classes() const;
+  bool is_class_task() const;
+  Result<Void> visit_named_directory();
+  bool is_laid_out_for(const Layout& layout, const ClassSet& classes) const;
+  std::optional<ClassSet> classify(Child child, Directory& directory, const DirEntry& entry,
+                                   bool is_settled);
+  void count_as_moved(const DirEntry& entry, const ClassSet& classes);
+  Result<Void> sync_once(Directory& directory);
+  void await_resume() const;
 
   // decommission.cc
   Result<Void> drain_decommissioned();
@@ -98,7 +132,7 @@ class Rebalance : Component {
   Result<bool> is_current();
   Result<Void> await_first_job();
   Result<Void> stop_if_superseded();
-  Result<bool> fix_layout_in_turn(const InodePtr& directory);
+  Result<bool> fix_layout_in_turn(const InodePtr& directory, const ClassSet& classes);
 
   const MigratorParts migrator_parts_;
   NameLookup& lookup_ = migrator_parts_.lookup;
@@ -108,6 +142,7 @@ class Rebalance : Component {
   Placement& placement_ = migrator_parts_.placement;
   Durability& durability_ = migrator_parts_.durability;
   DirectoryHeal& heal_;
+  Destinations destinations_{context_, placement_, lookup_, heal_};
   const Command command_;
   const bool is_node_job_;
   const Call call_;
@@ -124,6 +159,7 @@ class Rebalance : Component {
   bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.
   std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl found there.
   bool is_stopping_ = false;
+  bool is_paused_ = false, is_writing_layout_ = false;
   qos::Pacer pacer_ = qos::Pacer::below(xlator());
   Nursery migrations_;
 };

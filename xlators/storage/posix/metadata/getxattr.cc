@@ -146,6 +146,8 @@ Result<DictReply> Posix::get_xattrs(Call& call, F& op, Target& target) {
       TRY(reply.xdata, answer({*brick_, settings, op.xdata}, node, target.before(), target.gfid(),
                               target.object().times.value()));
     }
+    // This tells a client that the file has migrated, and that the xattrs are those left behind.
+    if (is_linkto(target.before())) reply.xdata.set_iatt(keys::iatt_in_xattr, target.iatt());
     return reply;
   });
 }
