@@ -12,7 +12,7 @@ from e2e.monitoring_test import metrics
 from lib import bitrot, qos, quota, rebalance, snapshots
 from lib.case import expect_errno, only_ashlar, quick, timeout
 from lib.clones import clone, used_bytes
-from lib.disks import FORMS, SHARDS, DiskVolume
+from lib.disks import FORMS, SHARDS, DiskVolume, LoopDisk
 from lib.gfapi_client import as_uid
 from lib.kinds import for_kinds
 from lib.shell import wait_for
@@ -32,7 +32,8 @@ def start(box, kind, options=(), file_system="xfs"):
     form, bricks = ALL_FORMS[kind.removeprefix("sharded-")]
     options = (*options, *(SHARDS if kind.startswith("sharded-") else ()))
     node = box.node()
-    volume = DiskVolume.create(node, store=box.new_store(kind=file_system), form=form, bricks=bricks, options=options)
+    store = LoopDisk(box, "btrfs", 1000).path if file_system == "btrfs" else box.new_store(kind=file_system)
+    volume = DiskVolume.create(node, store=store, form=form, bricks=bricks, options=options)
     only_ashlar(volume, "has no clones")
     mount = node.mount(node, volume.name)
     mount.path.chmod(0o777)
@@ -126,6 +127,17 @@ def six_clones_take_little_space_also_after_a_rebalance(box, kind):
         assert_content(other, [f"{name}0"], content[:4 * MIB - 3] + b"changed" + content[4 * MIB + 4:])
         assert_content(other, [name, *(f"{name}{number}" for number in range(1, 6))], content)
         assert (other / f"{name}5").stat().st_uid == USER
+
+
+def test_btrfs_shares_extents_too(box):
+    volume, mount = start(box, "distribute", file_system="btrfs")
+    write(mount / "source", SMALLER)
+    before = used_bytes(volume)
+    names = [f"copy{number}" for number in range(4)]
+    for name in names:
+        cp(mount, "source", name)
+    assert used_bytes(volume) - before < MIB
+    assert_content(mount, names, SMALLER)
 
 
 @for_kinds("distribute", "sharded-distribute")
