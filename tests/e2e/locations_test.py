@@ -109,7 +109,7 @@ def test_a_stale_replica_is_left_out_until_it_is_healed(box):
     wait_for("the healed replica", lambda: locations.of(mount / "file") == [(0, MIB, "copies", hosts)], timeout_s=60)
 
 
-@for_kinds("single", "sharded-distribute", "sharded-disperse")
+@for_kinds("single", "sharded-disperse")
 def holes_have_no_line_and_long_answers_continue(box, kind):
     volume = kinds.create(box.node(), kind)
     mount = volume.node.mount(volume.node, volume.name)
@@ -134,7 +134,9 @@ def holes_have_no_line_and_long_answers_continue(box, kind):
     expect_errno(errno.EOPNOTSUPP, os.setxattr, mount / "huge", locations.XATTR, b"x")
 
 
-quick(globals()["test_holes_have_no_line_and_long_answers_continue_sharded_distribute"])
+@quick
+def test_the_lines_of_a_sparse_file_in_shards(box):
+    holes_have_no_line_and_long_answers_continue(box, "sharded-distribute")
 
 
 @timeout(180)

@@ -40,7 +40,7 @@ def check_rules(client, directory, name):
     (directory / f"{name}-target").unlink()
 
 
-@for_kinds("single", "distribute", "2xdisperse", "sharded-2x3", "striped-replica")
+@for_kinds("single", "2xdisperse", "sharded-2x3", "striped-replica")
 def the_rules_hold_for_a_user(box, kind):
     volume = kinds.create(box.node(), kind)
     directory = volume.node.mount(volume.node, volume.name, UNCACHED) / "dir"
@@ -60,7 +60,9 @@ def the_rules_hold_for_a_user(box, kind):
         assert contents(directory) == {"file": "file"}
 
 
-quick(globals()["test_the_rules_hold_for_a_user_distribute"])
+@quick
+def test_the_rules_hold_across_subvolumes(box):
+    the_rules_hold_for_a_user(box, "distribute")
 
 
 def test_shards_are_removed_only_with_their_file(box):

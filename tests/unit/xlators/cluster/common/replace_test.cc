@@ -140,14 +140,20 @@ TEST_P(ReplaceTest, AFileThatIsCreatedDuringTheRenameIsNeverReplaced) {
     const auto graph = group.start_client();
     GroupClient rival(*graph, 2);
     settle();
-    int renames = 0, creates = 0;
-    for (int round = 0; round < 80; ++round) {
+    int renames = 0, refusals_at_commit = 0;
+    bool is_committing = false;
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(client.graph(), brick).on_xdata = [&](Dict& xdata) {
+        is_committing = is_committing || xdata.contains(replace_condition::key);
+      };
+    for (int round = 0; round < 160; ++round) {
       const std::string from = "from" + std::to_string(round), to = "to" + std::to_string(round);
       make(client, from);
       bool is_created = false;
+      is_committing = false;
       Nursery beside;
       Condition begun;
-      auto requests_left = static_cast<std::size_t>(round);
+      auto requests_left = static_cast<std::size_t>(round);  // until the create begins
       beside.spawn([&] {
         begun.wait_until([&] { return requests_left == 0; });
         is_created = rival.create(rival.root(), to, O_RDWR | O_EXCL).has_value();
@@ -163,12 +169,15 @@ TEST_P(ReplaceTest, AFileThatIsCreatedDuringTheRenameIsNeverReplaced) {
       requests_left = 0;
       begun.notify_all();
       beside.join();
-      ++(is_created ? creates : renames);
+      renames += is_created ? 0 : 1;
+      refusals_at_commit += is_created && is_committing ? 1 : 0;
       EXPECT_EQ(outcome, is_created ? "refused" : "done") << round;
       EXPECT_EQ(client.content(to).value_or("?"), is_created ? "" : from) << round;
       EXPECT_EQ(client.content(from).value_or("gone"), is_created ? from : "gone") << round;
     }
-    EXPECT_GT(std::min(renames, creates), 3);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(client.graph(), brick).on_xdata = {};
+    EXPECT_GT(std::min(renames, refusals_at_commit), 3) << renames << ' ' << refusals_at_commit;
     expect_no_blame(group);
     graph->stop();
   });
