@@ -21,6 +21,11 @@ std::string summary(const std::string& data) {
 /// Where replicate sets aside what was renamed while a brick was away.
 bool is_internal(const std::string& path) { return path.starts_with(".glusterfs-anonymous-inode"); }
 
+/// The directories of VolumeChecker and of the volume check.
+bool is_outside_model(const std::string& path) {
+  return path.starts_with("planted") || path.starts_with("lost+found");
+}
+
 class Check {
  public:
   explicit Check(Cluster& cluster) : cluster_(cluster), shape_(cluster.shape()) {
@@ -90,7 +95,7 @@ class Check {
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
         if (!path.empty() && !is_internal(path) && !path.starts_with(recycle::root_name) &&
-            !path.starts_with("lost+found") && copy.linkto.empty())
+            !is_outside_model(path) && copy.linkto.empty())
           there.insert(path);
     for (const std::string& path : there) {
       if (is_shard(path))
@@ -118,7 +123,7 @@ class Check {
     if (!shape_.grows || cluster_.volume().groups().size() < 2) return;
     for (const std::size_t group : cluster_.volume().groups())
       for (const auto& [path, copy] : first_of(group))
-        if (!copy.is_dir && !path.starts_with("lost+found")) home(path, copy, group);
+        if (!copy.is_dir && !is_outside_model(path)) home(path, copy, group);
   }
 
  private:

@@ -91,6 +91,7 @@ class Run {
     VolumeChecker checker(cluster_);
     if (shape.has_check) {
       checker.check_in_calm([this] { work(bursts / 2); });
+      checker.plant();
       checker.begin();
     }
     if (shape.has_disk_faults() && shape.grows)

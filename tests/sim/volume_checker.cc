@@ -1,21 +1,94 @@
 #include "tests/sim/volume_checker.h"
 
+#include <fcntl.h>
+
 #include <chrono>
 #include <memory>
 
+#include "protocol/cluster/shard_directory.h"
+#include "tests/sim/session.h"
+
 namespace ashlar::sim {
+
+std::shared_ptr<Process> VolumeChecker::start() {
+  constexpr int looks_max = 100;
+  std::shared_ptr<Process> process = cluster_.start_checker();
+  for (int look = 0; look < looks_max && !process->is_up; ++look)
+    this_fiber::sleep_for(std::chrono::milliseconds(10));
+  return process;
+}
+
+Result<Void> VolumeChecker::plant_file(Xlator& xlator, const Loc& name) {
+  const Gfid gfid = new_gfid(random_);
+  Create create{.loc = name, .flags = O_RDWR | O_CREAT | O_EXCL, .mode = S_IFREG | 0600};
+  create.xdata.set_gfid(keys::gfid_req, gfid);
+  TRY(const Create::Reply file, fsck::send(xlator, {}, std::move(create)));
+  const std::string& content = *planted_.insert(gfid.text()).first;
+  TRY_VOID(fsck::send(xlator, {}, Write{.fd = file.fd, .data = Payload(IoBuf::copy_of(content))}));
+  TRY_VOID(fsck::send(xlator, {}, Fsync{.fd = file.fd}));
+  return Void{};
+}
+
+Result<Void> VolumeChecker::plant_on(Xlator& distribute) {
+  constexpr int each = 6;
+  InodeTable& inodes = distribute.inodes();
+  Mkdir make{.loc = Loc::of(inodes.root(), "planted"), .mode = 0700};
+  make.xdata.set_gfid(keys::gfid_req, new_gfid(random_));
+  TRY(const Mkdir::Reply directory, fsck::send(distribute, {}, std::move(make)));
+  const Loc shards = Loc::of(inodes.intern(shard::directory_gfid, S_IFDIR));
+  const bool has_shards = fsck::send(distribute, {}, Lookup{.loc = shards}).has_value();
+  for (int i = 0; i < each; ++i) {
+    for (Xlator* subvolume : distribute.children())
+      TRY_VOID(plant_file(*subvolume, Loc::of(inodes.intern(directory.stat), std::to_string(i))));
+    if (has_shards)
+      TRY_VOID(plant_file(distribute, Loc::of(shards.inode, new_gfid(random_).text() + ".1")));
+  }
+  return Void{};
+}
+
+void VolumeChecker::plant() {
+  if (cluster_.shape().grows) return;  // a rebalance fails on duplicate names
+  const std::shared_ptr<Process> process = start();
+  this_fiber::sleep_for(std::chrono::seconds(1));  // until all bricks are connected
+  if (const Result<Void> planted = plant_on(*process->graph->find("vol-dht")); !planted)
+    cluster_.trace().wrong("findings cannot be planted: {}", describe(planted.error()));
+  this_fiber::sleep_for(std::chrono::seconds(2));  // until the eager locks are released
+  cluster_.end({process});
+}
+
+void VolumeChecker::expect_planted_data() {
+  if (planted_.empty()) return;
+  const Using process(cluster_.client(0));
+  Session session(*process->graph, 100, cluster_.volume().block_bytes());
+  const auto read_all = [&](const std::string& directory) -> Result<Void> {
+    TRY(const Session::Place place, session.find(directory));
+    if (!place.stat) return fail(Errno::noent);
+    TRY(const std::vector<DirEntry> entries, session.list(session.inode(*place.stat)));
+    for (const DirEntry& entry : entries) {
+      TRY(const Session::Place file, session.find(directory + '/' + entry.name));
+      if (!file.stat) return fail(Errno::noent, {}, entry.name + " is listed");
+      if (!file.stat->is_regular() || file.stat->size != Gfid::text_length) continue;
+      TRY(const Open::Reply opened, session.open(file, O_RDONLY));
+      TRY(const std::string content, session.read_bytes(opened.fd));
+      planted_.erase(content);
+    }
+    return Void{};
+  };
+  for (const char* directory : {"planted", "lost+found"})
+    if (const Result<Void> read = read_all(directory); !read)
+      cluster_.trace().wrong("in the end {} cannot be read: {}", directory, describe(read.error()));
+  for (const std::string& content : planted_)
+    cluster_.trace().wrong("the planted file {} is lost", content);
+}
 
 VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
   constexpr std::uint64_t switches_max = 3000;
-  constexpr int looks_max = 100;
   Outcome outcome;
-  const std::shared_ptr<Process> process = cluster_.start_checker();
+  const std::shared_ptr<Process> process = start();
   if (!process->graph) return outcome;
   if (may_be_killed)
     cluster_.lane().spawn_after(1 + random_.below(switches_max),
                                 [&cluster = cluster_, process] { cluster.kill(*process); });
-  for (int look = 0; look < looks_max && !process->is_up; ++look)
-    this_fiber::sleep_for(std::chrono::milliseconds(10));
   const fsck::Settings settings{
       .mode = mode,
       .min_age_s = 0,
@@ -100,6 +173,7 @@ void VolumeChecker::check_at_end(const std::function<void()>& heal,
          [&](const fsck::Finding& one) { return one.is_repaired || needs_purge(one); });
   heal();
   look();
+  expect_planted_data();
   const Outcome left = run(fsck::Mode::report, false);
   expect(left, "after the repair", needs_purge);
   if (left.findings.empty()) return;

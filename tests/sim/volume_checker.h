@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@ class VolumeChecker {
 
   /// Repairs again and again while `work` runs and nothing fails. There must be no finding.
   void check_in_calm(const std::function<void()>& work);
+  /// Faults seldom leave a finding, so this creates orphan shards and duplicate names outside the
+  /// model. In the end all their data must be readable.
+  void plant();
   /// Repairs now and then until end(). Some of these processes are killed.
   void begin();
   void end();
@@ -31,13 +35,18 @@ class VolumeChecker {
   };
 
   Outcome run(fsck::Mode mode, bool may_be_killed);
+  std::shared_ptr<Process> start();
   void repeat();
+  Result<Void> plant_on(Xlator& distribute);
+  Result<Void> plant_file(Xlator& xlator, const Loc& name);
+  void expect_planted_data();
   void expect(const Outcome& outcome, std::string_view when,
               const std::function<bool(const fsck::Finding&)>& is_allowed);
 
   Cluster& cluster_;
   RandomStream& random_ = cluster_.streams().checks;
   bool is_over_ = false, expects_nothing_ = false;
+  std::set<std::string> planted_;  ///< The content of each file.
   Condition due_;
   Nursery nursery_;
 };
