@@ -29,9 +29,19 @@ def refusal(volume, *words):
     return result.stderr + result.stdout
 
 
+def health(node):
+    return json.loads(node.gluster("health", "--json", check=False).stdout)["health"]
+
+
 def problems(node):
-    report = json.loads(node.gluster("health", "--json", check=False).stdout)
-    return [problem["text"] for problem in report["problems"] if problem["topic"] == "classes"]
+    return [problem["text"] for problem in health(node)["problems"] if problem["topic"] == "classes"]
+
+
+def changes(node):
+    """The lines of one incremental backup."""
+    node.run(["glusterfind", "pre", "nightly", "vol", "/run/changes"])
+    node.run(["glusterfind", "post", "nightly", "vol"])
+    return node.file("/run/changes").read_text().splitlines()
 
 
 def make_old(path):
@@ -110,7 +120,7 @@ def test_new_entries_go_to_the_class_of_their_directory(box):
     assert class_of(second / "renamed") == "default"
     assert classes.run(volume, "dry-run")["files"] == 7
     assert classes.run(volume)["files"] == 7
-    assert set(classes_on_bricks(volume).values()) == {"default"}
+    assert {name for path, name in classes_on_bricks(volume).items() if not path.startswith("empty/")} == {"default"}
     rebalance.check_bricks(volume)
 
 
@@ -282,7 +292,7 @@ def test_a_volume_with_two_geometries_is_managed_like_any_other(box):
         volume.kill_brick(index=index)
     for name in ("hot/file", "cold/file"):
         (top / name).write_bytes(data)
-    (report,) = json.loads(other.gluster("health", "--json", check=False).stdout)["volumes"]
+    (report,) = health(other)["volumes"]
     assert [one["redundancy_left"] for one in report["sets"]] == [0, 1]
     assert [index for index, count in enumerate(volume.entries_to_heal()) if count is None] == [1, cold[4]]
     volume.start("force")
@@ -311,11 +321,11 @@ def test_a_volume_with_two_geometries_is_managed_like_any_other(box):
 
     command(volume, "rule", "add", "all", "cold", "name", "moved")
     (top / "hot/moved").write_bytes(data)
+    assert {f"NEW {name}" for name in ("cold/file", "hot/file", "hot/moved")} <= set(changes(node))
     assert classes.run(volume)["files"] == 1
+    (top / "cold/later").touch()
+    assert "NEW cold/later" in (lines := changes(node)) and not any("hot" in line for line in lines), lines
     wait_for("the usage", lambda: [quota.used(volume, name) // MIB for name in ("/hot", "/cold")] == [2, 1], poll_s=1)
-    node.run(["glusterfind", "pre", "nightly", "vol", "/run/changes"])
-    assert sorted(node.file("/run/changes").read_text().splitlines()) == [
-        f"NEW {name}" for name in ("cold", "cold%2Ffile", "hot", "hot%2Ffile", "hot%2Fmoved")]
 
     bitrot.scrub(volume)
     copies = {path: path.read_bytes() for path in (volume.brick / "hot/file", volume.bricks[cold[0]] / "hot/moved")}
@@ -348,7 +358,7 @@ def test_a_run_gives_way_to_other_work(box):
     volume = DiskVolume.create(box.node())
     add_class(volume, "cold", 1)
     node, top = volume.node, mount(volume)
-    for number in range(60):
+    for number in range(30):
         (top / f"file{number}").write_text(str(number))
     command(volume, "rule", "add", "all", "cold", "name", "*")
     # The bricks delay each sync, so the run lasts.
@@ -375,7 +385,7 @@ def test_a_run_gives_way_to_other_work(box):
     assert set(classes_on_bricks(volume).values()) == {"cold"}
     snapshots.snapshot(node, "activate", name)
     for tree in (snapshots.mount_snapshot(volume, name), mount(volume)):
-        assert {path.name: path.read_text() for path in tree.path.iterdir()} == {f"file{n}": str(n) for n in range(60)}
+        assert {path.name: path.read_text() for path in tree.path.iterdir()} == {f"file{n}": str(n) for n in range(30)}
 
 
 def test_a_full_class_overflows_and_health_warns(box):

@@ -1,6 +1,7 @@
 # libFuzzer targets, one for each decoder: meson setup -Dfuzz=true with CXX=clang++-19;
 # tests/fuzz/run does it.
 fuzz_targets = {
+  'class_policy_fuzz': [class_protocol_dep],
   'cli_fuzz': [cli_dep],
   'dict_fuzz': [rpc_dep],
   'glfs4_fuzz': [rpc_dep],

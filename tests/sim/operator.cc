@@ -86,6 +86,12 @@ void Operator::change_policy() {
     say("files named {} with more than {} bytes belong to {}", rule.pattern,
         rule.larger_than_bytes ? std::to_string(*rule.larger_than_bytes) : "any", rule.class_name);
   }
+  // Every other run takes most files off their hashed subvolume, and the next brings them back.
+  moves_all_ = !moves_all_;
+  if (moves_all_) {
+    policy.rules.push_back({.class_name = "cold", .pattern = "*"});
+    say("all other files belong to cold");
+  }
   cluster_.set_policy(std::move(policy));
 }
 

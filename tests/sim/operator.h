@@ -50,7 +50,8 @@ class Operator {
   RandomStream random_ = plan_.fork();  ///< Of the current command.
   std::string last_status_;
   bool is_over_ = false;
-  Nursery dead_;  ///< Processes that were killed take a while to be gone.
+  bool moves_all_ = false;  ///< The policy ends with a rule for all files.
+  Nursery dead_;            ///< Processes that were killed take a while to be gone.
 };
 
 }  // namespace ashlar::sim

@@ -180,6 +180,12 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "peer replace <HOSTNAME> [token <TOKEN>]",
                                          "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
+      "volume add-brick <VOLNAME> class <CLASS> [replica <COUNT> [arbiter 1] | "
+      "disperse <COUNT> [redundancy <COUNT>]] <NEW-BRICK> ... [force]",
+      "volume class <VOLNAME> {list | set <PATH> <CLASS> [force] | unset <PATH> [force] | "
+      "label <CLASS> <BRICK> ... | rule add <RULE> <CLASS> [path <PATH>] [name <GLOB>] "
+      "[older-than <TIME>] [larger-than <SIZE>] | rule remove <RULE> | start [dry-run] | stop | "
+      "status}",
       "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
       "volume check <VOLNAME> [repair|purge] [min-age <AGE>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "

@@ -1,5 +1,6 @@
 glusterd_test = executable('glusterd_test', 'machine_test.cc', 'snapshot_test.cc',
   's3_state_test.cc', 'state_bricks_test.cc', 'state_test.cc', 'store_test.cc',
+  'classes_test.cc',
   # Tables of cases are built on the main stack.
   cpp_args: '-Wframe-larger-than=65536',
   override_options: jumbo, dependencies: [glusterd_dep, places_dep, gtest_main_dep])
