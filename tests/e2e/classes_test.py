@@ -10,10 +10,14 @@ from concurrent.futures import ThreadPoolExecutor
 from lib import bitrot, classes, quota, rebalance, snapshots, trees, users
 from lib.case import as_user, quick, timeout
 from lib.classes import DISPERSE3, DISPERSE6, add_class, class_of, classes_on_bricks, command
+from lib.clones import clone, used_bytes
 from lib.disks import SHARDS, DiskVolume
+from lib.kinds import for_kinds
 from lib.pool import make_pool
 from lib.request_counts import RequestCounts
 from lib.shell import run, wait_for
+from lib.volume import Volume
+from lib.volume_check import assert_clean
 
 MIB = 1 << 20
 REPLICA3 = ("replica", "3")
@@ -71,6 +75,32 @@ def test_cold_files_become_erasure_coded(box):
     assert (volume.brick / "old").stat().st_size == 0
     assert (mount(volume) / "old").read_bytes() == data
     assert "no active volume tasks" in volume.node.gluster("volume", "status", "vol", "tasks").stdout
+
+
+@for_kinds("whole", "sharded")
+def a_clone_is_in_its_own_class_and_the_check_accepts_it(box, kind):
+    store = box.new_store(kind="xfs")
+    volume = Volume.create(box.node(), store=store, form=REPLICA3, bricks=3, options=SHARDS * (kind == "sharded"))
+    add_class(volume, "cold", 6, DISPERSE3)
+    top, data = mount(volume), os.urandom(20 * MIB)
+    (top / "archive").mkdir()
+    command(volume, "set", "/archive", "cold")
+    (top / "archive/source").write_bytes(data)
+    before, names = used_bytes(volume), [f"archive/clone{number}" for number in range(6)]
+    for name in names:
+        clone(top, top / "archive/source", top / name)
+    clone(top, top / "archive/source", top / "outside")
+    assert (class_of(top / "outside"), class_of(top / names[0])) == ("default", "cold")
+    assert classes.run(volume)["files"] == 0
+    assert abs(used_bytes(volume) - before - 3 * len(data)) < len(data) // 4
+    assert_clean(volume)
+
+    command(volume, "rule", "add", "hot", "default", "name", "clone*")
+    classes.run(volume)
+    assert {class_of(top / name) for name in names} == {"default"}
+    other = mount(volume)
+    assert all((other / name).read_bytes() == data for name in (*names, "outside", "archive/source"))
+    assert_clean(volume)
 
 
 def requests_for_small_files(volume, directory):

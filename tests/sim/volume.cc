@@ -99,12 +99,13 @@ void add_kinds_with_clones(std::vector<Shape>& kinds) {
     return kinds.emplace_back(kind);
   };
   for (const char* name : {"replica3", "arbiter", "2x3", "disperse3", "disperse6", "shard",
-                           "shard-disperse", "rebalance"}) {
+                           "shard-disperse", "rebalance", "classes"}) {
     const Shape kind = add(name);
     if (kind.has_redundancy()) kinds.push_back(with_disk_faults(kind, Guarantee::redundancy));
     kinds.push_back(with_disk_faults(kind, Guarantee::durability));
   }
-  for (const char* name : {"2x3-journal", "disperse3-journal", "2x3-links-quota", "shard-quota"})
+  for (const char* name :
+       {"2x3-journal", "disperse3-journal", "2x3-links-quota", "shard-quota", "classes-shard"})
     add(name);
 }
 
@@ -173,7 +174,7 @@ const std::vector<Shape>& shapes() {
     add_kinds_with_clones(kinds);
     for (Shape kind : kinds_of_volumes())
       for (const char* name : {"distribute", "2x3-links", "shard", "shard-disperse", "rebalance",
-                               "rebalance-shard", "rebalance-stripe"}) {
+                               "rebalance-shard", "rebalance-stripe", "classes", "classes-shard"}) {
         if (kind.name != name) continue;
         kind.name += "-check";
         kind.has_check = true;
