@@ -121,8 +121,10 @@ class Printer {
     if (summary.young > 0)
       fmt::print("Ignored {} that changed within min-age.\n", counted(summary.young, "object"));
     if (summary.skipped > 0)
-      fmt::print("Skipped {} with a pending heal; repeat the check after self-heal.\n",
-                 counted(summary.skipped, "object"));
+      fmt::print(
+          "Skipped {} with a pending heal, as volume-check.log lists; repeat the check after "
+          "self-heal.\n",
+          counted(summary.skipped, "object"));
     if (summary.problems > 0)
       fmt::print("The check is incomplete because of {}.\n", counted(summary.problems, "problem"));
   }

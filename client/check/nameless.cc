@@ -124,6 +124,11 @@ class NamelessFile {
     Finding finding = describe_copies(
         copies, fmt::format("{} has the file, but no name leads to it", subvolume_.name()));
     if (copies.is_empty) return mode_ == Mode::report ? finding : remove(copies, finding, mode_);
+    // The linkto file of a sharded file has a size xattr, but the other subvolume has the data.
+    if (copies.is_linkto && copies.bytes == 0 && copies.rival) {
+      finding = describe_copies(copies, subvolume_.name() + " has a linkto file without a name");
+      return mode_ == Mode::report ? finding : remove(copies, finding, Mode::purge);
+    }
     if (!copies.target.empty())
       return mode_ == Mode::report ? finding : recreate_symlink(copies, finding);
     TRY(const std::optional<Iatt> file, read_attributes(copies));

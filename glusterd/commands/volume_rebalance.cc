@@ -127,8 +127,11 @@ Outcome<Json> start_removal(Services& services, const Volume& volume, const Remo
   }
   for (const std::string& brick : command.bricks)
     if (!services.bricks.is_online(name, *find_brick(volume, brick)))
-      return refuse(fmt::format(
-          "Found stopped brick {}. Use force option to remove the offline brick", brick));
+      return refuse(
+          fmt::format("Found stopped brick {}. Use force option to remove the offline brick. That "
+                      "migrates no files, so those of its subvolume are lost; to keep them, run "
+                      "'gluster volume start {} force' first",
+                      brick, name));
   const Decommission leaving{.volume = name, .bricks = command.bricks, .is_on = true};
   TRY_VOID(services.cluster.commit(leaving));
   RebalanceTask task{.op = RebalanceOp::remove_brick,

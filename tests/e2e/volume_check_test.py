@@ -285,6 +285,22 @@ def ordinary_use_causes_no_finding(box, kind):
         assert os.pread(file.fileno(), 4, 2 * SHARD + 1) + os.pread(file.fileno(), 4, 3 * SHARD) == b"datamore"
 
 
+def test_repair_removes_the_nameless_linkto_file_of_a_sharded_file(box):
+    volume = DiskVolume.create(box.node(), bricks=2, options=SHARDS)
+    bricks, mount, data = Bricks(volume, "client"), volume.node.mount(volume.node, volume.name), os.urandom(5 * MIB)
+    name = bricks.write_behind_linkto(mount, "file", data)
+    mount.unmount()
+    volume.stop()
+    # A file that has migrated leaves its size xattr on the linkto file.
+    os.setxattr(bricks.sets[1][0] / name, SIZES, os.getxattr(bricks.sets[0][0] / name, SIZES))
+    bricks.remove(bricks.sets[1], name, keep_handle=True)
+    volume.start()
+    report = check(volume, "repair", status=0)
+    assert any("linkto file without a name" in one["condition"] for one in report["finding"]), report
+    assert_clean(volume)
+    assert (volume.node.mount(volume.node, volume.name) / name).read_bytes() == data
+
+
 def with_nameless_file(box, options=()):
     volume, mount = box.mounted_volume(volume_options=options)
     (mount / "file").write_text("text")
