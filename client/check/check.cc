@@ -288,12 +288,18 @@ class Passes {
     if (suspect.kind == Kind::orphan_shard) {
       TRY(const bool is_needed, has_remains(suspect.gfid));
       if (is_needed) return Verdict();
-    } else if (const auto known = wrong_sizes_.find(suspect.gfid); known != wrong_sizes_.end()) {
-      suspect.path = known->second;
     } else {
       TRY(const std::vector<Probe> probes, volume_.probe(suspect.gfid));
-      for (const Probe& probe : probes)
-        if (!probe.path.empty() && !probe.is_linkto) suspect.path = probe.path;
+      std::set<std::string> holders;
+      for (std::size_t i = 0; i < probes.size(); ++i) {
+        if (!probes[i].has_handle || probes[i].is_linkto) continue;
+        holders.insert(volume_.bricks()[i].subvolume->name());
+        if (!probes[i].path.empty()) suspect.path = probes[i].path;
+      }
+      // A lookup by gfid may return the size of a hidden copy, which is a finding of its own.
+      if (holders.size() > 1) return Verdict();
+      if (const auto known = wrong_sizes_.find(suspect.gfid); known != wrong_sizes_.end())
+        suspect.path = known->second;
     }
     return examine_at(volume_.top(), examine_shard_ipc)(suspect, mode);
   }

@@ -140,6 +140,9 @@ class NamelessFile {
     if (finding.remedy == Remedy::repair) return link(finding);
     if (file && file->is_regular() && !copies.is_linkto) {
       TRY(finding.action, save_unless_identical(*file, *copies.rival, finding));
+      TRY(const std::optional<Iatt> now, read_attributes(copies));
+      if (now && (now->size != file->size || now->mtime != file->mtime))
+        return fail(Errno::busy, {}, "a client has written to the file; repeat the check");
     }
     return mode_ == Mode::purge ? remove(copies, finding, mode_) : finding;
   }

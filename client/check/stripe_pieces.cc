@@ -54,13 +54,12 @@ Result<Verdict> examine_piece(const Volume& volume, Xlator& stripe, Xlator& chil
     // If the file has another name, the next lookup of that name gives it to the piece.
     TRY(const bool has_file, is_needed(piece->stat.gfid));
     if (has_file) return Verdict();
-    const Finding finding{
-        .kind = Kind::leftover,
-        .remedy = Remedy::purge,
-        .path = suspect.path,
-        .bytes = piece->stat.size,
-        .condition = fmt::format("{} has a piece of a file that is gone", child.name()),
-        .objects = {piece->stat.gfid}};
+    Finding finding{.kind = Kind::leftover,
+                    .remedy = Remedy::purge,
+                    .path = suspect.path,
+                    .bytes = piece->stat.size,
+                    .condition = fmt::format("{} has a piece of a file that is gone", child.name()),
+                    .objects = {piece->stat.gfid}};
     if (request.mode != Mode::purge) return finding;
     // A power loss must not bring the file back with holes.
     TRY_VOID(send(first, volume.call(), Fsyncdir{.fd = Fd::anonymous(name.parent, O_RDONLY)}));

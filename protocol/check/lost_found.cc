@@ -97,7 +97,7 @@ Result<std::optional<Iatt>> LostFound::find(const Loc& name) const {
 
 Result<Loc> LostFound::free_name(const std::string& wanted) const {
   for (unsigned number = 0;; ++number) {
-    const Loc name = numbered(wanted, number);
+    Loc name = numbered(wanted, number);
     TRY(const std::optional<Iatt> taken, find(name));
     if (!taken) return name;
   }

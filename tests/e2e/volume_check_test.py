@@ -81,7 +81,13 @@ class Damaged:
         data = self.write("d/nameless", SHARD + 5000)
         (self.mount / "d/empty").touch()
         (self.mount / "d/symlink").symlink_to("../d/no-handle")
+        named, copy = (self.bricks.write_on(self.mount, side, f"d/rival{side}-", b"%d" % side) for side in (0, 1))
         yield
+        gfid = self.bricks.gfid(named)
+        self.bricks.rename(copy, "d/copy", gfid)
+        self.bricks.remove(self.bricks.sets[1], "d/copy", keep_handle=True)
+        self.for_purge.append(("nameless-file", f"<gfid:{gfid}>"))
+        self.files |= {named: b"0", f"lost+found/{gfid}": b"1"}
         self.nameless_gfid = self.bricks.gfid("d/nameless")
         self.files[f"lost+found/{self.nameless_gfid}"] = data
         self.files[f"lost+found/{self.bricks.gfid('d/symlink')}"] = self.files["d/no-handle"]
@@ -212,8 +218,21 @@ def every_kind_is_found_and_repaired(box, kind):
     damaged.assert_nothing_is_lost()
 
 
+def test_the_size_of_a_hidden_copy_does_not_make_shards_look_like_excess(box):
+    volume, mount = box.mounted_volume(volume_options=SHARDS, bricks=2)
+    bricks, data = Bricks(volume, "client"), os.urandom(SHARD + 5000)
+    name, stale = bricks.write_on(mount, 0, "file", data), bricks.write_on(mount, 1, "stale", b"newer and shorter")
+    mount.unmount()
+    volume.stop()
+    bricks.rename(stale, name, bricks.gfid(name))
+    volume.start()
+    assert_listed(check(volume, "repair", status=1), [("duplicate-name", "/" + name)])
+    assert_listed(check(volume, "purge", status=0), [("duplicate-name", "/" + name)])
+    assert (volume.node.mount(volume.node, volume.name) / name).read_bytes() == data
+
+
 def contents(volume):
-    """What the bricks have outside their indices, without what a lookup may repair."""
+    """The mode and size of the bricks' files, except those that a running brick changes by itself."""
     paths = (path for brick in volume.bricks for path in brick.rglob("*") if "indices" not in path.parts)
     files = ((path, path.lstat()) for path in paths if path.name not in ("health_check", "leases"))
     return {path: (status.st_mode, status.st_size) for path, status in files if stat.S_ISREG(status.st_mode)}

@@ -148,11 +148,11 @@ Result<fsck::Verdict> ShardCheck::examine_orphan(const fsck::Examination& reques
   Loc from = shard_loc(suspect.gfid, index);
   TRY(const auto shard, find(from));
   if (!shard || !shard->stat.is_regular()) return fsck::Verdict();
-  const fsck::Finding finding{.kind = fsck::Kind::orphan_shard,
-                              .path = suspect.path,
-                              .bytes = shard->stat.size,
-                              .condition = "its file does not exist",
-                              .objects = {shard->stat.gfid}};
+  fsck::Finding finding{.kind = fsck::Kind::orphan_shard,
+                        .path = suspect.path,
+                        .bytes = shard->stat.size,
+                        .condition = "its file does not exist",
+                        .objects = {shard->stat.gfid}};
   if (request.mode == fsck::Mode::report) return finding;
   if (shard->stat.size == 0) {
     TRY_VOID(store_.remove(call_, suspect.gfid, index, index, 1));
@@ -224,7 +224,7 @@ Result<fsck::Verdict> ShardCheck::examine_size(const fsck::Examination& request)
     (void)send_lock(EntrylkCmd::unlock);  // a lock that cannot be released went with its connection
   }
   if (!verdict || !*verdict) return verdict;
-  const fsck::Finding finding = **verdict;
+  fsck::Finding finding = **verdict;
   if (finding.is_repaired && !seen->is_valid() && seen->has_valid_size()) {
     // Only the allocation was corrected, and there may also be data beyond the size.
     TRY(const fsck::Verdict rest, examine_size(request));
@@ -232,7 +232,7 @@ Result<fsck::Verdict> ShardCheck::examine_size(const fsck::Examination& request)
   }
   if (request.mode == fsck::Mode::report || !seen->is_valid()) return finding;
   // The copy can take long, so it is made without the lock, which writers need.
-  TRY(const fsck::Verdict saved, save_excess(*seen, finding));
+  TRY(fsck::Verdict saved, save_excess(*seen, finding));
   if (request.mode == fsck::Mode::repair || !saved) return saved;
   TRY_VOID(send_lock(EntrylkCmd::lock));
   const Result<Void> removed = remove_excess(*seen);
