@@ -30,6 +30,7 @@ cli_sources = files(
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
   'commands/retention.cc', 'commands/volume_s3.cc',
   'commands/volume_provisioner.cc',
+  'commands/console.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,

@@ -134,7 +134,7 @@ std::expected<Words, OptionError> take_options(std::span<const std::string> argu
                    arguments.end());
       break;
     }
-    const bool is_argument = arguments[i] == "--watch" && words == Words{"health"};
+    const bool is_argument = arguments[i] == "--watch" && !words.empty() && words[0] == "health";
     if (is_argument || !arguments[i].starts_with("--")) {
       words.push_back(arguments[i]);
       continue;

@@ -90,6 +90,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                 .spares = spares_,
                 .monitor = monitor_,
                 .health = health_,
+                .console = console_listener_,
                 .portmap = portmap_,
                 .handshake = handshake_,
                 .hooks = hooks_,
@@ -147,6 +148,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   pool_.close();
   listener_.stop();
   monitor_.stop_serving();
+  console_listener_.close();
   health_.close();
   spares_.close();
   webhooks_.close();
@@ -175,6 +177,7 @@ Result<Void> Glusterd::bring_up() {
     portmap_program_.expect_new_bricks();
     handshake_.announce_change();
     webhooks_.follow_settings();
+    console_listener_.wake();
     wake_components();
     if (change.is_from_pool && !is_ending_)
       nursery_.spawn([this, volumes = change.volumes] { bricks_.follow(volumes); });
@@ -201,8 +204,11 @@ Result<Void> Glusterd::listen() {
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });
   TRY_VOID(listener_.listen(Endpoint::unix_socket(settings_.socket_path)));
-  dashboard_.create_token();
-  monitor_.set_pages([this](const HttpRequest& request) { return dashboard_.answer(request); });
+  console_.create_node_token();
+  const auto pages = [this](const HttpRequest& request) { return console_.answer(request); };
+  monitor_.set_pages(pages);
+  console_listener_.start(pages);
+  health_.history.start();
   return monitor_.listen();
 }
 

@@ -5,10 +5,11 @@
 
 #include "core/real_lane.h"
 #include "glusterd/commands/spares/spares.h"
+#include "glusterd/console/console.h"
+#include "glusterd/console/listener.h"
 #include "glusterd/events/event_log.h"
 #include "glusterd/events/report_program.h"
 #include "glusterd/events/webhooks.h"
-#include "glusterd/health/dashboard.h"
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
@@ -76,8 +77,7 @@ class Glusterd {
   VolumeDaemons s3_gateways_{lane_, cluster_, s3_gateway(settings_, cluster_)};
   Monitor monitor_;
   Health health_{services_};
-  Dashboard dashboard_{settings_,
-                       [this] { return cli_protocol::to_text(health_.pool(Health::Age::recent)); }};
+  ConsoleListener console_listener_{services_};
   Hooks hooks_;
   GraphCheck graph_check_;
   PortmapProgram portmap_program_;
@@ -86,6 +86,7 @@ class Glusterd {
   Services services_;
   CliServer cli_;
   ProvisionerServer provisioners_{services_, cli_, history_};
+  Console console_{services_, cli_, history_};
   ManagementListener listener_;
   Nursery nursery_;
   bool is_ending_ = false;

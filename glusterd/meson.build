@@ -16,6 +16,7 @@ glusterd_sources = files(
   'pool/contact.cc', 'pool/state_machine.cc',
   'state/snapshot_bricks.cc', 'state/snapshot_options.cc',
   'state/apply_provisioners.cc',
+  'state/apply_console.cc',
 )
 glusterd_deps = [cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep, nlohmann_json_dep]
 glusterd_lib = static_library('ashlar-glusterd', glusterd_sources,
@@ -62,7 +63,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/disk_watch.cc', 'monitor/http_server.cc', 'monitor/metrics_text.cc', 'monitor/monitor.cc',
   'monitor/node_facts.cc',
   'monitor/heal_backlog.cc', 'monitor/traffic_metrics.cc', 'health/report_metrics.cc',
-  'health/activity.cc', 'health/dashboard.cc', 'health/load.cc',
+  'health/activity.cc', 'health/load.cc',
   'health/health.cc', 'health/node_report.cc', 'health/pool_report.cc', 'health/volume_health.cc',
   'doctor/check_bricks.cc', 'doctor/check_certificates.cc', 'doctor/check_names.cc', 'doctor/check_peers.cc',
   'doctor/check_classic.cc', 'doctor/check_inherited.cc',
@@ -79,6 +80,9 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'services/process_supervisor.cc',
   's3/gateway.cc', 's3/volume_s3.cc', 'monitor/s3_facts.cc', 'doctor/check_s3.cc',
   'commands/volume_provisioner.cc', 'server/provisioner_server.cc',
+  'monitor/http_message.cc', 'health/load_history.cc', 'health/mute_commands.cc', 'health/silences.cc',
+  'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/listener.cc',
+  'console/volume_details.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
@@ -104,7 +108,7 @@ configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.servi
   configuration: {'LIBEXEC_DIR': libexec_dir},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
 install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
-install_subdir('dashboard', install_dir: get_option('datadir') / 'ashlar')
+install_subdir('console/web', install_dir: get_option('datadir') / 'ashlar' / 'console', strip_directory: true)
 install_data('../examples/monitoring/alerts.yml', '../examples/monitoring/grafana.json',
   install_dir: get_option('datadir') / 'ashlar' / 'monitoring')
 install_data('hooks/samba', install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "glusterd/interface_addresses.h"
+
 namespace ashlar::glusterd {
 namespace {
 
@@ -29,15 +31,21 @@ bool is_loopback(const std::string& address) {
 }
 
 bool is_on_an_interface(const std::string& address) {
-  ifaddrs* list = nullptr;
-  if (::getifaddrs(&list) != 0) return false;
-  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(list, ::freeifaddrs);
-  for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next)
-    if (numeric(at->ifa_addr) == address) return true;
-  return false;
+  return std::ranges::count(interface_addresses(), address) > 0;
 }
 
 }  // namespace
+
+std::vector<std::string> interface_addresses() {
+  ifaddrs* list = nullptr;
+  if (::getifaddrs(&list) != 0) return {};
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(list, ::freeifaddrs);
+  std::vector<std::string> addresses;
+  for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next)
+    if (std::string text = numeric(at->ifa_addr); !text.empty())
+      addresses.push_back(std::move(text));
+  return addresses;
+}
 
 std::vector<std::string> addresses_of(const std::string& host) {
   std::vector<std::string> addresses;

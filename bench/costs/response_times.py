@@ -48,9 +48,10 @@ def dashboard(box: Any, options: Namespace) -> Values:
     for number in range(volumes):
         PoolVolume.across(nodes, "replica", "3", name=f"volume-{number:02}")
     wait_for("a sound pool", lambda: health(nodes[0])[0] == 0, timeout_s=60, poll_s=1)
+    token = (nodes[0].state / "dashboard.token").read_text().strip()
     with Browser(nodes[0]) as page:
         began = time.monotonic()
-        page.open("http://localhost:9713/")
+        page.open(f"http://admin:{token}@localhost:9713/")
         wait_for("all bricks", lambda: page.count(".brick.online") == 3 * volumes)
         yield time.monotonic() - began
 

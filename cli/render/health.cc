@@ -9,11 +9,13 @@
 #include <cstdint>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string_view>
 #include <vector>
 
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
+#include "core/units.h"
 
 namespace ashlar::cli {
 namespace {
@@ -113,20 +115,92 @@ std::string releases_in_use(const Json& report) {
   return fmt::format("{}", fmt::join(parts, ", "));
 }
 
+// --- Problems -----------------------------------------------------------------------------------
+
+using ProblemGroup = std::vector<const Json*>;
+
+/// Groups the problems by code, in the order of their first appearance. A glusterd of an earlier
+/// release sends no codes.
+std::vector<ProblemGroup> grouped_problems(const Json& problems) {
+  std::vector<ProblemGroup> groups;
+  std::map<std::string, std::size_t> places;
+  for (const Json& problem : problems) {
+    const std::string code = optional_text(problem, "code");
+    const std::size_t place =
+        code.empty() ? groups.size() : places.try_emplace(code, groups.size()).first->second;
+    if (place == groups.size()) groups.emplace_back();
+    groups[place].push_back(&problem);
+  }
+  return groups;
+}
+
 // The text names the nodes unless it is a finding of doctor, which speaks of "this node".
-std::string problem_lines(const Json& problem, bool has_colors) {
+std::string problem_text(const Json& problem) {
   const std::string& what = text(problem, "text");
   std::vector<std::string> nodes;
   for (const Json& node : list(problem, "nodes")) nodes.push_back(as_text(node));
   const bool is_named = nodes.empty() || (nodes.size() == 1 && what.contains(nodes.front()));
-  const std::string place = is_named ? "" : fmt::format("on {}: ", fmt::join(nodes, ", "));
-  return fmt::format("{}{}\n{:10}{}.\n", state_word(text(problem, "severity"), 10, has_colors),
-                     printable(place + what), "", printable(text(problem, "remedy")));
+  return printable((is_named ? "" : fmt::format("on {}: ", fmt::join(nodes, ", "))) + what);
+}
+
+/// The first problem is the worst. A remedy that several problems share follows the last of them.
+std::string group_lines(const ProblemGroup& group, bool has_colors, bool is_detailed) {
+  constexpr std::size_t examples_max = 3;
+  const Json& first = *group.front();
+  const std::string code = optional_text(first, "code");
+  std::string lines = fmt::format(
+      "{}{}{}\n", state_word(text(first, "severity"), 10, has_colors),
+      group.size() == 1 ? problem_text(first)
+                        : fmt::format("{}: {}", printable(text(first, "title")), group.size()),
+      code.empty() ? "" : fmt::format(" [{}]", printable(code)));
+  const std::size_t shown = is_detailed ? group.size() : std::min(group.size(), examples_max);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const std::string& remedy = text(*group[i], "remedy");
+    if (group.size() > 1) lines += fmt::format("{:10}- {}\n", "", problem_text(*group[i]));
+    if (i + 1 == shown && shown < group.size())
+      lines += fmt::format("{:10}- and {} more, which 'gluster health detail' lists\n", "",
+                           group.size() - shown);
+    if (i + 1 == shown || text(*group[i + 1], "remedy") != remedy)
+      lines += fmt::format("{:10}{}.\n", "", printable(remedy));
+  }
+  return lines;
+}
+
+/// Lists each mute, and each kind of problem that maintenance silences, with its count.
+std::string silence_lines(const Json& report, bool is_detailed) {
+  if (!report.contains("silenced")) return "";
+  std::string lines;
+  const auto add = [&](const std::string& heading, const auto& covers) {
+    std::vector<std::string> texts;
+    for (const Json& problem : list(report, "silenced"))
+      if (covers(problem)) texts.push_back(problem_text(problem));
+    lines += fmt::format("{}: {} problem{}\n", printable(heading), texts.size(),
+                         texts.size() == 1 ? "" : "s");
+    if (!is_detailed) return;
+    for (const std::string& one : texts) lines += fmt::format("{:10}- {}\n", "", one);
+  };
+  for (const Json& mute : list(report, "mutes")) {
+    const std::string &code = text(mute, "code"), &volume = text(mute, "volume");
+    add(fmt::format("muted     [{}]{} until {}", code, volume.empty() ? "" : " on volume " + volume,
+                    units::local_time_text(number(mute, "until"))),
+        [&](const Json& problem) {
+          return text(problem, "code") == code &&
+                 (volume.empty() || text(problem, "volume") == volume);
+        });
+  }
+  std::set<std::string> planned;
+  for (const Json& problem : list(report, "silenced"))
+    if (text(problem, "silenced_by") == "maintenance") planned.insert(text(problem, "code"));
+  for (const std::string& code : planned)
+    add(fmt::format("silenced  [{}] by maintenance", code), [&](const Json& problem) {
+      return text(problem, "code") == code && text(problem, "silenced_by") == "maintenance";
+    });
+  return lines;
 }
 
 }  // namespace
 
-std::string render_text_health(const Json& report, bool has_colors) {
+std::string render_text_health(const Json& report, bool has_colors, bool is_detailed) {
   std::vector<HealthRow> nodes = {{"NODE", "STATE", "BRICKS", "USED"}};
   std::vector<HealthRow> volumes = {
       {"VOLUME", "STATE", "TYPE", "BRICKS", "MAY FAIL", "USED", "TO HEAL", "SPLIT BRAIN"}};
@@ -147,15 +221,16 @@ std::string render_text_health(const Json& report, bool has_colors) {
     volumes.push_back(volume_row(volume));
     tasks += task_lines(volume);
   }
-  for (const Json& problem : list(report, "problems"))
-    problems += problem_lines(problem, has_colors);
+  for (const ProblemGroup& group : grouped_problems(list(report, "problems")))
+    problems += group_lines(group, has_colors, is_detailed);
+  std::string silences = silence_lines(report, is_detailed);
   std::string screen = fmt::format(
       "Health:    {}\nQuorum:    {}, {} of {} nodes online\nUsed:      {}\n",
       state_word(text(report, "verdict"), 0, has_colors),
       flag(report, "has_majority") ? "met" : "lost", online, nodes.size() - 1, space_used(report));
   screen += fmt::format("Version:   {}\n", releases_in_use(report));
   screen += health_table(nodes, has_colors) + health_table(volumes, has_colors);
-  for (const std::string* part : {&tasks, &problems, &notes})
+  for (const std::string* part : {&tasks, &problems, &silences, &notes})
     if (!part->empty()) screen += "\n" + *part;
   return screen;
 }

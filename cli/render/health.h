@@ -6,7 +6,8 @@
 
 namespace ashlar::cli {
 
-/// `report` is described in docs/reference/health-report.md. Throws BadReply.
-std::string render_text_health(const nlohmann::json& report, bool has_colors);
+/// `report` is described in docs/reference/health-report.md. With `is_detailed`, it lists every
+/// problem of a group, and the silenced ones. Throws BadReply.
+std::string render_text_health(const nlohmann::json& report, bool has_colors, bool is_detailed);
 
 }  // namespace ashlar::cli

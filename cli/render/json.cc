@@ -27,6 +27,8 @@ struct List {
 
 constexpr List lists[] = {
     {"option"},  // of volume set help-xml, which has no envelope
+    {"console/node"},
+    {"console/token"},
     {"dropped/option"},
     {"doctor/checks/check"},
     {"geoRep/accepting"},
@@ -202,6 +204,7 @@ constexpr auto numbers = std::to_array<std::string_view>({
     "type",
     "uid",
     "unique",
+    "until",
     "uordblks",
     "used_space",
     "usmblks",

@@ -22,7 +22,8 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 /// letters. Such an abbreviation keeps its meaning: "volume a" is "volume add-brick".
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
-    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner"};
+    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
+    "health mute",  "health unmute"};
 
 }  // namespace
 
@@ -85,6 +86,7 @@ std::vector<std::string> WordTree::completions(Args before, std::string_view pre
 WordTree::WordTree() {
   for (const std::span<const Command> group : {doctor_commands(),
                                                health_commands(),
+                                               console_commands(),
                                                global_commands(),
                                                peer_commands(),
                                                peer_setting_commands(),

@@ -33,6 +33,7 @@
 
 namespace ashlar::glusterd {
 
+class ConsoleListener;
 class Health;
 
 /// The components of the daemon that handlers use.
@@ -56,6 +57,7 @@ struct Services {
   Spares& spares;
   Monitor& monitor;
   Health& health;
+  ConsoleListener& console;
   Portmap& portmap;
   HandshakeProgram& handshake;
   Hooks& hooks;
@@ -109,6 +111,8 @@ std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();
 std::span<const Operation> doctor_operations();
 std::span<const Operation> health_operations();
+std::span<const Operation> mute_operations();
+std::span<const Operation> console_operations();
 
 /// The operation called `name`, or nullptr.
 const Operation* find_operation(std::string_view name);

@@ -27,6 +27,8 @@ const Operation* find_operation(std::string_view name) {
       export_operations,
       doctor_operations,
       health_operations,
+      mute_operations,
+      console_operations,
       snapshot_change_operations,
       snapshot_config_operations,
       snapshot_view_operations,

@@ -1,78 +1,93 @@
-// Checks the Host header and the token, and serves a fixed list of files.
-#include "glusterd/health/dashboard.h"
+// Checks tokens, session cookies and the origin of requests.
+#include "glusterd/console/access.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
+#include <curl/curl.h>
+#include <fmt/format.h>
 #include <openssl/evp.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
-#include <string_view>
+#include <memory>
 
-#include "core/lane.h"
+#include "core/units_text.h"
 #include "glusterd/store/file_ops.h"
 #include "rpc/tls/tls.h"
 
 namespace ashlar::glusterd {
 namespace {
 
-struct DashboardFile {
-  std::string_view path;
-  const char* file;  // absolute, or in the dashboard's directory
-  const char* type;
-};
-
-constexpr DashboardFile dashboard_files[] = {
-    {"/", "index.html", "text/html; charset=utf-8"},
-    {"/style.css", "style.css", "text/css; charset=utf-8"},
-    {"/main.js", "main.js", "text/javascript; charset=utf-8"},
-    {"/views.js", "views.js", "text/javascript; charset=utf-8"},
-    {"/charts.js", "charts.js", "text/javascript; charset=utf-8"},
-    {"/events.js", "events.js", "text/javascript; charset=utf-8"},
-    {"/format.js", "format.js", "text/javascript; charset=utf-8"},
-    {"/chart.min.js", "/usr/share/javascript/chart.js/chart.min.js",
-     "text/javascript; charset=utf-8"},
-};
-
-// The page loads nothing from elsewhere, runs no inline script, and cannot be framed.
-constexpr const char* dashboard_headers =
-    "Content-Security-Policy: default-src 'self'; img-src data:; base-uri 'none'; "
-    "frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
-
-/// Names are not resolved, because their owner chooses the answer.
-bool names_loopback(const std::string& host) {
-  constexpr unsigned loopback_network = 127;
-  in_addr v4{};
-  return host == "localhost" || host == "::1" || host == "[::1]" ||
-         (::inet_pton(AF_INET, host.c_str(), &v4) == 1 &&
-          ntohl(v4.s_addr) >> 24 == loopback_network);
-}
-
-std::string host_without_port(std::string_view host) {
-  return std::string(host.ends_with(']') ? host : host.substr(0, host.rfind(':')));
-}
+// The prefix makes browsers accept the cookie only from this host, and only over HTTPS.
+constexpr std::string_view session_cookie = "__Host-ashlar-session";
+constexpr std::chrono::seconds session_time = std::chrono::hours(12);
+constexpr std::ptrdiff_t sessions_per_token_max = 50;
 
 /// The bearer token, or the password of basic authentication. It is empty if there is neither.
 std::string presented_token(std::string_view authorization) {
-  constexpr std::string_view bearer = "Bearer ", basic = "Basic ";
-  if (authorization.starts_with(bearer)) return std::string(authorization.substr(bearer.size()));
-  if (!authorization.starts_with(basic)) return "";
-  const std::string_view encoded = authorization.substr(basic.size());
-  std::string decoded(encoded.size() + 1, '\0');
+  const std::string scheme = units::lower_case(authorization.substr(0, authorization.find(' ')));
+  const std::string_view value = units::trimmed(authorization.substr(scheme.size()));
+  if (scheme == "bearer") return std::string(value);
+  if (scheme != "basic") return "";
+  std::string decoded(value.size() + 1, '\0');
   if (EVP_DecodeBlock(reinterpret_cast<unsigned char*>(decoded.data()),
-                      reinterpret_cast<const unsigned char*>(encoded.data()),
-                      static_cast<int>(encoded.size())) < 0)
+                      reinterpret_cast<const unsigned char*>(value.data()),
+                      static_cast<int>(value.size())) < 0)
     return "";
   decoded.resize(decoded.find('\0'));  // padding decodes to zero bytes
   const std::size_t colon = decoded.find(':');
   return colon == std::string::npos ? "" : decoded.substr(colon + 1);
 }
 
+/// Finds NAME=VALUE in a list such as a Cookie header or a form. Returns "" if it is missing.
+std::string_view listed_value(std::string_view list, char separator, std::string_view name) {
+  while (!list.empty()) {
+    const std::size_t end = std::min(list.find(separator), list.size());
+    std::string_view item = units::trimmed(list.substr(0, end));
+    if (units::take(item, name) && units::take(item, "=")) return item;
+    list.remove_prefix(std::min(end + 1, list.size()));
+  }
+  return {};
+}
+
+std::string posted_token(std::string_view form) {
+  std::string encoded(listed_value(form, '&', "token"));
+  std::ranges::replace(encoded, '+', ' ');
+  const std::unique_ptr<char, void (*)(void*)> decoded(
+      curl_easy_unescape(nullptr, encoded.c_str(), 0, nullptr), curl_free);
+  return decoded == nullptr ? "" : std::string(units::trimmed(decoded.get()));
+}
+
+std::string_view session_id_of(const HttpRequest& request) {
+  return listed_value(request.header("cookie"), ';', session_cookie);
+}
+
+std::string cookie_line(std::string_view id, std::chrono::seconds time) {
+  return fmt::format("Set-Cookie: {}={}; Path=/; Max-Age={}; Secure; HttpOnly; SameSite=Lax\r\n",
+                     session_cookie, id, time.count());
+}
+
 }  // namespace
 
-void Dashboard::create_token() const {
+// A token has 256 random bits, so its digest needs neither a salt nor stretching.
+std::string console_token_digest(std::string_view token) {
+  return keyed_digest("ashlar-console", token);
+}
+
+// Sec-Fetch-Site is also right behind a proxy that changes the Host header. Browsers send it only
+// to HTTPS and loopback addresses. A request with neither header does not come from a page.
+bool is_cross_origin(const HttpRequest& request) {
+  if (const std::string_view site = request.header("sec-fetch-site"); !site.empty())
+    return site != "same-origin" && site != "none";
+  std::string_view origin = request.header("origin");
+  if (origin.empty()) return false;
+  const bool has_scheme = units::take(origin, "https://") ||
+                          (request.channel != HttpChannel::tls && units::take(origin, "http://"));
+  return !has_scheme || origin != request.header("host");
+}
+
+void ConsoleAccess::create_node_token() const {
   if (settings_.monitoring_port == 0) return;
   const std::string path = token_path();
   const Result<Void> created = offload([&]() -> Result<Void> {
@@ -81,11 +96,11 @@ void Dashboard::create_token() const {
     DiskOps disk;
     return replace_file(disk, path, make_secret() + "\n");
   });
-  if (!created) log_.error("cannot create the dashboard's token: {}", describe(created.error()));
+  if (!created) log_.error("cannot create the node's token: {}", describe(created.error()));
 }
 
 // The file is read for each request, so a new token needs no restart. Blocks.
-Result<std::string> Dashboard::read_token() const {
+Result<std::string> ConsoleAccess::read_node_token() const {
   constexpr std::size_t shortest = 16;
   const std::string path = token_path();
   TRY(std::string token, read_file(path));
@@ -97,31 +112,50 @@ Result<std::string> Dashboard::read_token() const {
               path + " must have mode 600 and hold at least 16 characters");
 }
 
-HttpReply Dashboard::answer(const HttpRequest& request) const {
-  const auto* file = std::ranges::find(dashboard_files, request.path, &DashboardFile::path);
-  const bool is_api = request.path == "/api/health";
-  if (!is_api && file == std::end(dashboard_files))
-    return {.status = 404, .body = "there are /, /api/health, /metrics and /healthz\n"};
-  const bool is_local = !request.address || (names_loopback(std::string(*request.address)) &&
-                                             names_loopback(host_without_port(request.host)));
-  if (!is_local) {
-    const Result<std::string> token = offload([this] { return read_token(); });
-    if (!token) return {.status = 503, .body = describe(token.error()) + "\n"};
-    if (!is_same_secret(*token, presented_token(request.authorization)))
-      return {.status = 401,
-              .body =
-                  "give the token in dashboard.token in glusterd's working directory, as a "
-                  "password or as a bearer token\n",
-              .headers = "WWW-Authenticate: Basic realm=\"Ashlar\"\r\n"};
+Result<std::optional<ConsoleUser>> ConsoleAccess::holder_of(const std::string& digest,
+                                                            HttpChannel channel) const {
+  if (channel == HttpChannel::tls)
+    for (const ConsoleToken& token : pool_.tokens)
+      if (is_same_secret(token.digest, digest)) return ConsoleUser{token.name, token.is_operator};
+  const Result<std::string> own = offload([this] { return read_node_token(); });
+  // A node without a monitoring port has no token of its own.
+  if (!own && channel != HttpChannel::tls) return std::unexpected(own.error());
+  if (!own || !is_same_secret(console_token_digest(*own), digest)) return std::nullopt;
+  return ConsoleUser{.name = "node token"};
+}
+
+// A session refers to its token, so that it ends when the token is removed.
+Result<std::optional<ConsoleUser>> ConsoleAccess::identify(const HttpRequest& request) const {
+  if (request.channel == HttpChannel::unix_socket) return ConsoleUser{.name = "local socket"};
+  const std::string token = presented_token(request.header("authorization"));
+  if (!token.empty() || request.channel != HttpChannel::tls)
+    return holder_of(console_token_digest(token), request.channel);
+  const std::string_view id = session_id_of(request);
+  for (const Session& session : sessions_)
+    if (is_same_secret(session.id, id) && lane_.now() < session.end)
+      return holder_of(std::string(session.token_digest), request.channel);
+  return std::nullopt;
+}
+
+std::optional<std::string> ConsoleAccess::log_in(const HttpRequest& request) {
+  const std::string digest = console_token_digest(posted_token(request.body));
+  const std::optional<ConsoleUser> user = holder_of(digest, request.channel).value_or(std::nullopt);
+  if (!user) {
+    log_.warning("console: refused a login from {}", request.peer);
+    return std::nullopt;
   }
-  if (is_api) return {.type = "application/json", .body = report_(), .headers = dashboard_headers};
-  // The page is installed beside the option groups.
-  const std::string path = file->file[0] == '/'
-                               ? std::string(file->file)
-                               : settings_.groups_directory + "/../dashboard/" + file->file;
-  Result<std::string> content = offload([&] { return read_file(path); });
-  if (!content) return {.status = 503, .body = describe(content.error()) + "\n"};
-  return {.type = file->type, .body = *std::move(content), .headers = dashboard_headers};
+  log_.info("console: {} has logged in from {}", user->name, request.peer);
+  sessions_.remove_if([&](const Session& session) { return session.end <= lane_.now(); });
+  if (std::ranges::count(sessions_, digest, &Session::token_digest) >= sessions_per_token_max)
+    sessions_.erase(std::ranges::find(sessions_, digest, &Session::token_digest));
+  sessions_.push_back({make_secret(), digest, lane_.now() + session_time});
+  return cookie_line(sessions_.back().id, session_time);
+}
+
+std::string ConsoleAccess::log_out(const HttpRequest& request) {
+  const std::string_view id = session_id_of(request);
+  sessions_.remove_if([&](const Session& session) { return is_same_secret(session.id, id); });
+  return cookie_line("", {});
 }
 
 }  // namespace ashlar::glusterd

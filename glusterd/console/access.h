@@ -1,41 +1,76 @@
-// Dashboard: serves the web page in glusterd/dashboard and its JSON API, and guards both.
+// ConsoleAccess: decides who has sent a request to the console, and keeps the browsers' sessions.
 //
-// A request over TCP needs the token, unless glusterd listens on a loopback address and the request
-// names a loopback host. The second condition keeps out web pages that point their own host name at
-// 127.0.0.1 (DNS rebinding).
+// channel      who is admitted
+// unix socket  everybody who can open it, read-only
+// plain TCP    the holder of the node's token, read-only
+// TLS          the holder of that token or of a token of the pool, or of a session for one
 #pragma once
 
-#include <functional>
+#include <cstdint>
+#include <list>
+#include <optional>
 #include <string>
-#include <utility>
+#include <string_view>
 
+#include "core/lane.h"
 #include "core/log.h"
 #include "core/result.h"
-#include "glusterd/monitor/http_server.h"
+#include "glusterd/monitor/http_message.h"
 #include "glusterd/settings.h"
+#include "glusterd/state/pool_settings.h"
 
 namespace ashlar::glusterd {
 
-class Dashboard {
- public:
-  /// `settings` must outlive this object. `report` returns the health report as JSON, and may
-  /// suspend.
-  Dashboard(const Settings& settings, std::function<std::string()> report)
-      : settings_(settings), report_(std::move(report)) {}
+struct ConsoleUser {
+  std::string name;  // of the token
+  bool is_operator = false;
+};
 
-  /// Creates the token file if there is a TCP port and no such file. A failure is logged, and then
-  /// no request that needs the token succeeds. Suspends.
-  void create_token() const;
+inline const char* console_role_name(bool is_operator) {
+  return is_operator ? "operator" : "read-only";
+}
+
+/// The value that ConsoleToken stores for a token.
+std::string console_token_digest(std::string_view token);
+
+/// Whether a browser has sent the request on behalf of a page of another origin.
+bool is_cross_origin(const HttpRequest& request);
+
+class ConsoleAccess {
+ public:
+  /// The arguments must outlive this object. `pool` is read again for each request.
+  ConsoleAccess(Lane& lane, const Settings& settings, const ConsoleSettings& pool)
+      : lane_(lane), settings_(settings), pool_(pool) {}
+
+  /// Creates the node's token if there is a monitoring port and no token file. A failure is logged.
   /// Suspends.
-  HttpReply answer(const HttpRequest& request) const;
+  void create_node_token() const;
+
+  /// Returns nothing if the request has no valid token or session. Suspends.
+  /// errors  the request needs the node's token, whose file is missing or unsafe
+  Result<std::optional<ConsoleUser>> identify(const HttpRequest& request) const;
+  /// Begins a session if the posted form has a valid token, and returns the header line that sets
+  /// its cookie. Suspends.
+  std::optional<std::string> log_in(const HttpRequest& request);
+  /// Ends the request's session, and returns the header line that removes its cookie.
+  std::string log_out(const HttpRequest& request);
 
  private:
-  std::string token_path() const { return settings_.working_directory + "/dashboard.token"; }
-  Result<std::string> read_token() const;
+  struct Session {
+    std::string id, token_digest;
+    Nanos end;
+  };
 
+  std::string token_path() const { return settings_.working_directory + "/dashboard.token"; }
+  Result<std::string> read_node_token() const;
+  Result<std::optional<ConsoleUser>> holder_of(const std::string& digest,
+                                               HttpChannel channel) const;
+
+  Lane& lane_;
   const Settings& settings_;
-  const std::function<std::string()> report_;
+  const ConsoleSettings& pool_;
   const Log log_{"management"};
+  std::list<Session> sessions_;  // oldest first
 };
 
 }  // namespace ashlar::glusterd

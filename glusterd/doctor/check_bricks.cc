@@ -57,7 +57,7 @@ bool check_directory(const Volume& volume, const Brick& brick, Findings& finding
   const Outcome<bool> startable = offload([&] { return check_brick_start(volume, brick, false); });
   if (startable) return true;
   findings.problem(
-      "bricks", startable.error().text,
+      coded("brick-directory"), startable.error().text,
       "Mount the brick's disk. If it is mounted, its file system may have failed: read the "
       "kernel log. If it is a new disk, see 'gluster volume reset-brick'");
   return false;
@@ -75,13 +75,13 @@ void check_volume(Services& services, const Volume& volume, Findings& findings) 
   if (volume.status != VolumeStatus::started) return;
   if (!volume.thin_arbiters.empty())
     return findings.problem(
-        "bricks",
+        coded("volume-unsupported"),
         fmt::format("volume {} has a thin arbiter, so Ashlar cannot mount or heal it", volume.name),
         thin_arbiter_advice(volume));
   const Outcome<Void> fits = services.graph_check.check(volume);
   if (fits) return;
   findings.problem(
-      "bricks",
+      coded("volume-unsupported"),
       fmt::format("volume {} cannot be served by this release: {}", volume.name, fits.error().text),
       fmt::format("'gluster volume info {}' shows the option in question", volume.name));
 }

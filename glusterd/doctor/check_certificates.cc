@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "core/manual.h"
+#include "glusterd/console/listener.h"
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
@@ -42,13 +43,13 @@ void check_file(const std::string& path, const std::string& remedy, Findings& fi
   if (::stat(path.c_str(), &status) != 0) return;  // each is optional
   const std::optional<int> days = days_left(path);
   if (!days)
-    findings.problem(certificates_topic,
+    findings.problem(coded("certificate-invalid"),
                      fmt::format("{} has no certificate in it that can be read", path), remedy);
   else if (*days < 0)
-    findings.problem(certificates_topic, fmt::format("a certificate in {} has expired", path),
-                     remedy);
+    findings.problem(coded("certificate-invalid"),
+                     fmt::format("a certificate in {} has expired", path), remedy);
   else if (*days < soon_days)
-    findings.warning(certificates_topic,
+    findings.warning(coded("certificate-expiring"),
                      fmt::format("a certificate in {} expires in {} days", path, *days), remedy);
 }
 
@@ -56,7 +57,7 @@ void check_file(const std::string& path, const std::string& remedy, Findings& fi
 void check_key(const std::string& path, Findings& findings) {
   struct stat status{};
   if (::stat(path.c_str(), &status) != 0 || (status.st_mode & 077) == 0) return;
-  findings.problem(certificates_topic, fmt::format("others than root can read the key {}", path),
+  findings.problem(coded("key-readable"), fmt::format("others than root can read the key {}", path),
                    fmt::format("chmod 600 {}", path));
 }
 
@@ -64,11 +65,18 @@ void check_key(const std::string& path, Findings& findings) {
 
 void check_certificates(Services& services, Findings& findings) {
   const std::string pool = services.settings.working_directory + "/pool";
+  const std::string console = console_certificate_path(services.settings);
+  const bool has_console = services.cluster.state().settings.console.is_enabled();
   offload([&] {
     check_file(pool + "/node.pem",
                "Renew it with the same key, see " ASHLAR_DOC_DIR "docs/guide/security.md",
                findings);
     check_file(pool + "/authorities.pem", "Get the authorities' new certificates", findings);
+    if (has_console) {
+      check_file(console, "Renew it, or remove the file so that glusterd makes a new one",
+                 findings);
+      check_key(console, findings);
+    }
     for (const char* file : {"/etc/ssl/glusterfs.pem", "/etc/ssl/glusterfs.ca"})
       check_file(file, "Clients and bricks need it for TLS: renew it", findings);
     for (const std::string& key : {pool + "/node.key", std::string("/etc/ssl/glusterfs.key")})

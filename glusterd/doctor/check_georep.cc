@@ -22,23 +22,26 @@ void check_georep(Services& services, Findings& all) {
     const std::string see =
         fmt::format("See 'gluster volume geo-replication {} status detail'", words);
     if (state == "Faulty")
-      findings.problem(topic, fmt::format("{} is faulty: {}", session, text_in(row, "fault")),
+      findings.problem(coded("georep-faulty"),
+                       fmt::format("{} is faulty: {}", session, text_in(row, "fault")),
                        "Remove the cause; the session then continues by itself");
     else if (state != "Active" && state != "Initializing...")
-      findings.warning(topic, fmt::format("{} does not run; its status is {}", session, state),
+      findings.warning(coded("georep-stopped"),
+                       fmt::format("{} does not run; its status is {}", session, state),
                        "Start, resume or delete it");
     else if (number_in(row, "failures") > 0)
       findings.problem(
-          topic, fmt::format("{} cannot replicate {} items", session, number_in(row, "failures")),
-          see);
+          coded("georep-failures"),
+          fmt::format("{} cannot replicate {} items", session, number_in(row, "failures")), see);
     else if (number_in(row, "lag") > lag_max_s)
-      findings.warning(topic, fmt::format("{} is {} s behind", session, number_in(row, "lag")),
-                       see);
+      findings.warning(coded("georep-behind"),
+                       fmt::format("{} is {} s behind", session, number_in(row, "lag")), see);
   }
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (const std::string problem = services.georep.receiver_problem(name); !problem.empty())
       all.about(name).problem(
-          topic, fmt::format("the receiver of volume {} does not run: {}", name, problem),
+          coded("georep-receiver-down"),
+          fmt::format("the receiver of volume {} does not run: {}", name, problem),
           fmt::format("See {}/georep-{}.receiver.log", services.settings.log_directory, name));
   if (!rows.empty()) all.otherwise_good(topic, "all sessions are running");
 }

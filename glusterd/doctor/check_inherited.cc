@@ -13,7 +13,7 @@ void warn_if_ignored(const VolumeOption& option, const std::string& value,
                      const std::string& volume, const std::string& topic, Findings& findings) {
   if (option.blocks_start || !enables_unbuilt(option, value)) return;
   findings.warning(
-      topic,
+      coded("option-ignored").in_topic(topic),
       fmt::format("{} is {} for {}, but Ashlar ignores it. {}", option.key, value,
                   volume == "all" ? "the pool" : "volume " + volume, option.reason),
       fmt::format("'gluster volume reset {} {} force' removes the option", volume, option.key));
@@ -31,7 +31,7 @@ void check_snapshot_mount(const VolumeRecord& record, const Brick& brick, const 
   std::string_view mount_point = brick.path;
   if (mount_point.ends_with(brick.mount_dir)) mount_point.remove_suffix(brick.mount_dir.size());
   findings.warning(
-      topic,
+      coded("feature-inherited").in_topic(topic),
       fmt::format("brick {} is on a restored or cloned LVM snapshot, which Ashlar does not mount",
                   brick_name(brick)),
       fmt::format("Make sure that LVM activates the device at boot (lvchange --setactivationskip "
@@ -59,7 +59,7 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
   }
   for (const auto& [key, session] : classic_georep_sessions(volume))
     findings.warning(
-        topic,
+        coded("feature-inherited").in_topic(topic),
         fmt::format("volume {} has a geo-replication session to {}, which is stopped until it is "
                     "taken over",
                     volume.name, session.url()),
@@ -67,7 +67,7 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
         "force' on the secondary, then with 'create force' and 'start' on the primary");
   if (const auto count = state.snapshots.find(volume.name); count != state.snapshots.end())
     findings.warning(
-        topic,
+        coded("feature-inherited").in_topic(topic),
         fmt::format("volume {} has LVM snapshots, which Ashlar lists but does not serve: {}",
                     volume.name, count->second),
         state.snapshot_catalog.of(volume.name).empty()

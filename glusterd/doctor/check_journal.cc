@@ -16,12 +16,12 @@ void check_journals(const NodeFacts& facts, Findings& all) {
     Findings findings = all.about(brick.volume);
     const JournalFacts& journal = *brick.journal;
     if (journal.is_failing)
-      findings.problem("journal",
+      findings.problem(coded("journal-failing"),
                        fmt::format("brick {} cannot write its change journal", brick.name),
                        "Its log has the reason: check its disk and its free space");
     else if (journal.bytes > journal.bytes_max / 4 * 3 && journal.age_s < day_s)
       findings.warning(
-          "journal",
+          coded("journal-short"),
           fmt::format("the change journal of brick {} holds less than a day of changes",
                       brick.name),
           fmt::format("Raise changelog.max-size of volume {}, or daily backups will have to scan "

@@ -42,13 +42,13 @@ void check_way_back(const std::string& host, const std::string& address, Finding
   const std::string name = name_behind(address);
   if (name.empty())
     return findings.warning(
-        names_topic,
+        coded("name-resolution"),
         fmt::format("{} has the address {}, which has no reverse DNS entry", host, address),
         names_remedy);
   const std::vector<std::string> again = addresses_of(name);
   if (std::ranges::find(again, address) != again.end()) return;
   findings.warning(
-      names_topic,
+      coded("name-resolution"),
       fmt::format("{} has the address {}, whose reverse lookup gives {}, which has another address",
                   host, address, name),
       names_remedy);
@@ -59,16 +59,16 @@ void check_host(const ThisNode& node, const std::string& host, bool should_be_lo
                 Findings& findings) {
   const std::vector<std::string> addresses = addresses_of(host);
   if (addresses.empty())
-    return findings.problem(names_topic, fmt::format("{} has no address on this node", host),
-                            names_remedy);
+    return findings.problem(coded("name-resolution"),
+                            fmt::format("{} has no address on this node", host), names_remedy);
   const bool is_local = node.is_local(host);
   if (is_local && !should_be_local)
     return findings.problem(
-        names_topic,
+        coded("name-resolution"),
         fmt::format("{} is another node, but leads to this one ({})", host, addresses.front()),
         names_remedy);
   if (!is_local && should_be_local)
-    return findings.problem(names_topic,
+    return findings.problem(coded("name-resolution"),
                             fmt::format("{} stands for this node, but leads to another host ({})",
                                         host, addresses.front()),
                             names_remedy);

@@ -40,9 +40,9 @@ void check_clock(Services& services, const Pool::Node& node, Findings& findings)
                   *ahead > 0 ? "ahead of" : "behind");
   const char* const remedy = "Have one of chrony, ntpd or systemd-timesyncd run on all nodes";
   if (std::abs(*ahead) < intolerable_s)
-    findings.warning("clocks", text, remedy);
+    findings.warning(coded("clock-skew"), text, remedy);
   else
-    findings.problem("clocks", text, remedy);
+    findings.problem(coded("clock-skew"), text, remedy);
 }
 
 }  // namespace
@@ -76,15 +76,17 @@ void check_connections(Services& services, Findings& findings) {
 void check_peers(Services& services, Findings& findings) {
   const std::vector<Pool::Node> others = services.pool.others();
   if (others.empty() && !services.cluster.state().peers.empty()) {
-    findings.problem(
-        "peers", "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
-        "To move the pool to Ashlar, see " ASHLAR_DOC_DIR "docs/guide/moving-from-glusterfs.md. " +
-            replace_advice("THIS-HOST"));
+    findings.problem(coded("pool-not-formed"),
+                     "this node knows peers of a GlusterFS pool, but is in no pool of its own yet",
+                     "To move the pool to Ashlar, see " ASHLAR_DOC_DIR
+                     "docs/guide/moving-from-glusterfs.md. " +
+                         replace_advice("THIS-HOST"));
     return;
   }
   if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
       !older.empty())
-    findings.warning("peers", fmt::format("these nodes run an older release: {}", older),
+    findings.warning(coded("node-old-release"),
+                     fmt::format("these nodes run an older release: {}", older),
                      "Upgrade them. Until then, commands that they do not know are refused");
   parallel(others, [&](const Pool::Node& node) {
     if (node.is_connected) check_clock(services, node, findings);

@@ -16,7 +16,7 @@ void check_failure_domains(const ClusterState& state, Findings& findings) {
     for (const std::span<const Brick> set : brick_sets(record.volume))
       if (const Outcome<Void> spread = check_set_domains(state, record.volume, set); !spread)
         findings.about(name).warning(
-            "placement", fmt::format("volume {}: {}", name, spread.error().text),
+            coded("failure-domain"), fmt::format("volume {}: {}", name, spread.error().text),
             fmt::format("Check the labels with 'gluster peer label', and move a brick "
                         "to another {} with 'gluster volume replace-brick'",
                         kind));

@@ -79,19 +79,19 @@ void check_with(Services& services, const Pool::Node& node, Findings& findings) 
   const Result<cli_protocol::Reply> reply = services.pool.ask(node, request, reach_answer_wait);
   if (!reply || reply->op_ret != 0) {
     return findings.warning(
-        ports_topic,
+        coded("port-unreachable"),
         fmt::format("{} cannot tell whether it reaches this node's bricks: {}", node.name(),
                     reply ? reply->op_errstr : describe(reply.error())),
         "Have the same release of Ashlar on all nodes");
   }
   for (const Json& reason : list_in(reply->data, "failed"))
-    findings.problem(ports_topic,
+    findings.problem(coded("port-unreachable"),
                      fmt::format("{} does not reach a brick of this node: {}", node.name(),
                                  reason.is_string() ? reason.get<std::string>() : ""),
                      firewall_remedy(services, "this node"));
   for (const std::string& reason : unreachable(services.lane, targets_in(reply->data, "bricks")))
     findings.problem(
-        ports_topic,
+        coded("port-unreachable"),
         fmt::format("a brick of {} cannot be reached from here: {}", node.name(), reason),
         firewall_remedy(services, node.name()));
 }
@@ -100,7 +100,7 @@ void check_with(Services& services, const Pool::Node& node, Findings& findings) 
 
 void check_ports(Services& services, Findings& findings) {
   for (const std::string& reason : unreachable(services.lane, own_bricks(services)))
-    findings.problem(ports_topic,
+    findings.problem(coded("port-unreachable"),
                      fmt::format("a brick of this node does not answer here: {}", reason),
                      "Check that its host name resolves to an address of this node");
   std::vector<Pool::Node> nodes;

@@ -11,11 +11,23 @@
 namespace ashlar::glusterd {
 namespace {
 
+/// "9 of 10 objects", or "9.2MB of 10.0MB".
+std::string quota_usage_text(const QuotaLimit& limit, std::int64_t used) {
+  if (limit.is_objects) return fmt::format("{} of {} objects", used, limit.hard);
+  constexpr std::string_view prefixes = "KMGTP";
+  std::size_t index = 0;
+  double unit = 1024;
+  for (; index + 1 < prefixes.size() && static_cast<double>(limit.hard) >= 1024 * unit; ++index)
+    unit *= 1024;
+  return fmt::format("{0:.1f}{2}B of {1:.1f}{2}B", static_cast<double>(used) / unit,
+                     static_cast<double>(limit.hard) / unit, prefixes[index]);
+}
+
 void check_quota_survey(const Survey& survey, Findings& findings) {
   const std::string& volume = survey.volume.name;
   for (const std::string& caveat : survey.caveats())
     findings.warning(
-        "quota", fmt::format("volume {}: {}", volume, caveat),
+        coded("quota-uncertain"), fmt::format("volume {}: {}", volume, caveat),
         fmt::format("Start the bricks that are down, and wait for counts to end. After "
                     "a disk error, run 'gluster volume quota {} recount'",
                     volume));
@@ -24,11 +36,10 @@ void check_quota_survey(const Survey& survey, Findings& findings) {
     const std::int64_t used = amount_for(limit, survey.usage_of(limit));
     if (used <= soft.value(limit) && used < limit.hard) continue;
     findings.warning(
-        "quota",
-        fmt::format("{} {} on volume {} {}: {} of {} {}", kind_name(account_of(limit)), limit.name,
-                    volume,
+        used >= limit.hard ? coded("quota-hard-limit") : coded("quota-soft-limit"),
+        fmt::format("{} {} on volume {} {}: {}", kind_name(account_of(limit)), limit.name, volume,
                     used >= limit.hard ? "has reached its hard limit" : "is over its soft limit",
-                    used, limit.hard, limit.is_objects ? "objects" : "bytes"),
+                    quota_usage_text(limit, used)),
         "Remove files, or raise the limit; see 'gluster volume quota help'");
   }
 }
@@ -59,7 +70,7 @@ void check_quota(Services& services, Findings& all) {
       check_quota_survey(*surveys[i], findings);
     else if (has_online_brick(services, names[i]))  // other checks report bricks that are down
       findings.problem(
-          "quota",
+          coded("quota-uncertain"),
           fmt::format("the usage of volume {} is unknown: {}", names[i], surveys[i].error().text),
           "Bricks enforce their last known limits until this is fixed");
   }

@@ -9,13 +9,13 @@ void check_recycle(const NodeFacts& facts, Findings& all) {
   for (const RecycleFacts& bin : facts.recycle_bins) {
     Findings findings = all.about(bin.volume);
     if (!bin.is_up || !bin.error.empty())
-      findings.problem("recycle",
+      findings.problem(coded("recycle-down"),
                        fmt::format("the recycle bin of volume {} does not expire: {}", bin.volume,
                                    bin.is_up ? bin.error : "its daemon is not running"),
                        fmt::format("See {}-recycled.log in the log directory", bin.volume));
     if (bin.was_short_of_space)
       findings.warning(
-          "recycle",
+          coded("recycle-early"),
           fmt::format("volume {} was short of space within the last day, so deleted files "
                       "expire early",
                       bin.volume),

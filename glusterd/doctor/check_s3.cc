@@ -9,7 +9,7 @@ void check_s3_gateways(const NodeFacts& facts, Findings& findings) {
   for (const S3Facts& gateway : facts.s3_gateways) {
     if (gateway.is_online()) continue;
     findings.about(gateway.volume)
-        .problem("s3",
+        .problem(coded("s3-down"),
                  fmt::format("the S3 gateway of volume {} is offline: {}", gateway.volume,
                              gateway.status.failure),
                  fmt::format("Run 'gluster volume s3 {0} status', and read {0}-s3.log in the log "

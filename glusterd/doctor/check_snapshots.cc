@@ -20,12 +20,12 @@ void check_snapshot_schedule(Services& services, const Volume& volume,
   const bool is_late = schedule.last_run_s > 0 && schedule.is_due(now_s - schedule.interval_s);
   if (schedule.last_run_s > now_s + schedule.interval_s)
     findings.problem(
-        "snapshots",
+        coded("snapshot-overdue"),
         fmt::format("the last scheduled snapshot of volume {} is dated in the future", volume.name),
         "Correct the nodes' clocks, and set the schedule again");
   else if (volume.status == VolumeStatus::started &&
            (is_late || (schedule.is_due(now_s) && !failure.empty())))
-    findings.problem("snapshots",
+    findings.problem(coded("snapshot-overdue"),
                      fmt::format("the scheduled snapshot of volume {} is overdue{}{}", volume.name,
                                  failure.empty() ? "" : ": ", failure),
                      "glusterd retries every minute. The node of the volume's first brick logs the "
@@ -38,7 +38,7 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
     const std::string failure = services.snapshots.brick_work.failure_of(brick);
     if (failure.empty()) return;
     const bool restores = snapshot.phase == SnapshotPhase::restoring;
-    findings.problem("snapshots",
+    findings.problem(coded("snapshot-stuck"),
                      fmt::format("brick {} cannot {} snapshot {}: {}", brick_name(brick),
                                  restores ? "restore" : "delete", snapshot.name, failure),
                      "glusterd retries. If the disk is lost, replace the brick");
@@ -46,12 +46,12 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
   }
   const RestartFacts restarts = services.snapshots.processes.status(snapshot, brick).restarts;
   if (restarts.keeps_crashing()) {
-    findings.warning("snapshots",
+    findings.warning(coded("snapshot-not-served"),
                      fmt::format("the brick of snapshot {} on {} {}", snapshot.name,
                                  brick_name(brick), restarts.crash_text()),
                      RestartFacts::crash_remedy(brick.host));
   } else if (!restarts.failure.empty()) {
-    findings.warning("snapshots",
+    findings.warning(coded("snapshot-not-served"),
                      fmt::format("brick {} does not serve snapshot {}: {}", brick_name(brick),
                                  snapshot.name, restarts.failure),
                      "A brick that was replaced lacks the older snapshots. Delete them when you no "
@@ -70,7 +70,7 @@ void check_clone_places(Services& services, const Volume& clone, Findings& findi
     if (end == std::string::npos ||
         std::ranges::any_of(services.cluster.state().volumes, contains_it))
       continue;
-    findings.warning("snapshots",
+    findings.warning(coded("clone-in-old-brick"),
                      fmt::format("{}:{} is no longer a brick, but contains a brick of the clone {}",
                                  brick.host, brick.path.substr(0, end), clone.name),
                      "Move the clone's brick or delete the clone before you erase that directory");
@@ -93,7 +93,7 @@ void check_snapshots(Services& services, Findings& all) {
     if (const auto schedule = catalog.schedules.find(name); schedule != catalog.schedules.end())
       check_snapshot_schedule(services, record.volume, schedule->second, findings);
     if (snapshot_count(state, name) >= settings.hard_limit_of(record.volume))
-      findings.warning("snapshots",
+      findings.warning(coded("snapshot-limit"),
                        fmt::format("volume {} has reached its snap-max-hard-limit", name),
                        "Delete snapshots, or raise the limit with 'gluster snapshot config'");
   }

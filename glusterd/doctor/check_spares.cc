@@ -13,21 +13,22 @@ void check_spares(Services& services, Findings& all) {
   // The health report shows this advice on other nodes too.
   const std::vector<std::string> names = services.pool.own_contact().hostnames;
   if (state.settings.of_node(state.node).is_in_maintenance)
-    all.warning("spares", "this node is in maintenance, so no spare replaces its bricks",
+    all.warning(coded("node-maintenance"),
+                "this node is in maintenance, so no spare replaces its bricks",
                 fmt::format("When the work is done, run 'gluster peer maintenance {} off'",
                             names.empty() ? "localhost" : names.front()));
   for (const auto& [name, record] : state.volumes) {
     Findings findings = all.about(name);
     const std::vector<Brick> spares = state.settings.spares_of(name);
     if (spares.empty() && spare_after(record.volume).count() > 0)
-      findings.warning("spares", fmt::format("volume {} has no spare left", name),
+      findings.warning(coded("no-spare"), fmt::format("volume {} has no spare left", name),
                        fmt::format("Run 'gluster volume spare {} add HOST:/PATH'", name));
     for (const Brick& spare : spares) {
       if (!services.bricks.is_local(spare)) continue;
       const Outcome<DirectoryFacts> facts = services.spares.examine(spare.path);
       if (facts && facts->is_reserved && facts->is_empty) continue;
       findings.problem(
-          "spares",
+          coded("spare-unusable"),
           fmt::format("the spare {} of volume {} is unusable: {}", brick_name(spare), name,
                       !facts               ? facts.error().text
                       : facts->is_reserved ? std::string("it is not empty")

@@ -1,9 +1,10 @@
-// Doctor checks of webhooks, trace collectors and the monitoring port.
+// Doctor checks of webhooks, trace collectors, the monitoring port and the console.
 #include <fmt/format.h>
 
 #include <string>
 #include <vector>
 
+#include "glusterd/console/listener.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/events/http_client.h"
 
@@ -14,7 +15,7 @@ void check_webhooks(const Services& services, Findings& findings) {
   for (const Webhook& webhook : webhooks)
     if (const std::string failure = services.webhooks.failure_of(webhook.url); !failure.empty())
       findings.warning(
-          "webhooks",
+          coded("webhook-failing"),
           fmt::format("the last post to {} failed: {}", host_of_url(webhook.url), failure),
           "Check the server with 'gluster-eventsapi webhook-test URL'");
   if (!webhooks.empty()) findings.otherwise_good("webhooks", "no post is failing");
@@ -28,7 +29,7 @@ void check_trace_collectors(const Services& services, Findings& findings) {
     has_any = true;
     if (const std::string failure = services.reports.trace_failure_of(url); !failure.empty())
       findings.about(name).warning(
-          "tracing",
+          coded("tracing-failing"),
           fmt::format("the last post of traces of volume {} to {} failed: {}", name,
                       host_of_url(url), failure),
           "Check the collector, and the options diagnostics.trace-url and "
@@ -39,9 +40,13 @@ void check_trace_collectors(const Services& services, Findings& findings) {
 
 void check_monitoring(const Services& services, Findings& findings) {
   for (const std::string& failure : services.monitor.listen_failures())
-    findings.warning("monitoring", "metrics and the dashboard are not served: " + failure,
+    findings.warning(coded("monitoring-port"), "metrics are not served: " + failure,
                      "Stop the program that uses the port, or correct monitoring-port and "
                      "monitoring-address in glusterd.vol. glusterd retries every few seconds");
+  if (const std::string& failure = services.console.failure(); !failure.empty())
+    findings.warning(coded("console-down"), "the console is not served: " + failure,
+                     "Remove the cause, or choose another port with 'gluster console enable port "
+                     "PORT'. glusterd retries every few seconds");
 }
 
 }  // namespace ashlar::glusterd

@@ -44,7 +44,7 @@ void check_spares(Services& services, Findings& findings);
 void check_webhooks(const Services& services, Findings& findings);
 /// Checks that the last post to the collector of each traced volume has succeeded.
 void check_trace_collectors(const Services& services, Findings& findings);
-/// Checks that glusterd listens at all of its monitoring addresses.
+/// Checks that glusterd listens at all of its monitoring addresses, and serves the console.
 void check_monitoring(const Services& services, Findings& findings);
 /// Checks that peers are connected and form a majority.
 void check_connections(Services& services, Findings& findings);

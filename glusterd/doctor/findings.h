@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "glusterd/doctor/problem_kinds.h"
+
 namespace ashlar::glusterd {
 
 struct Finding {
@@ -15,6 +17,7 @@ struct Finding {
   std::string text;
   std::string remedy = {};
   std::string volume = {};  // empty if the finding is not about one volume
+  std::string code = {};    // of its ProblemKind; `gluster health` uses the topic if it is empty
 };
 
 class Findings {
@@ -28,6 +31,15 @@ class Findings {
     return view;
   }
 
+  void problem(const ProblemKind& kind, std::string text, std::string remedy) {
+    add({std::string(kind.topic), Finding::State::problem, std::move(text), std::move(remedy), "",
+         std::string(kind.code)});
+  }
+  void warning(const ProblemKind& kind, std::string text, std::string remedy) {
+    add({std::string(kind.topic), Finding::State::warning, std::move(text), std::move(remedy), "",
+         std::string(kind.code)});
+  }
+  /// The forms with a topic are for checks that `gluster health` does not repeat.
   void problem(std::string topic, std::string text, std::string remedy) {
     add({std::move(topic), Finding::State::problem, std::move(text), std::move(remedy)});
   }

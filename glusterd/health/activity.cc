@@ -56,21 +56,23 @@ Json newest_events(const std::vector<PoolMember>& members) {
 
 void add_activity(const std::vector<PoolMember>& members, Json& report) {
   LoadsByVolume kinds, clients;
+  std::map<std::string, LoadByKind> of_nodes;
   for (const PoolMember& member : members) {
     if (!member.report) continue;
     for (const auto& [volume, there] : member.report->volumes) {
       for (const auto& [name, brick] : there.bricks) {
-        for (const auto& [kind, load] : brick.load.kinds) kinds[volume][kind] += load;
+        for (const auto& [kind, load] : brick.load.kinds) {
+          kinds[volume][kind] += load;
+          of_nodes[member.name][kind] += load;
+        }
         for (const auto& [client, load] : brick.load.clients) clients[volume][client] += load;
       }
     }
   }
-  for (Json& volume : report["volumes"]) {
-    volume["load"] = Json::object();
-    for (const auto& [kind, load] : kinds[volume["name"].get<std::string>()])
-      volume["load"][kind] = {
-          {"requests", load.requests}, {"bytes", load.bytes}, {"seconds", load.seconds}};
-  }
+  for (Json& volume : report["volumes"])
+    volume["load"] = load_json(kinds[volume["name"].get<std::string>()]);
+  for (Json& node : report["nodes"])
+    node["load"] = load_json(of_nodes[node["name"].get<std::string>()]);
   report["clients"] = busiest_clients(clients);
   report["events"] = newest_events(members);
 }

@@ -8,7 +8,7 @@
 
 namespace ashlar::glusterd {
 
-/// Adds `clients` and `events` to the report, and `load` to each of its volumes.
+/// Adds `clients` and `events` to the report, and `load` to each of its volumes and nodes.
 void add_activity(const std::vector<PoolMember>& members, nlohmann::json& report);
 
 }  // namespace ashlar::glusterd

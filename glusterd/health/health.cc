@@ -1,5 +1,5 @@
-// Asks all nodes for their reports in parallel, and serves the operations `health` and
-// `health-node`.
+// Asks all nodes for their reports in parallel, and serves the operations `health`,
+// `health-node` and `health-history`.
 #include "glusterd/health/health.h"
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include "glusterd/commands/operation.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/health/pool_report.h"
+#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -76,6 +77,11 @@ Outcome<Json> serve_health_node(Services& services, const Fields& fields) {
   return node_report_json(services.health.node(age));
 }
 
+Outcome<Json> serve_health_history(Services& services, const Fields& fields) {
+  TRY(const std::string volume, fields.text("volname"));
+  return services.health.history.of_this_node(volume);
+}
+
 }  // namespace
 
 std::vector<Pool::Node> all_nodes(const Services& services) {
@@ -92,9 +98,8 @@ Json Health::pool(Age age) {
     return PoolMember{member.contact.uuid, member.name(), report_from(member, age)};
   });
   std::ranges::sort(members, {}, &PoolMember::name);
-  Json report = pool_report(services_.cluster.state(), members, services_.pool.has_majority());
-  report["time"] = services_.lane.wall_time().sec;
-  return report;
+  return pool_report(services_.cluster.state(), members, services_.pool.has_majority(),
+                     services_.lane.wall_time().sec);
 }
 
 Result<NodeReport> Health::report_from(const Pool::Node& member, Age age) {
@@ -228,6 +233,7 @@ std::span<const Operation> health_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::health, serve_health, Access::inspect, false},
       {cli_protocol::op::health_node, serve_health_node, Access::inspect, false},
+      {cli_protocol::op::health_history, serve_health_history, Access::inspect, false},
   };
   return operations;
 }

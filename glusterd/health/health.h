@@ -1,4 +1,5 @@
-// Health: collects the report on the whole pool, on demand. Nothing runs while nobody asks.
+// Health: collects the report on the whole pool, on demand. Only the history of the load is
+// recorded while nobody asks.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 
 #include "core/sync.h"
 #include "glusterd/health/load.h"
+#include "glusterd/health/load_history.h"
 #include "glusterd/health/node_report.h"
 #include "glusterd/monitor/cached.h"
 #include "glusterd/monitor/heal_backlog.h"
@@ -29,14 +31,19 @@ class Health {
   enum class Age : std::uint8_t { fresh, recent };
 
   /// `services` must outlive this object. The constructor does not use it.
-  explicit Health(Services& services) : services_(services) {}
+  explicit Health(Services& services) : history(services), services_(services) {}
 
   /// Returns the report of docs/reference/health-report.md within three seconds. Suspends.
   nlohmann::json pool(Age age);
   /// Returns this node's part of it. Suspends.
   NodeReport node(Age age);
   /// Waits for the checks that still run. Suspends.
-  void close() { nursery_.close(); }
+  void close() {
+    history.close();
+    nursery_.close();
+  }
+
+  LoadHistory history;
 
  private:
   /// A group of doctor's checks.

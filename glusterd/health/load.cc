@@ -5,13 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
 namespace ashlar::glusterd {
 namespace {
 
-constexpr double reading_gap_min_s = 0.9, reading_gap_max_s = 10;
+constexpr double reading_gap_min_s = 0.9;
 constexpr std::size_t clients_per_brick_max = 10;
 
 BrickLoad load_between(const Traffic& before, const Traffic& after, double gap_s) {
@@ -44,11 +45,18 @@ BrickLoad load_between(const Traffic& before, const Traffic& after, double gap_s
 
 }  // namespace
 
+nlohmann::json load_json(const LoadByKind& kinds) {
+  nlohmann::json all = nlohmann::json::object();
+  for (const auto& [kind, load] : kinds)
+    all[kind] = {{"requests", load.requests}, {"bytes", load.bytes}, {"seconds", load.seconds}};
+  return all;
+}
+
 const BrickLoad& LoadMeter::update(const Traffic& traffic) {
   if (earlier_) {
     const double gap_s = static_cast<double>(traffic.time_ns - earlier_->time_ns) / 1e9;
     if (gap_s < reading_gap_min_s) return load_;
-    load_ = gap_s > reading_gap_max_s ? BrickLoad{} : load_between(*earlier_, traffic, gap_s);
+    load_ = gap_s > gap_max_s_ ? BrickLoad{} : load_between(*earlier_, traffic, gap_s);
   }
   earlier_ = traffic;
   return load_;

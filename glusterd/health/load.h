@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 
@@ -21,6 +22,10 @@ struct Load {
   }
 };
 
+/// By "read", "write" and "other".
+using LoadByKind = std::map<std::string, Load>;
+nlohmann::json load_json(const LoadByKind& kinds);
+
 /// The member names are JSON field names in the protocol between nodes. Do not rename them.
 struct BrickLoad {
   std::map<std::string, Load> kinds;    // "read", "write" and "other"; empty if unknown
@@ -29,11 +34,15 @@ struct BrickLoad {
 
 class LoadMeter {
  public:
+  explicit LoadMeter(double gap_max_s) : gap_max_s_(gap_max_s) {}
+  LoadMeter() = default;
+
   /// Returns the load since an earlier reading. It is unknown after the first reading and after a
-  /// gap of over ten seconds.
+  /// gap of over `gap_max_s`.
   const BrickLoad& update(const Traffic& traffic);
 
  private:
+  double gap_max_s_ = 10;
   std::optional<Traffic> earlier_;
   BrickLoad load_;
 };

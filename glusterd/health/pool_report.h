@@ -2,6 +2,7 @@
 // docs/reference/health-report.md describes its fields.
 #pragma once
 
+#include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -19,8 +20,8 @@ struct PoolMember {
   Result<NodeReport> report;
 };
 
-/// `members` includes this node.
+/// `members` includes this node. `now_s` is the time of the report, in seconds since 1970.
 nlohmann::json pool_report(const ClusterState& state, const std::vector<PoolMember>& members,
-                           bool has_majority);
+                           bool has_majority, std::int64_t now_s);
 
 }  // namespace ashlar::glusterd

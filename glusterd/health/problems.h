@@ -5,7 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
+
+#include "glusterd/doctor/problem_kinds.h"
 
 namespace ashlar::glusterd {
 
@@ -24,7 +27,21 @@ struct Problem {
   std::string topic, text, remedy;
   std::string volume;              // empty if it is not about one volume
   std::vector<std::string> nodes;  // where it is, or which nodes have found it
+  std::string code = {};
+  /// The nodes whose outage explains the problem. If it is empty, they are `nodes`.
+  std::vector<std::string> causes = {};
+  std::string silenced_by = {};  // "mute", "maintenance", or empty
+  std::int64_t muted_until_s = 0;
 };
+
+inline Problem make_problem(const ProblemKind& kind, Severity severity, std::string text,
+                            std::string remedy) {
+  return {.severity = severity,
+          .topic = std::string(kind.topic),
+          .text = std::move(text),
+          .remedy = std::move(remedy),
+          .code = std::string(kind.code)};
+}
 
 inline Severity worst_of(const std::vector<Problem>& problems) {
   Severity worst = Severity::healthy;

@@ -1,8 +1,10 @@
 // Turns the health report into gauges.
 #include "glusterd/health/report_metrics.h"
 
+#include <array>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -29,10 +31,43 @@ void add_problem_counts(MetricsText& out, const nlohmann::json& report) {
   }
 }
 
+void add_counts_by_code(MetricsText& out, const nlohmann::json& problems,
+                        const char* fourth_label) {
+  std::map<std::array<std::string, 4>, double> counts;
+  for (const nlohmann::json& one : problems)
+    ++counts[{text_in(one, "code"), text_in(one, "topic"), text_in(one, "volume"),
+              text_in(one, fourth_label)}];
+  for (const auto& [key, count] : counts)
+    out.sample({{"code", key[0]}, {"topic", key[1]}, {"volume", key[2]}, {fourth_label, key[3]}},
+               count);
+}
+
+// A mute of the whole pool also has a series for each volume, so that an alert rule needs one join.
+void add_silences(MetricsText& out, const nlohmann::json& report) {
+  std::set<std::pair<std::string, std::string>> muted;
+  for (const nlohmann::json& mute : report.at("mutes")) {
+    muted.emplace(text_in(mute, "code"), text_in(mute, "volume"));
+    if (!text_in(mute, "volume").empty()) continue;
+    for (const nlohmann::json& volume : report.at("volumes"))
+      muted.emplace(text_in(mute, "code"), text_in(volume, "name"));
+  }
+  out.family("ashlar_muted", "gauge", "The codes of problems that are muted.");
+  for (const auto& [code, volume] : muted) out.sample({{"code", code}, {"volume", volume}}, 1);
+  out.family("ashlar_pool_node_maintenance", "gauge", "Whether that node is in maintenance.");
+  for (const nlohmann::json& node : report.at("nodes"))
+    out.sample({{"node", text_in(node, "uuid")}, {"peer", text_in(node, "name")}},
+               flag_in(node, "is_in_maintenance"));
+}
+
 }  // namespace
 
 void add_report_metrics(MetricsText& out, const nlohmann::json& report) {
   add_problem_counts(out, report);
+  out.family("ashlar_problems", "gauge", "Problems that gluster health lists, by code.");
+  add_counts_by_code(out, report.at("problems"), "severity");
+  out.family("ashlar_silenced_problems", "gauge", "Problems that a mute or maintenance silences.");
+  add_counts_by_code(out, report.at("silenced"), "silenced_by");
+  add_silences(out, report);
   for (const char* member : {"size_bytes", "free_bytes"}) {
     out.family(std::string("ashlar_pool_") + member, "gauge", "Space of all bricks' file systems.");
     out.sample(static_cast<double>(number_in(report, member)));

@@ -72,8 +72,7 @@ class VolumeJudge {
   VolumeJudge(const Volume& volume, const std::vector<PoolMember>& members)
       : volume_(volume), members_(members) {}
 
-  /// `found` is the severity of what doctor has found about the volume.
-  Json judge(Severity found);
+  Json judge();
   std::vector<Problem> take_problems() { return std::move(problems_); }
 
  private:
@@ -87,9 +86,10 @@ class VolumeJudge {
     const auto found = std::ranges::find(members_, brick.node, &PoolMember::uuid);
     return found == members_.end() ? nullptr : &*found;
   }
-  void add(Severity severity, const char* topic, std::string text, std::string remedy,
+  void add(Severity severity, const ProblemKind& kind, std::string text, std::string remedy,
            const PoolMember* node = nullptr) {
-    problems_.push_back({severity, topic, std::move(text), std::move(remedy), volume_.name, {}});
+    problems_.push_back(make_problem(kind, severity, std::move(text), std::move(remedy)));
+    problems_.back().volume = volume_.name;
     if (node != nullptr) problems_.back().nodes.push_back(node->name);
   }
 
@@ -99,41 +99,44 @@ class VolumeJudge {
   std::int64_t redundancy_left_ = INT64_MAX;
   std::uint64_t size_bytes_ = 0, free_bytes_ = 0, online_ = 0, heal_files_ = 0, split_brains_ = 0;
   bool has_uninspected_ = false;
+  std::vector<std::string> hosts_of_absent_bricks_;
 };
 
 // A brick in the state "unknown" has no problem of its own, because its node has one.
 void VolumeJudge::judge_brick(const Brick& brick, const std::string& state,
                               const RestartFacts& restarts) {
   const std::string name = fmt::format("brick {} of volume {}", brick_name(brick), volume_.name);
-  const auto report = [&](std::string text, std::string remedy) {
-    add(Severity::degraded, "bricks", std::move(text), std::move(remedy), host_of(brick));
+  const auto report = [&](const ProblemKind& kind, std::string text, std::string remedy) {
+    add(Severity::degraded, kind, std::move(text), std::move(remedy), host_of(brick));
   };
   const std::string start = fmt::format("'gluster volume start {} force'", volume_.name);
   const std::string absent =
       name + " does not run" +
       (restarts.has_crashed ? " because it crashed with " + restarts.signal : "");
   if (restarts.keeps_crashing())
-    add(Severity::degraded, "bricks",
+    add(Severity::degraded, coded("brick-crashing"),
         fmt::format("{} keeps crashing: it {}", name, restarts.crash_text()),
         RestartFacts::crash_remedy(brick.host), host_of(brick));
   if (state == "offline" && restarts.is_restarting)
-    report(absent, restarts.failure.empty()
-                       ? "glusterd is about to start it again"
-                       : "glusterd keeps trying to start it. Remove the cause of the failure: " +
-                             restarts.failure);
+    report(coded("brick-down"), absent,
+           restarts.failure.empty()
+               ? "glusterd is about to start it again"
+               : "glusterd keeps trying to start it. Remove the cause of the failure: " +
+                     restarts.failure);
   else if (state == "offline")
-    report(absent, fmt::format("{} starts it again. 'gluster doctor' on {} shows its last error",
-                               start, brick.host));
+    report(coded("brick-down"), absent,
+           fmt::format("{} starts it again. 'gluster doctor' on {} shows its last error", start,
+                       brick.host));
   if (state == "held")
-    report(name + " waits for server quorum",
+    report(coded("brick-held"), name + " waits for server quorum",
            "Bring the other nodes back; see 'gluster peer status'");
   if (state == "unresponsive")
-    report(name + " runs but does not respond",
+    report(coded("brick-unresponsive"), name + " runs but does not respond",
            fmt::format("'gluster volume status {}' shows its process. If that is stopped or stuck, "
                        "kill it on {} and run {}",
                        volume_.name, brick.host, start));
   if (state == "hung")
-    report("the disk of " + name + " does not answer",
+    report(coded("disk-hung"), "the disk of " + name + " does not answer",
            fmt::format("Run 'dmesg' on {}. 'fsfreeze --unfreeze MOUNTPOINT' thaws a frozen file "
                        "system; for a failed disk, see " ASHLAR_DOC_DIR
                        "docs/guide/replacing-a-disk.md",
@@ -173,7 +176,7 @@ void VolumeJudge::judge_space(std::span<const Brick> set, std::size_t number) {
     is_writable.push_back(report.state == "online" && !is_full);
   }
   if (redundancy_of_set(volume_, is_writable) >= 0) return;
-  add(Severity::critical, "space",
+  add(Severity::critical, coded("volume-full"),
       fmt::format("volume {} refuses writes to set {}: {} of its {} bricks are full", volume_.name,
                   number, full, set.size()),
       fmt::format("Delete files, or run 'gluster volume add-brick {0} …' and then 'gluster volume "
@@ -197,6 +200,8 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
     judge_brick(brick, report.state, report.restarts);
     has_unknown = has_unknown || report.state == "unknown";
     is_online.push_back(report.state == "online");
+    if (!is_online.back())
+      hosts_of_absent_bricks_.push_back(host == nullptr ? brick.host : host->name);
     bricks.push_back({{"name", brick_name(brick)},
                       {"node", host == nullptr ? brick.host : host->name},
                       {"state", report.state},
@@ -215,7 +220,7 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   add_capacity(set);
   if (left >= 0) judge_space(set, number);
   if (left < 0)
-    add(Severity::critical, "quorum",
+    add(Severity::critical, coded("volume-no-quorum"),
         fmt::format("volume {} {} the files of set {}: {} of its {} bricks are {}online",
                     volume_.name, has_unknown ? "may be unable to serve" : "cannot serve", number,
                     online, set.size(), has_unknown ? "known to be " : ""),
@@ -232,13 +237,13 @@ void VolumeJudge::judge_heals() {
     heal_files_ = std::max(heal_files_, report->heal_files);
     split_brains_ = std::max(split_brains_, report->split_brains);
     if (report->is_self_heal_down)
-      add(Severity::degraded, "heals",
+      add(Severity::degraded, coded("self-heal-down"),
           fmt::format("the self-heal daemon of volume {} does not run on {}", name, member.name),
           fmt::format("'gluster volume start {} force' starts it; see glustershd.log there", name),
           &member);
   }
   if (split_brains_ > 0)
-    add(Severity::critical, "heals",
+    add(Severity::critical, coded("split-brain"),
         fmt::format("volume {} has files in split brain: {}", name, split_brains_),
         fmt::format("'gluster volume heal {0} info split-brain' lists them. Compare the replicas, "
                     "then keep one with 'gluster volume heal {0} split-brain source-brick BRICK "
@@ -247,12 +252,13 @@ void VolumeJudge::judge_heals() {
   if (heal_files_ <= split_brains_) return;
   const bool may_be_split = has_uninspected_ && volume_.type == VolumeType::replicate;
   const bool heals = is_self_heal_enabled(volume_);
-  add(Severity::degraded, "heals",
+  add(Severity::degraded, coded("heal-backlog"),
       fmt::format("volume {} has files that need heal: {}{}", name, heal_files_ - split_brains_,
                   may_be_split ? " (not examined for split brain)" : ""),
       fmt::format("Stop no other brick until they are healed. {}'gluster volume heal {}{}' {}",
                   online_ < volume_.bricks.size() ? "When all bricks are back, " : "", name,
                   heals ? "" : " enable", heals ? "heals them at once" : "switches self-heal on"));
+  problems_.back().causes = hosts_of_absent_bricks_;
 }
 
 Json VolumeJudge::judge_task() {
@@ -261,7 +267,7 @@ Json VolumeJudge::judge_task() {
     if (report == nullptr || report->task.kind.empty()) continue;
     const TaskReport& task = report->task;
     if (task.has_failed || task.failures > 0)
-      add(Severity::warning, "tasks",
+      add(Severity::warning, coded("task-failed"),
           fmt::format("the {} task of volume {} {}", task.kind, volume_.name,
                       task.has_failed ? "has failed"
                                       : fmt::format("could not move {} files", task.failures)),
@@ -276,18 +282,17 @@ Json VolumeJudge::judge_task() {
   return nullptr;
 }
 
-Json VolumeJudge::judge(Severity found) {
+Json VolumeJudge::judge() {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json sets = Json::array();
   for (const std::span<const Brick> set : brick_sets(volume_))
     sets.push_back(judge_set(set, sets.size()));
   if (is_started) judge_heals();
   Json task = judge_task();
-  const Severity least = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;
+  const Severity state = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;
   return {{"name", volume_.name},
           {"type", type_text(volume_)},
-          {"state",
-           is_started ? severity_name(std::max({least, found, worst_of(problems_)})) : "stopped"},
+          {"state", is_started ? severity_name(state) : "stopped"},
           {"bricks", volume_.bricks.size()},
           {"bricks_online", online_},
           {"redundancy_left", is_started ? Json(redundancy_left_) : Json()},
@@ -313,12 +318,9 @@ BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volu
 }
 
 Json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
-                   const std::vector<Problem>& findings, std::vector<Problem>& problems) {
-  Severity found = Severity::healthy;
-  for (const Problem& finding : findings)
-    if (finding.volume == volume.name) found = std::max(found, finding.severity);
+                   std::vector<Problem>& problems) {
   VolumeJudge judge(volume, members);
-  Json entry = judge.judge(found);
+  Json entry = judge.judge();
   for (Problem& problem : judge.take_problems()) problems.push_back(std::move(problem));
   return entry;
 }

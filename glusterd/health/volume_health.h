@@ -14,9 +14,9 @@ namespace ashlar::glusterd {
 BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volume& volume,
                               const Brick& brick);
 
-/// Returns the volume's entry in the pool report, and appends its problems.
-/// Those of doctor's `findings` that name the volume count towards its state.
+/// Returns the volume's entry in the pool report, and appends its problems. The entry's state
+/// reflects only which bricks are online, because some of the problems may yet be silenced.
 nlohmann::json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
-                             const std::vector<Problem>& findings, std::vector<Problem>& problems);
+                             std::vector<Problem>& problems);
 
 }  // namespace ashlar::glusterd

@@ -1,33 +1,20 @@
-// A minimal HTTP server for monitoring systems: GET and HEAD, one request per connection.
+// The HTTP server for monitoring systems and for the console.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
 
 #include "core/log.h"
 #include "core/sync.h"
+#include "glusterd/monitor/http_message.h"
 #include "rpc/transport/pending_connections.h"
 
 namespace ashlar::glusterd {
 
-/// The views are valid while the request is answered. A missing header is empty.
-struct HttpRequest {
-  std::string_view path;  // without the query string
-  std::string_view host, authorization;
-  /// The address that the server listens at. There is none for a unix socket.
-  std::optional<std::string_view> address;
-};
-
-struct HttpReply {
-  int status = 200;
-  std::string type = "text/plain; charset=utf-8";
-  std::string body;
-  std::string headers = {};  // further lines, each ending in "\r\n"
-};
-
+/// A connection without TLS carries one request. One with TLS stays open while its requests
+/// succeed, which saves a browser the handshakes.
 class HttpServer {
  public:
   /// Returns the resource that is requested. May suspend.
@@ -36,24 +23,21 @@ class HttpServer {
   /// `lane` must outlive this object.
   HttpServer(Lane& lane, Answer answer);
 
-  /// Suspends. errors  as listen_transport
-  Result<Void> listen(const Endpoint& endpoint);
+  /// Serves HTTPS if `options` has credentials. Suspends. errors  as listen_transport
+  Result<Void> listen(const Endpoint& endpoint, const TransportOptions& options = {});
   /// Suspends.
   void stop() { nursery_.close(); }
 
-  /// Returns the full response to a request header. May suspend.
-  std::string reply_to(std::string_view request,
-                       std::optional<std::string_view> address = "") const;
-
  private:
-  void accept_all(Listener& listener, const std::optional<std::string>& address);
-  void serve(Transport& transport, std::optional<std::string_view> address);
+  void accept_all(Listener& listener, const TransportOptions& options);
+  void serve(std::unique_ptr<Transport> accepted, const TransportOptions& options);
+  bool answer(Transport& transport, HttpChannel channel, ParsedHttp parsed);
 
   Lane& lane_;
   const Answer answer_;
   const Log log_{"management"};
   PendingConnections pending_connections_;
-  std::size_t answering_ = 0;
+  std::size_t answering_ = 0, idle_ = 0;
   Nursery nursery_;
 };
 

@@ -127,9 +127,11 @@ std::string Monitor::metrics() {
 
 HttpReply Monitor::answer(const HttpRequest& request) {
   const std::string_view path = request.path;
+  if (path != "/metrics" && path != "/healthz")
+    return pages_ ? pages_(request) : HttpReply{.status = 404};
+  if (request.is_post()) return method_not_allowed("GET, HEAD");
   if (path == "/metrics")
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics()};
-  if (path != "/healthz") return pages_ ? pages_(request) : HttpReply{.status = 404};
   const std::vector<std::string> problems = problems_of(collect());
   if (problems.empty()) return {.body = "ok\n"};
   HttpReply reply{.status = 503, .body = ""};

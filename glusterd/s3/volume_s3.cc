@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "glusterd/commands/checks/service_port.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/health/health.h"
 #include "glusterd/state/json_text.h"
@@ -21,17 +22,6 @@ namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-
-/// errors  glusterd itself uses the port, or may give it to a brick
-Outcome<Void> check_s3_port(const Settings& settings, std::int64_t port) {
-  if (port < 1 || port > UINT16_MAX) return refuse("the port must be a number from 1 to 65535");
-  if (port == settings.listen_port || port == settings.monitoring_port)
-    return refuse(fmt::format("glusterd uses port {}; choose another port", port));
-  if (port >= settings.base_port && port <= settings.max_port)
-    return refuse(fmt::format("the ports {} to {} are reserved for bricks; choose another port",
-                              settings.base_port, settings.max_port));
-  return Void{};
-}
 
 /// Waits briefly for this node's gateway, so that a script can use it at once. Returns what the
 /// administrator should know about it, if anything. Suspends.
@@ -64,7 +54,10 @@ std::string note_about_absent_nodes(const Services& services, std::string_view c
 Outcome<Json> enable_s3(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const std::int64_t port, fields.number("port"));
-  TRY_VOID(check_s3_port(services.settings, port == 0 ? s3::default_port : port));
+  const std::int64_t wanted = port == 0 ? s3::default_port : port;
+  TRY_VOID(check_service_port(services.settings, wanted));
+  if (wanted == services.cluster.state().settings.console.port)
+    return refuse(fmt::format("the console uses port {}; choose another port", wanted));
   TRY_VOID(services.cluster.commit(
       SwitchS3{.volume = name, .is_on = true, .port = static_cast<std::uint16_t>(port)}));
   TRY(const VolumeRecord* record, services.cluster.state().get(name));

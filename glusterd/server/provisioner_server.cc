@@ -8,6 +8,7 @@
 
 #include "glusterd/pool/frames.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_retention.h"
 #include "protocol/provisioner/login.h"
 #include "volfiles/volume_options.h"
 
@@ -47,19 +48,6 @@ Outcome<Void> check_quota_request(const Provisioner& holder, const Request& requ
   return refuse(fmt::format("provisioner {} may only name directories below {}", holder.name,
                             holder.directory),
                 EPERM);
-}
-
-/// With auto-delete, one more snapshot would delete the oldest, which is not the provisioner's.
-Outcome<Void> check_room_for_snapshot(const ClusterState& state, const std::string& volume) {
-  TRY(const VolumeRecord* record, state.get(volume));
-  const SnapshotSettings settings(state.options);
-  if (!settings.auto_delete ||
-      snapshot_count(state, volume) < settings.soft_limit_of(record->volume))
-    return Void{};
-  return refuse(fmt::format("volume {} has reached its soft limit of snapshots, so auto-delete "
-                            "would delete the oldest; delete a snapshot or raise the limit",
-                            volume),
-                cli_protocol::op_errno::snapshot_limit);
 }
 
 Outcome<Void> check_snapshot_request(const ClusterState& state, const std::string& volume,

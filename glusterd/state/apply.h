@@ -51,6 +51,10 @@ Outcome<Change> apply_command(ClusterState& state, const AddS3Key& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveS3Key& command);
 Outcome<Change> apply_command(ClusterState& state, const AddProvisioner& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveProvisioner& command);
+Outcome<Change> apply_command(ClusterState& state, const SwitchConsole& command);
+Outcome<Change> apply_command(ClusterState& state, const AddConsoleToken& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveConsoleToken& command);
+Outcome<Change> apply_command(ClusterState& state, const SetMute& command);
 
 /// The names of the volumes that have S3 settings but do not exist.
 std::vector<std::string> orphaned_s3_gateways(const ClusterState& state);

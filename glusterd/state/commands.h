@@ -167,15 +167,14 @@ struct ResetUuid {
   Gfid uuid;
 };
 
-using Command =
-    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
-                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
-                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
-                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
-                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
-                 SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
-                 ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key,
-                 AddProvisioner, RemoveProvisioner>;
+using Command = std::variant<
+    CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks, Decommission,
+    ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone,
+    EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks,
+    ConfigureSnapshots, ScheduleSnapshots, SetOptions, ResetOptions, ProfileVolume,
+    SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota,
+    SetQuotaLimits, LabelNode, SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
+    ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner,
+    RemoveProvisioner, SwitchConsole, AddConsoleToken, RemoveConsoleToken, SetMute>;
 
 }  // namespace ashlar::glusterd

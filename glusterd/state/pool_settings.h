@@ -57,6 +57,35 @@ struct Provisioner {
 /// A login computes one digest for each provisioner of the volume.
 inline constexpr std::size_t provisioners_max = 64;
 
+/// A token of the console. The pool keeps only its digest.
+struct ConsoleToken {
+  std::string name;
+  std::string digest = {};
+  bool is_operator = false;
+
+  friend bool operator==(const ConsoleToken&, const ConsoleToken&) = default;
+};
+
+/// The tokens stay while the console is disabled.
+struct ConsoleSettings {
+  static constexpr std::size_t tokens_max = 200;
+
+  std::uint16_t port = 0;  ///< 0 while the console is disabled.
+  std::vector<ConsoleToken> tokens = {};
+
+  bool is_enabled() const { return port != 0; }
+  friend bool operator==(const ConsoleSettings&, const ConsoleSettings&) = default;
+};
+
+/// Silences the problems that have this code.
+struct Mute {
+  std::string code;
+  std::string volume = {};   ///< Empty for all problems of that code.
+  std::int64_t until_s = 0;  ///< Seconds since 1970.
+
+  friend bool operator==(const Mute&, const Mute&) = default;
+};
+
 struct PoolSettings {
   std::map<std::string, NodeSettings> nodes;         ///< By UUID.
   std::map<std::string, std::vector<Brick>> spares;  ///< By volume, in the order of use.
@@ -65,6 +94,8 @@ struct PoolSettings {
   std::map<std::string, S3Gateway> s3_gateways = {};  ///< By volume.
   /// By volume.
   std::map<std::string, std::vector<Provisioner>> provisioners = {};
+  ConsoleSettings console = {};
+  std::vector<Mute> mutes = {};  ///< Some may have expired.
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {
@@ -154,6 +185,28 @@ struct AddProvisioner {
 struct RemoveProvisioner {
   std::string volume;
   std::string name;
+};
+
+/// port          0 disables the console
+/// first_tokens  are added only if the console has no token
+struct SwitchConsole {
+  std::uint16_t port = 0;
+  std::vector<ConsoleToken> first_tokens = {};
+};
+
+struct AddConsoleToken {
+  ConsoleToken token = {};
+};
+
+struct RemoveConsoleToken {
+  std::string name;
+};
+
+/// Replaces the mute of the same code and volume, or removes it if `mute.until_s` is 0. It also
+/// drops the mutes that have expired at `now_s`.
+struct SetMute {
+  Mute mute = {};
+  std::int64_t now_s = 0;
 };
 
 /// A node commits this before it starts bricks that may have been replaced in its absence. It has

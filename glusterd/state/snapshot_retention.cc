@@ -1,6 +1,8 @@
 // Applies retention rules and the soft limit to a volume's snapshots.
 #include "glusterd/state/snapshot_retention.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -53,6 +55,18 @@ std::vector<Gfid> expired_snapshots(const ClusterState& state, const Snapshot& f
       snapshot_count(state, volume) >= settings.soft_limit_of(record->volume))
     expired.push_back(snapshots.front()->id);
   return expired;
+}
+
+Outcome<Void> check_room_for_snapshot(const ClusterState& state, const std::string& volume) {
+  TRY(const VolumeRecord* record, state.get(volume));
+  const SnapshotSettings settings(state.options);
+  if (!settings.auto_delete ||
+      snapshot_count(state, volume) < settings.soft_limit_of(record->volume))
+    return Void{};
+  return refuse(fmt::format("volume {} has reached its soft limit of snapshots, so auto-delete "
+                            "would delete the oldest; delete a snapshot or raise the limit",
+                            volume),
+                cli_protocol::op_errno::snapshot_limit);
 }
 
 }  // namespace ashlar::glusterd

@@ -18,4 +18,8 @@ inline constexpr std::string_view retention_rules[] = {"last", "hourly", "daily"
 /// are in UTC, and weeks begin on Monday.
 std::vector<Gfid> expired_snapshots(const ClusterState& state, const Snapshot& fresh);
 
+/// For callers that may take snapshots, but not delete those of others.
+/// errors  auto-delete would delete the volume's oldest snapshot after one more
+Outcome<Void> check_room_for_snapshot(const ClusterState& state, const std::string& volume);
+
 }  // namespace ashlar::glusterd

@@ -1,9 +1,11 @@
 // Loads certificates, keys and verification rules into an OpenSSL context.
 #include "rpc/tls/context.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rand.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -18,6 +20,7 @@
 #include "core/check.h"
 #include "core/lane.h"
 #include "core/manual.h"
+#include "rpc/tls/https_identity.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {
@@ -85,9 +88,29 @@ std::string state_of(const TlsFiles& files, const std::string& revocations) {
   return state;
 }
 
-}  // namespace
+// Browsers refuse two certificates with the same issuer and serial number.
+bool prepare_for_https(X509* certificate, const std::vector<std::string>& hosts) {
+  std::string names;
+  for (const std::string& host : hosts) {
+    in6_addr address{};
+    const bool is_address =
+        ::inet_pton(host.contains(':') ? AF_INET6 : AF_INET, host.c_str(), &address) == 1;
+    names += fmt::format("{}{}:{}", names.empty() ? "" : ",", is_address ? "IP" : "DNS", host);
+  }
+  const auto extend = [&](int id, const char* value) {
+    const std::unique_ptr<X509_EXTENSION, tls::Freed<X509_EXTENSION, X509_EXTENSION_free>> made(
+        X509V3_EXT_conf_nid(nullptr, nullptr, id, value));
+    return made != nullptr && X509_add_ext(certificate, made.get(), -1) == 1;
+  };
+  std::uint64_t serial = 0;
+  return RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1 &&
+         ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) == 1 &&
+         extend(NID_subject_alt_name, names.c_str()) && extend(NID_ext_key_usage, "serverAuth") &&
+         extend(NID_basic_constraints, "critical,CA:FALSE");
+}
 
-Result<TlsIdentity> make_tls_identity(const std::string& name) {
+/// `hosts` is empty unless the certificate is for an HTTPS server.
+Result<TlsIdentity> make_identity(const std::string& name, const std::vector<std::string>& hosts) {
   const tls::KeyPtr key(EVP_EC_gen("P-256"));
   const tls::CertificatePtr certificate(X509_new());
   if (key == nullptr || certificate == nullptr) return unusable("cannot make a key");
@@ -102,6 +125,8 @@ Result<TlsIdentity> make_tls_identity(const std::string& name) {
                              static_cast<int>(name.size()), -1, 0);
   X509_set_issuer_name(certificate.get(), subject);
   X509_set_pubkey(certificate.get(), key.get());
+  if (!hosts.empty() && !prepare_for_https(certificate.get(), hosts))
+    return unusable("cannot put the names of this host into a certificate");
   if (X509_sign(certificate.get(), key.get(), EVP_sha256()) == 0)
     return unusable("cannot sign a certificate");
   const tls::BioPtr certificate_text(BIO_new(BIO_s_mem())), key_text(BIO_new(BIO_s_mem()));
@@ -111,6 +136,26 @@ Result<TlsIdentity> make_tls_identity(const std::string& name) {
     return unusable("cannot write a certificate");
   return TlsIdentity{.certificate = text_of(certificate_text.get()),
                      .key = text_of(key_text.get())};
+}
+
+}  // namespace
+
+Result<TlsIdentity> make_tls_identity(const std::string& name) { return make_identity(name, {}); }
+
+Result<TlsIdentity> make_https_identity(const std::string& name,
+                                        const std::vector<std::string>& hosts) {
+  return make_identity(name, hosts);
+}
+
+Result<std::string> certificate_fingerprint(const std::string& path) {
+  const tls::BioPtr file(BIO_new_file(path.c_str(), "r"));
+  const tls::CertificatePtr certificate(
+      file == nullptr ? nullptr : PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr));
+  std::array<unsigned char, 32> digest{};
+  if (certificate == nullptr ||
+      X509_digest(certificate.get(), EVP_sha256(), digest.data(), nullptr) != 1)
+    return unusable(fmt::format("{} is no certificate in PEM form", path));
+  return tls::hex(digest);
 }
 
 // --- Context ------------------------------------------------------------------------------------

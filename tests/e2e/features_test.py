@@ -229,7 +229,7 @@ def test_a_dead_brick_is_reported_everywhere_and_replaced_by_a_spare(box):
     wait_for("the problem in the health report", lambda: problem in json.dumps(health(node)[1]["problems"]))
     assert health(node)[0] == 1 and "does not run" in texts(node, "bricks")
     wait_for("the metric", lambda: metrics(node)["ashlar_brick_up"][of_brick(volume, 2)] == 0)
-    wait_for("the problem in the dashboard's API", lambda: problem in get(node, "/api/health")[1], poll_s=0.2)
+    wait_for("the problem in the console's API", lambda: problem in get(node, "/api/health")[1], poll_s=0.2)
     status, page = get(node, "/")
     assert status == 200 and 'id="problems"' in page
 

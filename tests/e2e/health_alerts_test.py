@@ -11,6 +11,7 @@ from e2e.failure_events_test import restart_with
 from e2e.monitoring_test import get, metrics
 from lib.browser import Browser
 from lib.case import timeout
+from lib.console import Console
 from lib.disks import DiskVolume
 from lib.manual import ROOT
 from lib.pool import PoolVolume, make_pool
@@ -47,7 +48,7 @@ def test_bricks_start_while_monitoring_addresses_are_unavailable(box):
         assert all(any(f"{address}:9713" in one["text"] for one in listed) for address in (late, "127.0.0.1")), listed
     node.run(["ip", "address", "add", f"{late}/32", "dev", "lo"])
     wait_for("the end of the warnings", lambda: not problems(node, "monitoring"), poll_s=0.5)
-    assert [status_at(node, address, "/") for address in ("127.0.0.1", late, node.address)] == ["200", "401", "401"]
+    assert [status_at(node, address, "/") for address in ("127.0.0.1", late, node.address)] == ["401"] * 3
 
 
 @timeout(240)
@@ -161,12 +162,12 @@ def test_lost_server_quorum_is_not_also_listed_as_a_quota_error(box):
 
 
 @timeout(180)
-def test_the_dashboard_describes_events_and_follows_the_color_scheme(box):
+def test_the_console_describes_events_and_follows_the_color_scheme(box):
     node = box.node()
-    restart_with(node, monitoring_port=9713)
+    console = Console.enabled([node])
     Volume.create(node)
     with Browser(node) as page:
-        page.open("http://localhost:9713/")
+        console.log_in(page)
         wait_for("the event", lambda: "Volume vol was started" in page.text("#events"), timeout_s=60)
         assert page.evaluate("String(new Date().getFullYear())") in page.text("#events")
         for scheme, color in (("dark", "#6ba0ff"), ("light", "#2f6fed")):
@@ -175,8 +176,8 @@ def test_the_dashboard_describes_events_and_follows_the_color_scheme(box):
                 "Chart.getChart('iops').data.datasets[0].borderColor") == color)
 
 
-def test_the_dashboard_has_a_sentence_for_each_event_of_a_command(box):
+def test_the_console_has_a_sentence_for_each_event_of_a_command(box):
     table = (ROOT / "glusterd/commands/events/command_events.cc").read_text()
-    sentences = set(re.findall(r"^  ([A-Z_]+): ", (ROOT / "glusterd/dashboard/events.js").read_text(), re.M))
+    sentences = set(re.findall(r"^  ([A-Z_]+): ", (ROOT / "glusterd/console/web/events.js").read_text(), re.M))
     events = set(re.findall(r'"([A-Z]+_[A-Z_]+)"', table))
     assert "VOLUME_START" in events and events - sentences == set()

@@ -8,7 +8,7 @@ from lib.pool import make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
 
-_SAMPLE = re.compile(r'([a-z0-9_]+)(?:\{((?:[a-z]+="(?:[^"\\\n]|\\["\\n])*",?)+)\})? (-?[0-9.]+(?:e[+-][0-9]+)?)')
+_SAMPLE = re.compile(r'([a-z0-9_]+)(?:\{((?:[a-z_]+="(?:[^"\\\n]|\\["\\n])*",?)+)\})? (-?[0-9.]+(?:e[+-][0-9]+)?)')
 
 
 def connect(node):

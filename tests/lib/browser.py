@@ -5,9 +5,12 @@ import json
 import os
 import subprocess
 
+from lib.shell import wait_for
+
 _FLAGS = [
     "--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
     "--disable-component-update", "--disable-sync", "--remote-debugging-pipe", "--window-size=1440,1000",
+    "--hide-scrollbars",
 ]
 
 
@@ -62,8 +65,47 @@ class Browser:
     def count(self, selector):
         return self.evaluate(f"document.querySelectorAll({json.dumps(selector)}).length")
 
-    def screenshot(self, name):
-        """Saves the window as NAME.png in the directory $ASHLAR_SCREENSHOTS, if that is set."""
+    def resize(self, width, height):
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+
+    def click(self, selector):
+        """Waits until the element is visible and not covered, and clicks it with the mouse.
+
+        A click that misses, because the page has just moved the element, has no effect and is repeated.
+        """
+        place = f"""(() => {{
+            const target = document.querySelector({json.dumps(selector)});
+            if (!target) return null;
+            target.scrollIntoView({{block: 'center'}});
+            const box = target.getClientRects()[0];
+            const [x, y] = box ? [box.x + box.width / 2, box.y + box.height / 2] : [-1, -1];
+            window.hasMissed = false;
+            window.guard ?? addEventListener('click', (event) => window.guard(event), true);
+            window.guard = (event) => {{
+              window.hasMissed = !event.target.closest({json.dumps(selector)});
+              if (window.hasMissed) event.preventDefault(), event.stopPropagation();
+            }};
+            return target.contains(document.elementFromPoint(x, y)) ? {{x, y}} : null;
+        }})()"""
+
+        def hits():
+            if not (point := self.evaluate(place)):
+                return False
+            for kind in ("mousePressed", "mouseReleased"):
+                self.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1, **point)
+            return not self.evaluate("window.hasMissed")
+        wait_for(f"a click on {selector}", hits, timeout_s=60, poll_s=0.2)
+
+    def fill(self, selector, text):
+        """Types over the content of an input field."""
+        self.click(selector)
+        self.evaluate(f"document.querySelector({json.dumps(selector)}).select()")
+        self.call("Input.insertText", text=text)
+
+    def screenshot(self, name, is_whole=False):
+        """Saves the window, or the whole page, as NAME.png in the directory $ASHLAR_SCREENSHOTS, if that is set."""
         if folder := os.environ.get("ASHLAR_SCREENSHOTS"):
+            size = self.call("Page.getLayoutMetrics")["cssContentSize"]
+            area = {"captureBeyondViewport": True, "clip": size | {"scale": 1}} if is_whole else {}
             with open(f"{folder}/{name}.png", "wb") as file:
-                file.write(base64.b64decode(self.call("Page.captureScreenshot")["data"]))
+                file.write(base64.b64decode(self.call("Page.captureScreenshot", **area)["data"]))

@@ -13,6 +13,7 @@
 
 #include "core/units.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -195,6 +196,10 @@ constexpr CommandEvent command_events[] = {
      {with_key, EventField{"value", "value"}}, add_georep_session},
     {op::volume_geo_replication, "config-reset", "GEOREP_CONFIG_RESET", "", {with_key},
      add_georep_session},
+
+    {op::health_mute, "", "PROBLEM_MUTED", "",
+     {EventField{"code", "code"}, EventField{"duration", "duration"}}},
+    {op::health_unmute, "", "PROBLEM_UNMUTED", "", {EventField{"code", "code"}}},
 
     {op::peer_probe, "", "PEER_ATTACH", "", {with_host}},
     {op::peer_detach, "", "PEER_DETACH", "", {with_host}},

@@ -43,6 +43,10 @@ const SENTENCES = {
   SVC_DISCONNECTED: 'The daemon {svc_name} of volume {volume} went offline',
   SVC_MANAGER_FAILED: 'The daemon {svc_name} of volume {volume} could not start',
 
+  CONSOLE_ACTION: 'In the console, {user} at {address} {verb} “gluster {command}”',
+  PROBLEM_MUTED: 'Problems with the code {code} were muted{scope} for {duration}',
+  PROBLEM_UNMUTED: 'Problems with the code {code} were unmuted{scope}',
+
   PEER_ATTACH: 'Node {host} joined the pool',
   PEER_DETACH: 'Node {host} left the pool',
   PEER_CONNECT: 'The connection to node {peer} was established',
@@ -117,6 +121,8 @@ export function sentence({name, fields}) {
   const values = {
     account: fields.user ? `user ${fields.user}` : fields.group ? `group ${fields.group}` : fields.path,
     secondary: `${fields.secondary_host}::${fields.secondary_volume}`,
+    scope: fields.volume ? ` on volume ${fields.volume}` : '',
+    verb: fields.error ? 'tried' : 'ran',
     ...fields,
   };
   const template = SENTENCES[name] ?? `The event ${name} occurred${fields.volume ? ' on volume {volume}' : ''}`;

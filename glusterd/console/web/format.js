@@ -14,4 +14,5 @@ export const duration = (seconds) => scaled(seconds, 60, [' s', ' min', ' h']);
 export const clock = (seconds) => new Date(seconds * 1000).toLocaleTimeString();
 export const dateAndTime = (seconds) =>
   new Date(seconds * 1000).toLocaleString(undefined, {dateStyle: 'medium', timeStyle: 'medium'});
+export const period = (seconds) => seconds >= 86400 ? plural(Math.round(seconds / 86400), 'day') : duration(seconds);
 export const plural = (number, noun) => `${number.toLocaleString()} ${noun}${number === 1 ? '' : 's'}`;

@@ -3,6 +3,7 @@
 import os
 
 from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
+from lib.console import Console
 from lib.pairs import workload
 from lib.pairs.site import TREE
 from lib.shell import wait_for
@@ -188,6 +189,18 @@ class ClientRestart(Feature):
         assert (site.writer / "open during the restart").read_bytes() == b"before after"
 
 
+class WebConsole(Feature):
+    def switch_on(self, site):
+        self.console = Console.enabled([site.node])
+
+    def check(self, site):
+        details = self.console.get(f"volumes/{site.volume.name}")
+        assert not any("error" in details[name] for name in ("snapshots", "geo_replication", "s3", "options")), details
+        self.console.act("mute", code="brick-down", duration="1h", volume=site.volume.name)
+        assert "brick-down" not in [problem["code"] for problem in self.console.get("health")["problems"]]
+        self.console.act("unmute", code="brick-down", volume=site.volume.name)
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -201,5 +214,6 @@ FEATURES = {
     "provisioner": (Provisioner,),
     "relay": (RelayedWrites,),
     "restart": (ClientRestart,),
+    "console": (WebConsole,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

@@ -51,6 +51,30 @@ TEST(HealthCommand, CountsTheOnlineNodesOfEachRelease) {
       << screen;
 }
 
+TEST(HealthCommand, GroupsProblemsByCode) {
+  Json report = Json::parse(R"({"verdict": "warning", "has_majority": true, "size_bytes": 0,
+    "free_bytes": 0, "nodes": [], "volumes": [], "problems": [], "mutes": [], "silenced": [
+    {"code": "down", "text": "n2 is down", "nodes": [], "silenced_by": "maintenance"}]})");
+  for (int user = 1; user <= 60; ++user)
+    report["problems"].push_back({{"severity", "warning"},
+                                  {"code", "over"},
+                                  {"title", "users are over"},
+                                  {"text", "user " + std::to_string(user)},
+                                  {"remedy", "Remove files"},
+                                  {"nodes", Json::array()}});
+  const std::string screen = run({"health"}, {success(report)}).out;
+  EXPECT_EQ(screen.substr(screen.find("\n\n") + 2),
+            "warning   users are over: 60 [over]\n"
+            "          - user 1\n"
+            "          - user 2\n"
+            "          - user 3\n"
+            "          - and 57 more, which 'gluster health detail' lists\n"
+            "          Remove files.\n\n"
+            "silenced  [down] by maintenance: 1 problem\n");
+  const std::string detail = run({"health", "detail"}, {success(report)}).out;
+  EXPECT_TRUE(detail.contains("- user 60\n") && detail.ends_with("- n2 is down\n")) << detail;
+}
+
 TEST(HealthCommand, GivesTheVerdictAsItsExitStatus) {
   for (const auto& [verdict, status] :
        {std::pair{"healthy", 0}, {"warning", 0}, {"degraded", 1}, {"critical", 2}}) {

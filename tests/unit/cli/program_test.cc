@@ -194,8 +194,18 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[create-buckets] [read-only]}",
       "volume set {help|help-xml}",
       "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};
-  const std::vector<std::string> global = {"doctor", "exit",     "health [--watch]",
-                                           "help",   "help all", "quit"};
+  const std::vector<std::string> global = {
+      "doctor",
+      "exit",
+      "health [--watch]",
+      "help",
+      "help all",
+      "quit",
+      "health detail [--watch]",
+      "health mute <CODE> <DURATION> [volume <VOLNAME>]",
+      "health unmute <CODE> [volume <VOLNAME>]",
+      "console {enable [port <PORT>] | disable | status}",
+      "console token {add <NAME> {read-only|operator} | remove <NAME>}"};
   const std::vector<std::string> quota = {
       "volume quota <VOLNAME> recount",
       "volume quota <VOLNAME> {limit-user|limit-group} <name> <size> [<percent>]",

@@ -2,8 +2,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -11,7 +9,6 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
-#include "glusterd/health/dashboard.h"
 #include "glusterd/health/load.h"
 #include "glusterd/health/pool_report.h"
 #include "glusterd/health/report_metrics.h"
@@ -43,11 +40,26 @@ struct ReportedPool {
   nlohmann::json report(bool has_majority = true) const {
     ClusterState state{.node = members.front().uuid};
     state.volumes["v"].volume = volume;
-    return pool_report(state, members, has_majority);
+    state.settings = settings;
+    return pool_report(state, members, has_majority, now_s);
+  }
+
+  void begin_maintenance(std::size_t node) {
+    settings.nodes[members[node].uuid.text()].is_in_maintenance = true;
+  }
+  /// The codes in one list of the report, separated by blanks.
+  std::string codes(const char* list) const {
+    const nlohmann::json all = report();
+    std::string text;
+    for (const nlohmann::json& one : all[list])
+      text += (text.empty() ? "" : " ") + one["code"].get<std::string>();
+    return text;
   }
 
   Volume volume;
   std::vector<PoolMember> members;
+  PoolSettings settings;
+  std::int64_t now_s = 1000;
 };
 
 TEST(PoolReport, FollowsTheQuorumRulesOfClients) {
@@ -202,6 +214,67 @@ ashlar_pool_problems{severity="critical",topic="quorum",volume="v"} 1
 #)")) << text;
 }
 
+TEST(ProblemKinds, HaveDistinctCodes) {
+  for (const ProblemKind& kind : problem_kinds)
+    EXPECT_EQ(find_problem_kind(kind.code), &kind) << kind.code;
+}
+
+TEST(PoolReport, ListsAQuotaOnceWhileItsUsageChanges) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  const char* texts[] = {"a is over: 8 of 10", "a is over: 9 of 10", "b is over: 9 of 10"};
+  for (std::size_t node = 0; node < 3; ++node) {
+    Findings findings;
+    findings.warning(coded("quota-soft-limit"), texts[node], "Remove files");
+    pool.members[node].report->findings = findings.list();
+  }
+  EXPECT_EQ(pool.codes("problems"), "quota-soft-limit quota-soft-limit");
+}
+
+TEST(PoolReport, AMuteCoversItsCodeAndVolumeUntilItExpires) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  Findings findings;
+  findings.about("v").warning(coded("quota-soft-limit"), "over", "Remove files");
+  pool.members[1].report->findings = findings.list();
+  pool.members[1].report = read_node_report(node_report_json(*pool.members[1].report));
+  pool.settings.mutes = {{"quota-soft-limit", "other", 2000}, {"quota-hard-limit", "", 2000}};
+  EXPECT_EQ(pool.codes("problems"), "quota-soft-limit");
+  for (const char* volume : {"v", ""}) {
+    pool.settings.mutes = {{"quota-soft-limit", volume, 2000}};
+    const nlohmann::json report = pool.report();
+    EXPECT_EQ(report["verdict"], "healthy");
+    EXPECT_EQ(report["volumes"][0]["state"], "healthy");
+    EXPECT_EQ(report["silenced"][0]["until"], 2000);
+    MetricsText out;
+    add_report_metrics(out, report);
+    const std::string text = std::move(out).take();
+    EXPECT_TRUE(text.contains(R"(ashlar_pool_problems{severity="warning"} 0)")) << text;
+    EXPECT_TRUE(text.contains(R"(ashlar_muted{code="quota-soft-limit",volume="v"} 1)")) << text;
+  }
+  pool.now_s = 2000;
+  EXPECT_EQ(pool.report()["volumes"][0]["state"], "warning");
+  EXPECT_TRUE(pool.report()["mutes"].empty());
+}
+
+TEST(PoolReport, MaintenanceSilencesOnlyTheOutageOfItsNode) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.begin_maintenance(2);
+  pool.brick_on(0).heal_pending = 5;
+  EXPECT_EQ(pool.codes("problems"), "heal-backlog node-maintenance") << "all bricks are online";
+  Findings findings;
+  findings.problem(coded("corrupted-files"), "corrupted", "Scrub");
+  pool.members[2].report->findings = findings.list();
+  pool.brick_on(2).state = "offline";
+  EXPECT_EQ(pool.codes("problems"), "corrupted-files node-maintenance");
+  pool.members[2].report = fail(Errno::notconn);
+  EXPECT_EQ(pool.codes("silenced"), "node-down heal-backlog");
+  EXPECT_EQ(pool.report()["verdict"], "warning");
+  EXPECT_EQ(pool.report()["volumes"][0]["state"], "degraded");
+  pool.brick_on(1).state = "offline";
+  EXPECT_EQ(pool.codes("problems"), "volume-no-quorum brick-down heal-backlog node-maintenance");
+  pool.begin_maintenance(1);
+  EXPECT_EQ(pool.report()["verdict"], "critical");
+}
+
 TEST(LoadMeter, GivesRatesAndSurvivesARestart) {
   LoadMeter meter;
   const auto reads_per_s = [&](std::uint64_t time_s, std::uint64_t reads) {
@@ -215,39 +288,6 @@ TEST(LoadMeter, GivesRatesAndSurvivesARestart) {
   EXPECT_EQ(reads_per_s(12, 300), 100) << "the same reading again";
   EXPECT_EQ(reads_per_s(14, 20), 10);
   EXPECT_EQ(reads_per_s(100, 5000), -1);
-}
-
-TEST(Dashboard, NeedsTheTokenUnlessListenerAndHostAreLoopback) {
-  const TempDir directory;
-  Settings settings{.working_directory = directory.path(), .monitoring_port = 9713};
-  const std::string token = directory.path() + "/dashboard.token";
-  SimLane lane(1);
-  const Dashboard dashboard(settings, [] { return std::string("{}"); });
-  const HttpServer server(lane, [&](const HttpRequest& one) { return dashboard.answer(one); });
-  std::optional<std::string_view> address = "127.0.0.1";
-  const auto status = [&](const std::string& headers) {
-    return server.reply_to("GET /api/health HTTP/1.1\r\n" + headers + "\r\n\r\n", address)
-        .substr(9, 3);
-  };
-  lane.spawn([&] {
-    dashboard.create_token();
-    for (const char* host : {"Host: localhost", "host:127.0.0.1:80", "HOST: [::1]:9713"})
-      EXPECT_EQ(status(host), "200") << host;
-    for (const char* host : {"Host: a.example", "Host: 127.0.0.1.example", "Host:", "X: y"})
-      EXPECT_EQ(status(host), "401") << host;
-    address = std::nullopt;
-    EXPECT_EQ(status("Host: x"), "200");
-    address = "0.0.0.0";
-    EXPECT_EQ(status("Host: localhost"), "401");
-    std::ofstream(token) << "0123456789abcdef\n";
-    EXPECT_EQ(status("Authorization: Bearer 0123456789abcdef"), "200");
-    EXPECT_EQ(status("Authorization: Basic dTowMTIzNDU2Nzg5YWJjZGVm"), "200");
-    for (const char* wrong : {"Bearer 0123456789abcde", "Bearer", "Basic !", "Basic dTo="})
-      EXPECT_EQ(status(std::string("Authorization: ") + wrong), "401") << wrong;
-    std::filesystem::permissions(token, std::filesystem::perms::all);
-    EXPECT_EQ(status("Authorization: Bearer 0123456789abcdef"), "503");
-  });
-  lane.run();
 }
 
 TEST(Cached, WaitsOnlyOnceForASlowQuery) {

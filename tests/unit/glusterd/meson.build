@@ -6,7 +6,7 @@ glusterd_test = executable('glusterd_test', 'machine_test.cc', 'snapshot_test.cc
 test('glusterd', glusterd_test, timeout: 120)
 glusterd_daemon_test = executable('glusterd_daemon_test',
   'brick_directory_test.cc', 'links_test.cc', 'monitor_test.cc', 'operations_bricks_test.cc', 'operations_test.cc', 'parts_test.cc',
-  'health_test.cc',
+  'health_test.cc', 'console_test.cc',
   'rebalance_test.cc', 'self_heal_test.cc', 'settings_test.cc',
   'events_test.cc', 'failure_domains_test.cc', 'spares_test.cc', 'process_supervisor_test.cc',
   cpp_args: '-Wframe-larger-than=65536',

@@ -2,9 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "core/sim_lane.h"
 #include "fixtures.h"
-#include "glusterd/monitor/http_server.h"
+#include "glusterd/monitor/http_message.h"
 #include "glusterd/monitor/metrics_text.h"
 #include "glusterd/monitor/node_facts.h"
 
@@ -74,35 +73,42 @@ TEST(Health, CountsTheFilesThatWaitForHealing) {
   EXPECT_EQ(count_pending_heals(brick.path()), 2u);
 }
 
-struct HttpCase {
-  std::string request;
-  std::string first_line;
-  std::string body;
-};
+TEST(HttpMessage, ParsesARequestOrSaysWhyNot) {
+  const auto outcome = [](const std::string& text) {
+    const ParsedHttp parsed = parse_http_request(text);
+    if (parsed.refusal) return std::to_string(parsed.refusal->status);
+    if (!parsed.request) return std::string("incomplete");
+    return parsed.request->method + ' ' + std::string(parsed.request->header("host")) +
+           parsed.request->path + parsed.request->body;
+  };
+  const std::string post = "POST /x HTTP/1.1\r\n",
+                    chunked = post + "Transfer-Encoding: chunked\r\n\r\n";
+  for (const auto& [text, expected] : std::vector<std::pair<std::string, std::string>>{
+           {"GET /x HTTP/1.1\r\nHOST: a\r\n\r\n", "GET a/x"},
+           {"GET /x?a=b HTTP/1.0\r\n\r\n", "GET /x"},
+           {"HEAD http://b:1/x HTTP/1.1\r\nHost: a\r\n\r\n", "HEAD b:1/x"},
+           {"GET http://b HTTP/1.1\r\n\r\n", "GET b/"},
+           {post + "Content-Length: 2\r\n\r\nabGET", "POST /xab"},
+           {post + "Content-Length: 2\r\n\r\na", "incomplete"},
+           {chunked + "2\r\nab\r\n0\r\n\r\n", "POST /xab"},
+           {chunked + "2\r\nab\r\n", "incomplete"},
+           {"", "incomplete"},
+           {"GET /x HTTP/1.1\r\nHost:", "incomplete"},
+           {post + "Content-Length: 9000\r\n\r\n", "413"},
+           {chunked + "1;" + std::string(30'000, 'a'), "413"},
+           {post + "Transfer-Encoding: gzip\r\n\r\n", "400"},
+           {"DELETE /x HTTP/1.1\r\n\r\n", "405"},
+           {"GET /x\r\n\r\n", "400"},
+           {"GET /x HTTP/1.1\nHost: a\n\n", "400"},
+           {std::string("\0\xff\r\n\r\n", 6), "400"},
+           {"GET /" + std::string(9000, 'a'), "431"}})
+    EXPECT_EQ(outcome(text), expected) << text.substr(0, 100);
+}
 
-TEST(HttpServer, AnswersEveryRequestOrSaysWhyNot) {
-  SimLane lane(1);
-  const HttpServer server(lane, [](const HttpRequest& request) {
-    return request.path == "/x" ? HttpReply{.body = "here\n"}
-                                : HttpReply{.status = 404, .body = "nothing\n"};
-  });
-  for (const HttpCase& one : std::initializer_list<HttpCase>{
-           {"GET /x HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK", "here\n"},
-           {"GET /x?a=b HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK", "here\n"},
-           {"HEAD /x HTTP/1.1\r\n\r\n", "HTTP/1.1 200 OK", ""},
-           {"GET /y HTTP/1.1\r\n\r\n", "HTTP/1.1 404 Not Found", "nothing\n"},
-           {"POST /x HTTP/1.1\r\n\r\n", "HTTP/1.1 405 Method Not Allowed",
-            "only GET is answered\n"},
-           {"GET /x\r\n\r\n", "HTTP/1.1 400 Bad Request", "not a request of HTTP/1.1\n"},
-           {"nonsense", "HTTP/1.1 400 Bad Request", "not a request of HTTP/1.1\n"},
-           {std::string("\0\xff\r\n\r\n", 6), "HTTP/1.1 400 Bad Request",
-            "not a request of HTTP/1.1\n"},
-           {std::string(9000, 'a'), "HTTP/1.1 431 Request Header Fields Too Large",
-            "the request is too long\n"}}) {
-    const std::string reply = server.reply_to(one.request);
-    EXPECT_EQ(reply.substr(0, reply.find("\r\n")), one.first_line) << one.request;
-    EXPECT_EQ(reply.substr(reply.find("\r\n\r\n") + 4), one.body) << one.request;
-  }
+TEST(HttpMessage, PrintsAReplyWithItsDate) {
+  EXPECT_EQ(print_http_reply({.status = 404, .type = "a/b", .body = "xyz"}, {.has_body = false}),
+            "HTTP/1.1 404 Not Found\r\nDate: Thu, 01 Jan 1970 00:00:00 GMT\r\nContent-Type: a/b\r\n"
+            "Content-Length: 3\r\nConnection: close\r\n\r\n");
 }
 
 }  // namespace

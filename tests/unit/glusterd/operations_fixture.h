@@ -5,6 +5,7 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
+#include "glusterd/console/listener.h"
 #include "glusterd/health/health.h"
 #include "glusterd/server/cli_server.h"
 
@@ -72,6 +73,7 @@ struct Parts {
                  .spares = spares,
                  .monitor = monitor,
                  .health = health,
+                 .console = console,
                  .portmap = portmap,
                  .handshake = handshake,
                  .hooks = hooks,
@@ -115,6 +117,7 @@ struct Parts {
   Spares spares;
   Monitor monitor;
   Health health{services};
+  ConsoleListener console{services};
   Hooks hooks;
   GraphCheck graph_check;
   HandshakeProgram handshake;

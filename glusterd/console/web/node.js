@@ -1,0 +1,41 @@
+// The page of one node.
+import {actionButton} from './actions.js';
+import {eventList} from './activity.js';
+import {brickTable} from './bricks.js';
+import {loadCharts} from './charts.js';
+import {columns, item, list, muted, pageTitle, pill, row, section, spaceTile, tile, tiles, volumeLink} from './elements.js';
+import {nodesOf, problemList} from './problems.js';
+
+function render(report, node) {
+  const bricks = report.volumes.flatMap((volume) => volume.sets.flatMap((set) => set.bricks)
+      .filter((brick) => brick.node === node.name).map((brick) => ({...brick, volume: volume.name})));
+  const volumes = new Set(bricks.map(({volume}) => volume));
+  const facts = [['Rack', node.rack], ['Zone', node.zone], ['UUID', node.uuid]];
+  return [
+    pageTitle('Node', node.name, [pill(node.state), node.is_in_maintenance && pill('maintenance')],
+        node.is_in_maintenance ? actionButton('leave-maintenance', 'Leave maintenance', {node: node.name}) :
+            actionButton('enter-maintenance', 'Enter maintenance', {node: node.name})),
+    tiles(
+        tile('Bricks online', `${node.bricks_online} / ${node.bricks}`, node.bricks_online < node.bricks && 'degraded',
+            'of started volumes'),
+        spaceTile(node),
+        tile('Volumes', `${volumes.size}`, '', 'with a brick on this node'),
+        tile('Release', node.version || '–', '', node.is_local ? 'serves this page' : 'of glusterd')),
+    problemList(report, (problem) => nodesOf(problem).includes(node.name)),
+    columns([
+      loadCharts(),
+      brickTable(bricks, ['Volume'], (brick) => [volumeLink(brick.volume)]),
+    ], [
+      section('labels', 'Identity', null, list(facts.map(([name, value]) => item(row(name, muted(value || 'not set')))))),
+      eventList(report.events.filter((event) => event.node === node.name || event.fields.peer === node.name)),
+    ]),
+  ];
+}
+
+export const nodePage = (name) => ({
+  missing: `The pool has no node named ${name}.`,
+  subjectOf: (report) => report.nodes.find((node) => node.name === name),
+  historyOf: (node) => `nodes/${node.uuid}/history`,
+  loadsOf: (node) => [node.load],
+  render,
+});
