@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import signal
 import socket
 import ssl
 import subprocess
@@ -87,7 +88,10 @@ def test_tokens_and_sessions_hold_for_the_whole_pool(box):
     second.gluster("console", "token", "remove", "ann")
     wait_for("the end of the session", lambda: console.request("GET", "/api/health", headers=session).status == 401)
 
-    second.kill_glusterd()
+    idle = console.connect(second)
+    idle.request("GET", "/api/session", headers={"Authorization": f"Bearer {console.tokens['read-only']}"})
+    assert not idle.getresponse().will_close
+    second.kill_glusterd(signal.SIGTERM)
     wait_for("the loss of the majority", lambda: not console.get("health")["has_majority"], poll_s=0.5)
     console.act("enter-maintenance", 503, node=first.address)
     second.start_glusterd()

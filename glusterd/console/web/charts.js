@@ -67,7 +67,9 @@ export function setHistory({points, missing_nodes: missing}) {
   missingNodes = missing;
 }
 
+// The first report after a pause has no load yet.
 export function addLiveSample(time, loads) {
+  if (live.length === 0 && !loads.some((load) => 'read' in load)) return;
   live = [...live.filter((sample) => sample.time < time && sample.time > time - 60), {time, loads}];
 }
 
