@@ -42,6 +42,17 @@ bool send_all(Transport& transport, std::string_view text) {
   return true;
 }
 
+/// Closing a socket with unread data resets the connection, and the peer may then miss the reply
+/// that says why its request was refused. Suspends.
+void discard_input(Transport& transport, PendingConnections& pending) {
+  const PendingConnections::TicketPtr ticket = pending.admit(transport);
+  const Deadline deadline(transport, refusal_time);
+  std::array<char, 2048> piece;
+  const iovec into{.iov_base = piece.data(), .iov_len = piece.size()};
+  while (!deadline.has_passed() && transport.receive({&into, 1}).value_or(0) > 0)
+    this_fiber::yield();
+}
+
 }  // namespace
 
 HttpServer::HttpServer(Lane& lane, Answer answer)
@@ -85,7 +96,11 @@ void HttpServer::serve(std::unique_ptr<Transport> accepted, const TransportOptio
   std::string received;
   ParsedHttp parsed = receive_request(transport, received);
   ticket.reset();
-  while (answer(transport, channel, std::move(parsed))) {
+  for (;;) {
+    const bool is_refused = parsed.refusal.has_value();
+    const bool stays_open = answer(transport, channel, std::move(parsed));
+    if (is_refused) discard_input(transport, pending_connections_);
+    if (!stays_open) break;
     const Deadline deadline(transport, request_time);
     ++idle_;
     parsed = receive_request(transport, received);

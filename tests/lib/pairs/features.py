@@ -194,6 +194,7 @@ class WebConsole(Feature):
         self.console = Console.enabled([site.node])
 
     def check(self, site):
+        self.console.wait_until_online()
         details = self.console.get(f"volumes/{site.volume.name}")
         assert not any("error" in details[name] for name in ("snapshots", "geo_replication", "s3", "options")), details
         self.console.act("mute", code="brick-down", duration="1h", volume=site.volume.name)
