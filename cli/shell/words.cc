@@ -23,7 +23,7 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
     "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
-    "volume check", "volume class"};
+    "volume check", "volume class", "health mute",   "health unmute"};
 
 }  // namespace
 
@@ -86,6 +86,7 @@ std::vector<std::string> WordTree::completions(Args before, std::string_view pre
 WordTree::WordTree() {
   for (const std::span<const Command> group : {doctor_commands(),
                                                health_commands(),
+                                               console_commands(),
                                                global_commands(),
                                                peer_commands(),
                                                peer_setting_commands(),

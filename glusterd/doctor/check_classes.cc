@@ -12,7 +12,7 @@ void check_class_runs(const Services& services, Findings& findings) {
     const std::optional<ClassRun> run = services.rebalances.class_runs.find(name);
     if (!run || run->failed_runs < 2) continue;
     findings.about(name).warning(
-        "classes",
+        coded("class-runs-failing"),
         fmt::format("the last {} class runs of volume {} have failed", run->failed_runs, name),
         fmt::format("See {0}-classes.log on {1}, remove the cause, and run 'gluster volume class "
                     "{0} start'",

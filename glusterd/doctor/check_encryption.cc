@@ -40,7 +40,7 @@ void check_encryption(Services& services, const NodeFacts& facts, Findings& all)
       const Outcome<Void> checked = offload([&] { return check_encrypted_directory(brick.path); });
       if (checked) continue;
       all.about(volume.name)
-          .problem("encryption",
+          .problem(coded("brick-unencrypted"),
                    fmt::format("volume {} requires encryption, but {} lacks it: {}", volume.name,
                                brick_name(brick), checked.error().text),
                    "Replace it with a directory on a LUKS device, and erase the old disk");

@@ -6,6 +6,8 @@ import shutil
 from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
                  volume_check)
 from lib.clones import clone
+from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
+from lib.console import Console
 from lib.pairs import workload
 from lib.pairs.site import TREE, is_redundant
 from lib.replace import Replacer
@@ -275,6 +277,19 @@ class StorageClasses(Feature):
         assert [classes.class_of(site.writer / TREE / name) for name in ("ben", "anna")] == ["cold", "default"]
 
 
+class WebConsole(Feature):
+    def switch_on(self, site):
+        self.console = Console.enabled([site.node])
+
+    def check(self, site):
+        self.console.wait_until_online()
+        details = self.console.get(f"volumes/{site.volume.name}")
+        assert not any("error" in details[name] for name in ("snapshots", "geo_replication", "s3", "options")), details
+        self.console.act("mute", code="brick-down", duration="1h", volume=site.volume.name)
+        assert "brick-down" not in [problem["code"] for problem in self.console.get("health")["problems"]]
+        self.console.act("unmute", code="brick-down", volume=site.volume.name)
+
+
 FEATURES = {
     "defaults": (),
     "quota": (Quota,),
@@ -293,5 +308,6 @@ FEATURES = {
     "locations": (Locations,),
     "check": (VolumeCheck,),
     "classes": (StorageClasses,),
+    "console": (WebConsole,),
 }
 FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)
