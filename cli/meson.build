@@ -28,8 +28,8 @@ cli_sources = files(
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
-  'commands/retention.cc', 'commands/volume_s3.cc',
-  'commands/volume_provisioner.cc',
+  'commands/retention.cc', 'commands/services/volume_s3.cc',
+  'commands/services/volume_provisioner.cc',
   'commands/programs.cc', 'commands/volume_check.cc',
   'commands/volume_class.cc',
 )

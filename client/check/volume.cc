@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "core/graph.h"
+#include "protocol/check/messages.h"
 #include "protocol/heal.h"
 #include "protocol/recovery_keys.h"
 
@@ -106,7 +107,7 @@ Result<Void> Volume::confirm_bricks() {
 
 Result<Void> Volume::send_lock(const Brick& brick, std::uint32_t type) {
   const Inodelk lock{.loc = Loc::of(top_.inodes().root()),
-                     .volume = "ashlar.check",
+                     .volume = std::string(lock_domain),
                      .flock = {.type = type, .lk_owner = lock_owner_}};
   Call call = call_;
   call.lk_owner = lock_owner_;

@@ -34,6 +34,9 @@ constexpr bool is_for_shard(std::uint32_t op) {
 /// The xdata key of the encoded request or reply.
 inline constexpr KeyName message_key{"ashlar.check.message"};
 
+/// A check holds an inode lock on the root in this domain, so that only one check runs at a time.
+inline constexpr std::string_view lock_domain = "ashlar.check";
+
 /// Only these two errors mean that an object does not exist.
 inline bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
