@@ -71,8 +71,7 @@ Outcome<Gfid> gfid_of_directory(Services& services, const Volume& volume, const 
 Outcome<Gfid> gfid_to_unset(Services& services, const Volume& volume, const classes::Policy& policy,
                             const std::string& path) {
   Outcome<Gfid> present = gfid_of_directory(services, volume, path);
-  if (present && std::ranges::count(policy.directories, *present, &classes::Directory::gfid) > 0)
-    return present;
+  if (present && policy.find(*present) != nullptr) return present;
   const auto former = std::ranges::find(policy.directories, path, &classes::Directory::path);
   if (former == policy.directories.end()) return present;
   return former->gfid;
@@ -80,10 +79,9 @@ Outcome<Gfid> gfid_to_unset(Services& services, const Volume& volume, const clas
 
 /// The command that undoes a `set` or `unset`.
 ChangeClasses reverse_of(const classes::Policy& before, const ChangeClasses& command) {
-  const auto old =
-      std::ranges::find(before.directories, command.directory, &classes::Directory::gfid);
+  const classes::Directory* old = before.find(command.directory);
   ChangeClasses reverse{.volume = command.volume, .verb = "unset", .directory = command.directory};
-  if (old == before.directories.end()) return reverse;
+  if (old == nullptr) return reverse;
   reverse.verb = "set";
   reverse.class_name = old->class_name;
   reverse.path = old->path;
@@ -206,26 +204,29 @@ class ClassPaths {
  public:
   /// Suspends.
   ClassPaths(Services& services, const Volume& volume, const classes::Policy& policy) {
-    std::vector<std::string> gfids;
-    gfids.reserve(policy.directories.size());
+    std::vector<std::string> names;
     for (const classes::Directory& directory : policy.directories)
-      gfids.push_back(directory.gfid.text());
+      names.insert(names.end(), {directory.gfid.text(), directory.path});
     for (const classes::Rule& rule : policy.rules)
-      if (!rule.path.empty()) gfids.push_back(rule.directory.text());
-    if (gfids.empty() || volume.status != VolumeStatus::started) return;
+      if (!rule.path.empty()) names.insert(names.end(), {rule.directory.text(), rule.path});
+    if (names.empty() || volume.status != VolumeStatus::started) return;
     // While no brick answers, the list shows the paths that the commands have recorded.
-    if (auto resolved = services.quotas.resolve(volume, gfids)) paths_ = *std::move(resolved);
+    if (auto resolved = services.quotas.resolve(volume, names)) paths_ = *std::move(resolved);
   }
 
   Json of(const Gfid& directory, const std::string& recorded) const {
     if (!paths_ || directory.is_root()) return {{"path", recorded}, {"is_removed", false}};
-    const auto found = paths_->find(directory.text());
-    const bool is_removed = found == paths_->end();
-    return {{"path", is_removed ? recorded : found->second}, {"is_removed", is_removed}};
+    if (const auto found = paths_->find(directory.text()); found != paths_->end())
+      return {{"path", found->second}, {"is_removed", false}};
+    const auto there = paths_->find(recorded);
+    const bool is_restored =
+        there != paths_->end() &&
+        classes::is_same_directory(Gfid::parse(there->second).value_or(Gfid::null()), directory);
+    return {{"path", recorded}, {"is_removed", !is_restored}};
   }
 
  private:
-  std::optional<std::map<std::string, std::string>> paths_;
+  std::optional<std::map<std::string, std::string>> paths_;  // as Quotas::resolve returns it
 };
 
 Json class_rule_json(const classes::Rule& rule, const ClassPaths& paths) {

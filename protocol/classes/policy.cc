@@ -12,6 +12,7 @@
 #include "core/name_text.h"
 #include "core/units.h"
 #include "protocol/encoding/fields.h"
+#include "protocol/recycle/restore.h"
 
 namespace ashlar::classes {
 
@@ -65,6 +66,11 @@ Result<Void> add_condition(Rule& rule, const std::string& key, const std::string
 
 }  // namespace
 
+bool is_same_directory(const Gfid& one, const Gfid& other) {
+  // The root's gfid begins like the other reserved ones.
+  return one.is_root() || other.is_root() ? one == other : recycle::is_same_lineage(one, other);
+}
+
 std::string Policy::encode() const {
   if (directories.empty() && rules.empty()) return {};
   std::string bytes, text;
@@ -90,11 +96,17 @@ Result<Policy> Policy::decode(std::string_view text) {
   return invalid("the directories and rules of the storage classes are damaged");
 }
 
+const Directory* Policy::find(const Gfid& directory) const {
+  const auto found = std::ranges::find_if(
+      directories, [&](const Directory& one) { return is_same_directory(one.gfid, directory); });
+  return found == directories.end() ? nullptr : &*found;
+}
+
 Scope Policy::enter(Scope parent, const Gfid& directory) const {
-  const auto set = std::ranges::find(directories, directory, &Directory::gfid);
-  if (set != directories.end()) parent.class_name = set->class_name;
+  if (const Directory* set = find(directory)) parent.class_name = set->class_name;
   for (std::size_t i = 0; i < rules.size(); ++i)
-    if (rules[i].path.empty() || rules[i].directory == directory) parent.is_below_path.set(i);
+    if (rules[i].path.empty() || is_same_directory(rules[i].directory, directory))
+      parent.is_below_path.set(i);
   return parent;
 }
 

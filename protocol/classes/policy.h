@@ -18,6 +18,10 @@ namespace ashlar::classes {
 
 inline constexpr std::size_t directories_max = 1000, rules_max = 100;
 
+/// Whether both gfids stand for one directory, which has a new one after a restore from the recycle
+/// bin.
+bool is_same_directory(const Gfid& one, const Gfid& other);
+
 /// A directory whose class has been set.
 struct Directory {
   Gfid gfid;
@@ -57,6 +61,8 @@ struct Policy {
   /// errors  inval: the text is not a result of `encode`
   static Result<Policy> decode(std::string_view text);
 
+  /// Null if the directory has no class of its own.
+  const Directory* find(const Gfid& directory) const;
   /// The scope of a directory whose parent has the scope `parent`.
   Scope enter(Scope parent, const Gfid& directory) const;
   /// The first rule that the file matches, or null.

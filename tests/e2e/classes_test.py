@@ -239,6 +239,42 @@ def test_a_refused_command_changes_nothing(box):
     assert "next run" in command(volume, "set", "/dir", "cold", "force").stdout
 
 
+def test_labels_and_a_replicated_class_beside_plain_bricks(box):
+    volume = DiskVolume.create(box.node(), bricks=2)
+    node, top = volume.node, mount(volume)
+    for number in range(20):
+        (top / f"file{number}").write_text(str(number))
+    command(volume, "label", "hdd", volume.brick_name(1))
+    wait_for("the new label", lambda: class_of(top.path) == "default,hdd")
+    exported = node.gluster("system::", "export-classic", "/run/export").stdout
+    assert "will mix the storage classes of volume vol" in exported
+    assert classes.run(volume)["files"] > 0 and rebalance.data_files(volume.bricks[1]) == {}
+
+    safe = add_class(volume, "safe", 6, REPLICA3)
+    assert [(one["name"], one["geometry"], len(one["brick"])) for one in classes.listed(volume)["class"]] == [
+        ("default", "replica 1", 1), ("hdd", "replica 1", 1), ("safe", "replica 3", 6)]
+    command(volume, "rule", "add", "all", "safe", "name", "file*")
+    assert classes.run(volume)["files"] == 20
+    leaving = [volume.brick_name(index) for index in safe[:3]]
+    node.gluster("volume", "remove-brick", "vol", *leaving, "start")
+    assert int(rebalance.wait_until_done(volume, "remove-brick", "vol", *leaving)["files"]) > 0
+    node.gluster("volume", "remove-brick", "vol", *leaving, "commit")
+    del volume.bricks[2:5]
+    assert set(classes_on_bricks(volume).values()) == {"safe"}
+
+    volume.kill_brick(index=4)
+    top = mount(volume)
+    (top / "file0").write_text("changed")
+    wait_for("the pending heal", lambda: volume.entries_to_heal()[::2] == [1, None], poll_s=0.3)
+    snapshots.take(volume, "degraded", activate=True)
+    expected = {f"file{number}": str(number or "changed") for number in range(20)}
+    for tree in (snapshots.mount_snapshot(volume, "degraded"), top):
+        assert {path.name: path.read_text() for path in tree.path.iterdir()} == expected
+    volume.start("force")
+    volume.wait_until_healed()
+    assert (volume.bricks[4] / "file0").read_text() == "changed"
+
+
 def append_until(stop, path):
     """Returns what was appended."""
     records = []

@@ -63,14 +63,20 @@ Outcome<Void> label_bricks(Volume& volume, const ChangeClasses& command) {
   return check_named_classes_stay(volume);
 }
 
+/// Returns false if the directory had no class of its own.
+bool forget_directory(classes::Policy& policy, const Gfid& directory) {
+  return std::erase_if(policy.directories, [&](const classes::Directory& one) {
+           return classes::is_same_directory(one.gfid, directory);
+         }) > 0;
+}
+
 Outcome<Void> set_directory_class(const Volume& volume, classes::Policy& policy,
                                   const ChangeClasses& command) {
   TRY_VOID(check_class_is_usable(volume, command.class_name));
-  std::vector<classes::Directory>& directories = policy.directories;
-  auto entry = std::ranges::find(directories, command.directory, &classes::Directory::gfid);
-  if (entry == directories.end()) entry = directories.emplace(entry);
-  *entry = {.gfid = command.directory, .path = command.path, .class_name = command.class_name};
-  if (directories.size() <= classes::directories_max) return Void{};
+  forget_directory(policy, command.directory);
+  policy.directories.push_back(
+      {.gfid = command.directory, .path = command.path, .class_name = command.class_name});
+  if (policy.directories.size() <= classes::directories_max) return Void{};
   return refuse(fmt::format(
       "at most {} directories can have a class of their own; unset one, or set a common parent",
       classes::directories_max));
@@ -78,10 +84,7 @@ Outcome<Void> set_directory_class(const Volume& volume, classes::Policy& policy,
 
 Outcome<Void> unset_directory_class(const Volume& volume, classes::Policy& policy,
                                     const ChangeClasses& command) {
-  if (std::erase_if(policy.directories, [&](const classes::Directory& one) {
-        return one.gfid == command.directory;
-      }) > 0)
-    return Void{};
+  if (forget_directory(policy, command.directory)) return Void{};
   return refuse(fmt::format("{} has no class of its own; see 'gluster volume class {} list'",
                             name_text::for_terminal(command.path), volume.name));
 }

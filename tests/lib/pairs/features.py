@@ -272,7 +272,17 @@ class StorageClasses(Feature):
         assert classes.run(site.volume)["files"] > 10
 
     def check(self, site):
-        assert [classes.class_of(site.writer / TREE / name) for name in ("ben", "anna")] == ["cold", "default"]
+        (directory,) = classes.listed(site.volume)["directory"]
+        assert directory == {"path": f"/{TREE}/ben", "isRemoved": False, "class": "cold"}
+        started = classes.command(site.volume, "start", check=False)
+        if started.returncode != 0:
+            assert "is down" in started.stderr and not site.volume.is_brick_up(), started.stderr
+            return
+        classes.wait_for_run(site.volume)
+        names = ("ben", "ben/log", "anna", "anna/large", "anna/private")
+        found = [classes.class_of(site.writer / TREE / name) for name in names]
+        assert found == ["cold", "cold", "default", "cold", "default"], found
+        site.assert_equals_model("after a run", site.writer / TREE)
 
 
 FEATURES = {

@@ -6,6 +6,7 @@
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/store.h"
 #include "protocol/classes/policy.h"
+#include "protocol/recycle/restore.h"
 #include "volfiles/generate.h"
 
 namespace ashlar::glusterd {
@@ -139,7 +140,7 @@ TEST_F(Classes, NeedTheNewestPoolVersion) {
 }
 
 TEST(ClassPolicy, TheFirstRuleWhoseConditionsAllHoldApplies) {
-  const Gfid logs = Gfid::reserved(77);
+  const Gfid logs = this_node;
   using Words = std::vector<std::string>;
   classes::Policy policy;
   policy.rules = {*classes::parse_rule(Words{"a", "cold", "path", "/logs", "older-than", "1m"}),
@@ -154,6 +155,7 @@ TEST(ClassPolicy, TheFirstRuleWhoseConditionsAllHoldApplies) {
   };
   EXPECT_EQ(rule(below, {"x.db", 1025, 61}), "a");
   EXPECT_EQ(rule(below, {"x.db", 1025, 60}), "b");
+  EXPECT_EQ(rule(policy.enter(root, recycle::successor_gfid(logs, {})), {"x", 0, 61}), "a");
   EXPECT_EQ(rule(root, {"x.db", 1025, 61}), "b");
   EXPECT_EQ(rule(root, {"x.db", 1024, 61}), "");
   EXPECT_EQ(rule(root, {"x.dbx", 1025, 61}), "");
