@@ -275,3 +275,4 @@ def test_nothing_is_lost_and_nothing_keeps_growing(box):
         workload.assert_intact("a new mount", Files(fresh / workload.bucket))
         workload.assert_intact("the secondary", Files(site.session.target / workload.bucket))
     assert_steady(measured.result(), least_count=10)
+    site.spared.gluster("volume", "check", "data", "min-age", "0", timeout_s=600)
