@@ -239,9 +239,9 @@ Json class_rule_json(const classes::Rule& rule, const ClassPaths& paths) {
 }
 
 /// Takes the space of each class from the pool's health report. Suspends.
-Json classes_with_space(Services& services, const Volume& volume) {
+Json classes_with_space(Services& services, const Volume& volume, Health::Age age) {
   std::map<std::string, Json> reported;
-  for (const Json& one : list_in(services.health.pool(Health::Age::fresh), "volumes"))
+  for (const Json& one : list_in(services.health.pool(age), "volumes"))
     if (text_in(one, "name") == volume.name)
       for (const Json& entry : list_in(one, "classes")) reported[text_in(entry, "name")] = entry;
   Json list = Json::array();
@@ -268,7 +268,10 @@ Outcome<Json> list_classes(Services& services, const Fields& fields) {
     directories.back()["class"] = directory.class_name;
   }
   for (const classes::Rule& rule : policy.rules) rules.push_back(class_rule_json(rule, paths));
-  return Json{{"classes", classes_with_space(services, volume)},
+  // A fresh report repeats all checks on all nodes, which is too much for a caller that polls.
+  const Health::Age age =
+      fields.boolean("fresh").value_or(true) ? Health::Age::fresh : Health::Age::recent;
+  return Json{{"classes", classes_with_space(services, volume, age)},
               {"directories", std::move(directories)},
               {"rules", std::move(rules)}};
 }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/check.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
@@ -20,7 +21,7 @@ using Json = nlohmann::json;
 /// The handler is called directly, so that a page that polls leaves nothing in cmd_history.log.
 Outcome<Json> listed_by(Services& services, std::string_view operation, const Json& args) {
   const Operation* found = find_operation(operation);
-  if (found == nullptr) return refuse("this release of glusterd does not have the feature");
+  check(found != nullptr, "the operation has a handler");
   return found->handler(services, Fields(args));
 }
 
@@ -84,7 +85,8 @@ Outcome<Json> georep_section(Services& services, const VolumeRecord& record) {
 }
 
 Outcome<Json> classes_section(Services& services, const VolumeRecord& record) {
-  return listed_by(services, op::volume_class_list, {{"volname", record.volume.name}});
+  return listed_by(services, op::volume_class_list,
+                   {{"volname", record.volume.name}, {"fresh", false}});
 }
 
 // The ids of the keys are left out, because they are half of a credential.
