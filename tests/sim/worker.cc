@@ -153,6 +153,11 @@ bool Worker::may_be_nameless(const Gfid& gfid) const {
   return domain_->may([&](const State& state) { return state.links(gfid) == 0; });
 }
 
+bool Worker::has_lost_lock(const Gfid& gfid, Errno code) const {
+  const auto is_locked = [&](const Opened& file) { return file.gfid == gfid && file.is_locked; };
+  return code == Errno::badfd && !cluster_.is_calm && std::ranges::any_of(opened_, is_locked);
+}
+
 std::optional<Session::Place> Worker::find(const std::string& path, const Step& step,
                                            const std::string& what) {
   auto found = session_->find(path);

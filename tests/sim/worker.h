@@ -115,6 +115,9 @@ class Worker {
   /// looks the path up again then.
   bool asks_again(Errno code) const { return code == Errno::stale && !cluster_.is_calm; }
   bool may_be_nameless(const Gfid& gfid) const;
+  /// A brick drops the lock of a client whose connection breaks. If a rebalance then moves the
+  /// file, the client cannot reclaim the lock, and the descriptor must fail.
+  bool has_lost_lock(const Gfid& gfid, Errno code) const;
 
   Cluster& cluster_;
   const std::size_t client_;
@@ -147,7 +150,7 @@ bool Worker::note(const R& outcome, const Step& step, const std::string& what, c
 template <class R>
 bool Worker::note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what) {
   // A brick that was restarted does not know a file any more that has no name.
-  if (!outcome && may_be_nameless(gfid)) {
+  if (!outcome && (may_be_nameless(gfid) || has_lost_lock(gfid, outcome.error().code))) {
     said(what, &outcome.error());
     domain_->unknown(step);
     return false;

@@ -183,7 +183,7 @@ void Worker::read(const Opened& file) {
   if (may_see_discarded_data()) return;
   if (!found) {
     const bool may_fail = is_uncertain(found.error().code) && !cluster_.must_serve_reads;
-    if (!may_fail && !may_be_nameless(file.gfid))
+    if (!may_fail && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, found.error().code))
       cluster_.trace().wrong("{} cannot read {}: {}", user_, file.what, describe(found.error()));
     return;
   }

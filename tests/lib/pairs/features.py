@@ -229,10 +229,13 @@ class Locations(Feature):
     """What lies outside the lines of a file must be zeros."""
 
     def check(self, site):
-        word = "fragments" if site.type in ("disperse", "stripe", "striped-replica") else "copies"
+        words = {one["name"]: "fragments" if "disperse" in one["geometry"] or "stripe" in site.type else "copies"
+                 for one in classes.listed(site.volume)["class"]}
         for path in (path for path in site.model.rglob("*") if path.is_file() and not path.is_symlink()):
             rest, end = bytearray(path.read_bytes()), 0
-            for offset, length, *holders in locations.of(site.writer / TREE / path.relative_to(site.model)):
+            mounted = site.writer / TREE / path.relative_to(site.model)
+            word = words[classes.class_of(mounted)]
+            for offset, length, *holders in locations.of(mounted):
                 assert end <= offset < offset + length <= len(rest) and holders == [word, [site.node.address]], path
                 end = offset + length
                 rest[offset:end] = bytes(length)
