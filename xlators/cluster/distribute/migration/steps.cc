@@ -188,7 +188,10 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
   LockSet lock(context_, call);
   Result<Void> locked = lock.lock_inode(source, inode, dht_keys::copy_domain, Flock::write);
   if (!locked && !is_absent(locked.error().code)) return std::unexpected(locked.error());
-  TRY(const MigrationState seen, read_state(call, inode, target));
+  Result<MigrationState> state = read_state(call, inode, target);
+  // A discarded target stays as a linkto file only on the hashed subvolume.
+  if (!state && is_absent(state.error().code)) return false;
+  TRY(const MigrationState seen, std::move(state));
   if (seen.phase == Phase::linkto) return false;
   if (!seen.is_complete_target()) return true;
   // When a subvolume is removed from the volume, the target can get the name that the source had.
