@@ -217,6 +217,19 @@ void Directories::cache_commit_hash(const Answers<Lookup>& answers) {
   }
 }
 
+Result<Void> Directories::withdraw_commit_hash(const Call& caller, const InodePtr& directory,
+                                               Child hashed) {
+  Call call = as_root(caller);
+  Lookup look{.loc = Loc::of(directory), .xdata = with_own_keys({})};
+  TRY(const Lookup::Reply found, at(hashed, call, look));
+  auto range = Range::parse(found.xdata.get_bytes(xattrs_.layout).value_or(""));
+  if (!range || range->commit == Range::changed) return Void{};
+  range->commit = Range::changed;
+  Setxattr write = range_write(directory, *range);
+  TRY_VOID(at(hashed, call, write));
+  return Void{};
+}
+
 Result<bool> Directories::has_range(Call& call, const InodePtr& directory, Child child,
                                     const Range& expected) {
   Lookup op{.loc = Loc::of(directory)};

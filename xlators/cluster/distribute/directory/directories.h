@@ -58,6 +58,11 @@ class Directories : Component {
   /// Takes the volume's commit hash, which is decimal text, from the replies to a lookup of the
   /// root.
   void cache_commit_hash(const Answers<Lookup>& answers);
+  /// Keeps clients from taking a miss on `hashed` as final, until a crawl completes the directory.
+  /// This must precede the removal of a name from its hashed subvolume while the file stays on
+  /// another. The caller's namespace lock keeps the range from changing.
+  /// Suspends; cost 1 round trip, 2 the first time
+  Result<Void> withdraw_commit_hash(const Call& call, const InodePtr& directory, Child hashed);
   /// Visits the entries that one subvolume lists, without "." and ".." and without attributes.
   /// Suspends; cost 2 round trips, and 1 for each 128 KiB
   Result<Void> for_each_name(Call& call, Child child, const InodePtr& directory,

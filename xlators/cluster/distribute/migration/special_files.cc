@@ -48,11 +48,7 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   // A client may have renamed the file. Both ends keep their xattrs, as if this process had died.
   if (job.file_lock->is_lost())
     return raise(Errno::again, "the file lock was lost with the connection to the source");
-  for (const Loc& name : job.names) {
-    Unlink leave{.loc = name};
-    leave.xdata.set_text(keys::internal_fop, "yes");
-    TRY_VOID(at(job.source, call, leave));
-  }
+  TRY_VOID(remove_names(job, job.names, job.source));
   // The names must not return to the source after the target has lost the xattr that points there.
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
   TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, job.target));
@@ -64,23 +60,30 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
 }
 
 /// Removes the linkto file of one name. The hashed subvolume then has nothing under the name for a
-/// moment, or until the next rebalance if this process dies. So the directory first loses its
-/// commit hash, which would make that miss final. The namespace lock keeps the range from changing.
-/// Suspends; cost 2 round trips, 3 if the directory still has its commit hash
+/// moment, or until the next rebalance if this process dies.
+/// Suspends; cost 1 round trip, up to 3 on the hashed subvolume
 Result<Void> Migrator::clear_name(Job& job, std::size_t index, Child child) {
   Call call = call_;
   const Loc& name = job.names[index];
-  if (job.hashed[index] == child) {
-    Lookup look{.loc = Loc::of(name.parent), .xdata = with_own_keys({})};
-    TRY(const Lookup::Reply directory, at(child, call, look));
-    auto range = Range::parse(directory.xdata.get_bytes(xattrs_.layout).value_or(""));
-    if (range && range->commit != Range::no_commit && range->commit != Range::changed) {
-      range->commit = Range::changed;
-      Setxattr write = directories_.range_write(name.parent, *range);
-      TRY_VOID(at(child, call, write));
-    }
-  }
+  if (job.hashed[index] == child)
+    TRY_VOID(directories_.withdraw_commit_hash(call, name.parent, child));
   return linkto_.remove_linkto(call, name, child, true);
+}
+
+/// Removes names of the copy on `child`, while another subvolume keeps the file. A name that hashes
+/// to `child` gets its linkto file only afterwards.
+/// Suspends; cost 1 round trip for each name, up to 3 on its hashed subvolume
+Result<Void> Migrator::remove_names(Job& job, const std::vector<Loc>& names, Child child) {
+  Call call = call_;
+  for (std::size_t i = 0; i < job.names.size(); ++i)
+    if (job.hashed[i] == child)
+      TRY_VOID(directories_.withdraw_commit_hash(call, job.names[i].parent, child));
+  for (const Loc& name : names) {
+    Unlink leave{.loc = name};
+    leave.xdata.set_text(keys::internal_fop, "yes");
+    TRY_VOID(at(child, call, leave));
+  }
+  return Void{};
 }
 
 /// Links the copy on `child` to a name that is free there. Suspends; cost 1 round trip
@@ -100,15 +103,6 @@ Result<Void> Migrator::add_name(Job& job, const Loc& name, Child child) {
 /// Suspends; cost 1 round trip, 2 or more for each other copy
 Result<bool> Migrator::drop_special_copies(Job& job) {
   Call call = call_;
-  const auto remove = [&](const std::vector<Loc>& names, Child child) -> Result<Void> {
-    for (const Loc& name : names) {
-      Unlink leave{.loc = name};
-      leave.xdata.set_text(keys::internal_fop, "yes");
-      if (auto left = at(child, call, leave); !left && !is_absent(left.error().code))
-        return std::unexpected(left.error());
-    }
-    return Void{};
-  };
   const auto has = [](const std::vector<Loc>& names, const Loc& name) {
     return std::ranges::any_of(
         names, [&](const Loc& one) { return one.parent == name.parent && one.name == name.name; });
@@ -130,7 +124,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
           existing_names(job, child, job.names));  // GlusterFS may have recorded no names
       // The copy that stays may be the target of a migrator that died before it synced it.
       TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
-      TRY_VOID(remove(spare, child));
+      TRY_VOID(remove_names(job, spare, child));
       continue;
     }
     for (std::size_t i = 0; i < job.names.size(); ++i) {
@@ -139,7 +133,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
       TRY_VOID(add_name(job, job.names[i], child));
     }
     TRY_VOID(durability_.sync_directory(call, job.name.parent, child));
-    TRY_VOID(remove(job.names, job.source));
+    TRY_VOID(remove_names(job, job.names, job.source));
     TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
     TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, child));
     for (std::size_t i = 0; i < job.names.size(); ++i)

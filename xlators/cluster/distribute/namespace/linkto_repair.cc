@@ -84,9 +84,9 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     TRY_VOID(lookup_.check_partial_miss(place, layout[hashed].range));
   }
   remove_strays(call, loc, place, answers);
+  const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
-    if (!is_linkto(answers[child])) continue;
-    if (child == hashed && place.has_linkto) continue;
+    if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
     // A linkto file that a migrator has open stays. The migration removes it at its end.
     Result<Void> removed = remove_linkto(call, loc, child);
     if (!removed && removed.error() == Errno::busy) {
@@ -97,23 +97,49 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     if (removed)
       log_.info("{}: removed the stale linkto file on {}", describe(loc), child_name(child));
   }
-  if (place.exists() && place.cached != hashed && !place.has_linkto &&
+  if (needs_linkto && !place.has_linkto &&
       (answers[hashed] || is_absent(answers[hashed].error().code))) {
-    TRY(const Iatt made, make_linkto(call, loc, hashed, *place.cached, place.stat));
-    // The name became a link to the linkto file of another name. That file may point to a former
-    // location of the data, or use a former name of the subvolume.
-    if (made.nlink > 1 && phase_of(made) == Phase::linkto) {
-      Call own = as_root(call);
-      Setxattr point{.loc = Loc::of(inodes().intern(made))};
-      point.dict.set_text(DictKey(xattrs_.linkto), child_name(*place.cached));
-      TRY_VOID(at(hashed, own, point));
-    }
+    TRY_VOID(link_to_data(call, loc, place, answers[hashed]));
     place.has_linkto = true;
-    log_.info("{}: created a linkto file on {} that points to {}", describe(loc),
-              child_name(hashed), child_name(*place.cached));
+    log_.info("{}: its linkto file on {} now points to {}", describe(loc), child_name(hashed),
+              child_name(*place.cached));
   }
   place.is_consistent = true;
   return place;
+}
+
+/// Gives the hashed subvolume a linkto file that points to the data. Lookups and creates take no
+/// lock, so the name must not vanish there while a miss is final. A linkto file of the same file is
+/// therefore changed in place.
+/// Suspends; cost 1 round trip, up to 4 if the linkto file is that of another file
+Result<Void> LinktoRepair::link_to_data(Call& call, const Loc& loc, const Place& place,
+                                        const Result<Lookup::Reply>& at_hashed) {
+  if (is_linkto(at_hashed)) {
+    if (at_hashed->stat.gfid == place.stat.gfid) {
+      Result<Void> pointed = point_to_data(call, place);
+      // A linkto file that has lost its handle can only be replaced.
+      if (pointed || !is_absent(pointed.error().code)) return pointed;
+    }
+    TRY_VOID(directories_.withdraw_commit_hash(call, loc.parent, place.hashed));
+    // If it is open, it stays, and make_linkto reports that the name is taken.
+    if (Result<Void> removed = remove_linkto(call, loc, place.hashed);
+        !removed && removed.error() != Errno::busy)
+      return removed;
+  }
+  TRY(const Iatt made, make_linkto(call, loc, place.hashed, *place.cached, place.stat));
+  // The name became a link to the linkto file of another name. That file may point to a former
+  // location of the data, or use a former name of the subvolume.
+  return made.nlink > 1 && phase_of(made) == Phase::linkto ? point_to_data(call, place) : Void{};
+}
+
+/// Rewrites the xattr of the file's linkto file on the hashed subvolume.
+/// Suspends; cost 1 round trip
+Result<Void> LinktoRepair::point_to_data(Call& caller, const Place& place) {
+  Call call = as_root(caller);
+  Setxattr point{.loc = Loc::of(inodes().intern(place.stat))};
+  point.dict.set_text(DictKey(xattrs_.linkto), child_name(*place.cached));
+  TRY_VOID(at(place.hashed, call, point));
+  return Void{};
 }
 
 /// If the name is a directory, a file under that name on another subvolume is the leftover of an

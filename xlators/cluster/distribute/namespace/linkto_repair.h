@@ -83,6 +83,9 @@ class LinktoRepair : Component {
  private:
   Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                             bool& is_migrating);
+  Result<Void> link_to_data(Call& call, const Loc& loc, const Place& place,
+                            const Result<Lookup::Reply>& at_hashed);
+  Result<Void> point_to_data(Call& call, const Place& place);
   Result<bool> end_orphaned_migrations(Call& call, const Answers<Lookup>& answers);
   Result<bool> remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
                                             const Answers<Lookup>& answers);

@@ -72,8 +72,9 @@ Result<std::optional<Rebalance::LayoutChange>> Rebalance::plan_layout(const Inod
            fresh[child].range.has_bounds_of(view.layout[child].range);
   };
   if (std::ranges::all_of(all_, same)) return std::nullopt;
-  // If only a copy without a range changes, `fresh` still has the old commit hash.
-  for (const Child child : all_) fresh[child].range.commit = Range::no_commit;
+  // Range::no_commit would not do: a client that knows of no rebalance trusts it while a subvolume
+  // is down, and a class task does not announce itself with a new commit hash.
+  for (const Child child : all_) fresh[child].range.commit = Range::changed;
   return LayoutChange{.old = view.layout, .fresh = std::move(fresh)};
 }
 

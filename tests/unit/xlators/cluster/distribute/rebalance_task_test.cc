@@ -54,7 +54,7 @@ class WholeTask : public MoveTest {
       EXPECT_GT(one->counters().files, 0u);
       EXPECT_LT(one->counters().scanned, files * 3u / 4);
     }
-    EXPECT_EQ(range_on(0, "d0")->commit, Range::no_commit) << "no share knows that all are done";
+    EXPECT_EQ(range_on(0, "d0")->commit, Range::changed) << "no share knows that all are done";
     expect_all_files();
     const auto whole = process({});
     whole->run();
