@@ -5,6 +5,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/clone_support.h"
+#include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -188,6 +189,15 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
   if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
+  if (lost_writes::is_query(op)) {
+    bool is_known = false;
+    if (const InodePtr file = inodes().find(lost_writes::file_in(op))) {
+      InodeState& state = good_bricks_.state(*file);
+      is_known = std::exchange(state.sync_error, std::nullopt).has_value();
+      if (state.held && state.held->take_sync_error()) is_known = true;
+    }
+    return report_lost_writes(group_, call, op, is_known);
+  }
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(group_.relevant_error(answers));

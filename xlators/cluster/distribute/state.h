@@ -32,6 +32,7 @@ struct InodeState final : Slot {
     bool is_in_doubt = false;  ///< That subvolume has been down since.
     bool may_be_lost = false;  ///< The file has left it while they were in doubt.
   } writes;
+  std::vector<Child> left_unsynced;  ///< Files: the subvolumes that it left with such writes.
 
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "xlators/cluster/common/clone_support.h"
+#include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -115,6 +116,11 @@ Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
   if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
+  if (lost_writes::is_query(op)) {
+    const InodePtr file = inodes().find(lost_writes::file_in(op));
+    const bool is_known = file && !take_sync_error(group_, replicas_, *Fd::anonymous(file, O_RDWR));
+    return report_lost_writes(group_, call, op, is_known);
+  }
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(most_relevant_error(answers));

@@ -15,6 +15,7 @@
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/location_xattrs.h"
+#include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/common/quota_move.h"
 
 namespace ashlar::stripe {
@@ -335,8 +336,10 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   } else if constexpr (!ConcernsAll<F>) {
     return group_.wind(0, call, op);
   } else {
-    if constexpr (std::same_as<F, Ipc>)
+    if constexpr (std::same_as<F, Ipc>) {
       if (clones::is_query(op)) return clones::answer(clones::Support::none);
+      if (lost_writes::is_query(op)) return cluster::report_lost_writes(group_, call, op, false);
+    }
     FileState* state = nullptr;
     bool is_on_all = true;
     if (const InodePtr inode{target_inode(op)}) {

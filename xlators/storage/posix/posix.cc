@@ -6,6 +6,7 @@
 
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/quota_keys.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -151,7 +152,7 @@ LastNameRemoval::~LastNameRemoval() {
   }
   if (posix_.capture_) posix_.capture_->record_removal(object_->gfid());
   posix_.fds_.drop(*object_);  // opened by another fop meanwhile
-  if (!object_->is_unlinked) posix_.writeback_errors_.forget(object_->gfid());
+  if (!object_->is_unlinked) posix_.writeback_errors_.record_removal(object_->gfid());
 }
 
 void LastNameRemoval::confirm() {
@@ -240,6 +241,12 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(call, op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
+  if (lost_writes::is_query(op)) {
+    const Errno lost =
+        writeback_errors_.take_after_migration(lost_writes::file_in(op), writer_of(call));
+    if (lost == Errno::ok) return Ipc::Reply{};
+    return raise(Errno::io, "the write-back of earlier writes failed");
+  }
   if (op.op == quota_keys::repairs_ipc) {
     Ipc::Reply reply;
     reply.xdata.set_int(quota_keys::repairs, brick_->repairs());

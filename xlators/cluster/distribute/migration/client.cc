@@ -108,7 +108,7 @@ void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
 }
 
 void MigrationClient::record_write(Inode& file, Child child) {
-  (void)unsynced_.record<Write>(file, child, lane().now());  // only an fsync can fail
+  unsynced_.record<Write>(file, child, lane().now());
 }
 
 Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {

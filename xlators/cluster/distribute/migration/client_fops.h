@@ -278,7 +278,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
       }
     }
     if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
-    TRY_VOID(unsynced_.record<F>(*inode, child, sent_at));
+    TRY_VOID(unsynced_.record_and_check<F>(call, *inode, child, sent_at));
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
     hide_migration_in<F>(*reply, xattrs_);

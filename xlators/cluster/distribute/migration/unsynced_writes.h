@@ -3,11 +3,14 @@
 // A subvolume reports the loss of unsynced writes to the next fsync that it gets. After a
 // migration, that fsync goes to another subvolume, which has a durable copy of the damaged file
 // and knows of no loss. So the client remembers where it has unsynced writes. If that subvolume was
-// down before the client sees the file elsewhere, the next fsync fails once.
+// down before the client sees the file elsewhere, or says that its disks have lost the writes, the
+// next fsync fails once.
 #pragma once
 
+#include <algorithm>
 #include <map>
 
+#include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
@@ -30,33 +33,58 @@ class UnsyncedWrites : Component {
   }
 
   /// Records that a fop on the file, sent at `sent_at`, has succeeded on `child`.
-  /// errors  io: the fop is an fsync, and earlier writes may be lost
   template <class F>
-  Result<Void> record(Inode& inode, Child child, Nanos sent_at) {
+  void record(Inode& inode, Child child, Nanos sent_at) {
     InodeState::Writes& writes = state_of(inode).writes;
-    if (writes.child && writes.child != child)
+    if (writes.child && writes.child != child) {
+      std::vector<Child>& left = state_of(inode).left_unsynced;
+      if (std::ranges::count(left, *writes.child) == 0) left.push_back(*writes.child);
       writes = {.may_be_lost = writes.may_be_lost || writes.is_in_doubt};
+    }
     if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill>) {
       writes.child = child;
       writes.last_at = lane().now();
     } else if constexpr (std::same_as<F, Fsync>) {
-      const bool may_be_lost = std::exchange(writes.may_be_lost, false);
       writes.is_in_doubt = false;  // the subvolume has just vouched for them
       if (writes.last_at <= sent_at) writes.child.reset();
-      if (may_be_lost) return std::unexpected(report_loss(inode));
     }
-    return Void{};
+  }
+
+  /// As record(), and then checks an fsync. errors, cost  as check_earlier_subvolumes()
+  template <class F>
+  Result<Void> record_and_check(Call& call, Inode& inode, Child child, Nanos sent_at) {
+    record<F>(inode, child, sent_at);
+    return std::same_as<F, Fsync> ? check_earlier_subvolumes(call, inode) : Void{};
   }
 
  private:
+  /// Completes an fsync that has succeeded and is recorded. The migration is over by then, so the
+  /// migrator's sync of the source has revealed any failed write-back.
+  /// errors  io: writes to an earlier subvolume may be lost
+  /// Suspends; cost 0, or 1 round trip if the file has migrated with unsynced writes
+  Result<Void> check_earlier_subvolumes(Call& call, Inode& inode) {
+    InodeState& state = state_of(inode);
+    const bool was_down = std::exchange(state.writes.may_be_lost, false);
+    std::vector<Child> left = std::exchange(state.left_unsynced, {});
+    std::erase_if(left, [&](Child child) { return !is_up_[child]; });
+    if (!left.empty()) {
+      const Shield shield;  // a subvolume answers only once
+      const auto answers =
+          at_some<Ipc>(left, call, [&](Child) { return lost_writes::query(inode.gfid()); });
+      if (std::ranges::any_of(answers, lost_writes::is_loss))
+        return report_loss(inode, "a write-back failed, and the file has migrated since");
+    }
+    if (!was_down) return Void{};
+    return report_loss(
+        inode, "its subvolume went down with unsynced writes, and the file has migrated since");
+  }
+
   /// A brick's kernel writes changes back long before they reach this age.
   static constexpr Nanos written_back_after = std::chrono::minutes(10);
 
-  Error report_loss(const Inode& inode) const {
-    constexpr const char* cause =
-        "its subvolume went down with unsynced writes, and the file has migrated since";
+  std::unexpected<Error> report_loss(const Inode& inode, const char* cause) const {
     log_.error("fsync of <gfid:{}> fails: {}; write the data again", inode.gfid().text(), cause);
-    return raise(Errno::io, cause).error();
+    return raise(Errno::io, cause);
   }
 
   std::map<Child, Nanos> down_since_;

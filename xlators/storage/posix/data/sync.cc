@@ -48,6 +48,9 @@ Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
       writeback_errors_.run_sync(target.gfid(), target.object().writers, op.fd->is_anonymous(),
                                  [&] { return offload(sync, call.priority); });
   Errno earlier = writeback_errors_.take(target.gfid(), writer_of(call));
+  const bool is_linkto = (reply.prestat.mode & 07777) == S_ISVTX;
+  if (earlier != Errno::ok && is_linkto && call.pid != pids::rebalance)
+    writeback_errors_.keep_for_migration(target.gfid(), writer_of(call), earlier);
   if (call.pid == pids::self_heal)
     earlier = std::max(earlier, writeback_errors_.take(target.gfid(), any_healer));
   if (synced != Errno::ok) return raise(synced);

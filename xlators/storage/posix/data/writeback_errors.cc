@@ -7,6 +7,15 @@
 #include "core/lane.h"
 
 namespace ashlar::posix {
+namespace {
+
+/// Limits the memory for errors that no client asks for.
+constexpr std::size_t removed_max = 16384;
+
+/// The key of a writer's error that no fsync takes.
+Writer migration_key(Writer writer) { return ~writer; }
+
+}  // namespace
 
 Writer writer_of(const Call& call) {
   if (!call.client) return 0;
@@ -35,6 +44,7 @@ Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool
   if (outcome != Errno::ok) {
     in_doubt_until_ = Lane::current().now() + std::chrono::minutes(1);
     covered.add(writers);
+    std::erase(removed_, gfid);  // it has come back
     for (const Writer writer : covered.all()) unreported_[gfid][writer] = outcome;
   }
   if (is_shared) {
@@ -54,6 +64,23 @@ Errno WritebackErrors::take(const Gfid& gfid, Writer writer) {
   const auto error = file->second.extract(writer);
   if (file->second.empty()) unreported_.erase(file);
   return error ? error.mapped() : Errno::ok;
+}
+
+void WritebackErrors::record_removal(const Gfid& gfid) {
+  take(gfid, any_healer);
+  if (!unreported_.contains(gfid)) return;
+  removed_.push_back(gfid);
+  if (removed_.size() <= removed_max) return;
+  unreported_.erase(removed_.front());
+  removed_.pop_front();
+}
+
+void WritebackErrors::keep_for_migration(const Gfid& gfid, Writer writer, Errno error) {
+  unreported_[gfid][migration_key(writer)] = error;
+}
+
+Errno WritebackErrors::take_after_migration(const Gfid& gfid, Writer writer) {
+  return std::max(take(gfid, writer), take(gfid, migration_key(writer)));
 }
 
 }  // namespace ashlar::posix

@@ -1,6 +1,7 @@
 // Reporting of failed write-backs to the clients whose data they affect.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <unordered_map>
 #include <unordered_set>
@@ -49,10 +50,17 @@ class WritebackErrors {
   /// Whether a failed write-back may have discarded data of the file, and the clients may not have
   /// blamed this brick yet. For a minute after a failure, that holds for all files.
   bool may_have_lost(const Gfid& gfid) const;
-  void forget(const Gfid& gfid) { unreported_.erase(gfid); }
+  /// The file is gone from this brick. It may have migrated, so its writers can still ask.
+  void record_removal(const Gfid& gfid);
+  /// Keeps an error that an fsync of a migrated source has returned, for take_after_migration().
+  /// Replicate and disperse hide the error of a single brick, but cannot heal the target.
+  void keep_for_migration(const Gfid& gfid, Writer writer, Errno error);
+  /// As take(), and includes such an error.
+  Errno take_after_migration(const Gfid& gfid, Writer writer);
 
  private:
   std::unordered_map<Gfid, std::unordered_map<Writer, Errno>, GfidHash> unreported_;
+  std::deque<Gfid> removed_;  ///< The removed files in `unreported_`, oldest first.
   std::unordered_set<Gfid, GfidHash> shared_syncs_;
   Condition shared_sync_ended_;
   Nanos in_doubt_until_ = Nanos::min();

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <map>
 
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
@@ -466,6 +467,22 @@ TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
       scene.fail("fsync", brick, Errno::ok);
     EXPECT_EQ(scene.sync().error(), Errno::io);
     EXPECT_TRUE(scene.sync());
+  }));
+}
+
+TEST_F(DurabilityTest, TheErrorOfAnInternalSyncIsReportedAfterAMigration) {
+  REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const Ipc query = lost_writes::query(scene.fd->gfid());
+    scene.write(100, 10);
+    EXPECT_TRUE(scene.client.send(query));
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    this_fiber::sleep_for(3s);
+    EXPECT_TRUE(lost_writes::is_loss(scene.client.send(query)));
+    EXPECT_TRUE(scene.client.send(query));
+    scene.fail("ipc", 2, Errno::io);
+    EXPECT_TRUE(lost_writes::is_loss(scene.client.send(query))) << "one brick's loss counts";
   }));
 }
 

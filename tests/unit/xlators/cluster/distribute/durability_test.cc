@@ -89,6 +89,31 @@ TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithW
       });
 }
 
+TEST_F(Durability, AnFsyncAfterAMigrationReportsAFailedWriteBackOnTheOldSubvolume) {
+  for (const bool is_synced_first : {false, true})
+    for (const bool writes_again : {false, true})
+      with(2, [&] {
+        PathClient writer = client();
+        const File file = make(writer, "small");
+        const FdPtr fd = open(writer, file.name);
+        ASSERT_TRUE(writer.write(fd, 0, "other"));
+        if (is_synced_first) {
+          ASSERT_TRUE(writer.send(Fsync{.fd = fd}));
+        }
+        PathClient other = client();
+        ASSERT_EQ(move(other, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
+        if (writes_again) {
+          ASSERT_TRUE(writer.write(fd, 5, "more"));
+        }
+        script.fails = [&](const Request& request) {
+          return request.brick == file.source && request.fop == "ipc";
+        };
+        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(), is_synced_first);
+        EXPECT_TRUE(writer.send(Fsync{.fd = fd})) << "the loss is reported once";
+        script.fails = {};
+      });
+}
+
 TEST_F(Durability, AClientThatEndsADeadMoveSyncsInTheSameOrder) {
   with(2, [&] {
     PathClient user = client();

@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "core/file_read.h"
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
@@ -130,6 +131,32 @@ TEST_F(PosixFaultTest, AWriteBackErrorReachesEachWriterOnce) {
       EXPECT_EQ(error_of(Fsync{.fd = reopened}), Errno::io) << writer;
       EXPECT_EQ(error_of(Fsync{.fd = reopened}), Errno::ok) << writer;
     }
+  });
+}
+
+TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheSourceOfAMigration) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    for (const char* writer : {"a", "b"}) {
+      become(writer);
+      write(fd, writer);
+    }
+    become("migrator");
+    Setattr retire{.loc = Loc::of(fd->inode()), .valid = setattr_valid::mode};
+    retire.stbuf.mode = S_IFREG | S_ISVTX;
+    must(retire);
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    become("a");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    must(Unlink{.loc = Loc::of(root(), "f")});
+    for (const char* writer : {"a", "b"}) {
+      become(writer);
+      EXPECT_EQ(error_of(lost_writes::query(fd->gfid())), Errno::io) << writer;
+      EXPECT_EQ(error_of(lost_writes::query(fd->gfid())), Errno::ok) << writer;
+    }
+    become("reader");
+    EXPECT_EQ(error_of(lost_writes::query(fd->gfid())), Errno::ok);
   });
 }
 
