@@ -73,6 +73,7 @@ def test_bricks_of_the_previous_release_are_named_and_nothing_is_repaired(box):
     node.run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
     node.start_glusterd()
     wait_for("the old bricks", lambda: all(volume.is_brick_up(index) for index in range(2)))
-    assert "runs an earlier release" in check(volume, "repair", status=2)["error"]
+    refusal = check(volume, "repair", status=2)["error"]
+    assert "runs an earlier release" in refusal, refusal
     report = check(volume, status=2)
     assert report["finding"] == [] and "runs an earlier release" in report["problem"][0], report

@@ -101,7 +101,7 @@ class Migrator : Component {
   Result<Outcome> migrate_special(Job& job);
   Result<Void> make_special(Job& job);
   Result<Void> clear_name(Job& job, std::size_t index, Child child);
-  Result<Void> remove_names(Job& job, const std::vector<Loc>& names, Child child);
+  Result<Void> remove_names(Job& job, const std::vector<Loc>& names, Child child, bool may_be_gone);
   Result<Void> add_name(Job& job, const Loc& name, Child child);
   Result<bool> drop_special_copies(Job& job);
   Result<Void> begin(Job& job);

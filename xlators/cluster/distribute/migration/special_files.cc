@@ -48,7 +48,7 @@ Result<Migrator::Outcome> Migrator::migrate_special(Job& job) {
   // A client may have renamed the file. Both ends keep their xattrs, as if this process had died.
   if (job.file_lock->is_lost())
     return raise(Errno::again, "the file lock was lost with the connection to the source");
-  TRY_VOID(remove_names(job, job.names, job.source));
+  TRY_VOID(remove_names(job, job.names, job.source, false));
   // The names must not return to the source after the target has lost the xattr that points there.
   TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
   TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, job.target));
@@ -73,7 +73,8 @@ Result<Void> Migrator::clear_name(Job& job, std::size_t index, Child child) {
 /// Removes names of the copy on `child`, while another subvolume keeps the file. A name that hashes
 /// to `child` gets its linkto file only afterwards.
 /// Suspends; cost 1 round trip for each name, up to 3 on its hashed subvolume
-Result<Void> Migrator::remove_names(Job& job, const std::vector<Loc>& names, Child child) {
+Result<Void> Migrator::remove_names(Job& job, const std::vector<Loc>& names, Child child,
+                                    bool may_be_gone) {
   Call call = call_;
   for (std::size_t i = 0; i < job.names.size(); ++i)
     if (job.hashed[i] == child)
@@ -81,7 +82,8 @@ Result<Void> Migrator::remove_names(Job& job, const std::vector<Loc>& names, Chi
   for (const Loc& name : names) {
     Unlink leave{.loc = name};
     leave.xdata.set_text(keys::internal_fop, "yes");
-    TRY_VOID(at(child, call, leave));
+    if (auto left = at(child, call, leave); !left && !(may_be_gone && is_absent(left.error().code)))
+      return std::unexpected(left.error());
   }
   return Void{};
 }
@@ -124,7 +126,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
           existing_names(job, child, job.names));  // GlusterFS may have recorded no names
       // The copy that stays may be the target of a migrator that died before it synced it.
       TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
-      TRY_VOID(remove_names(job, spare, child));
+      TRY_VOID(remove_names(job, spare, child, true));
       continue;
     }
     for (std::size_t i = 0; i < job.names.size(); ++i) {
@@ -133,7 +135,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
       TRY_VOID(add_name(job, job.names[i], child));
     }
     TRY_VOID(durability_.sync_directory(call, job.name.parent, child));
-    TRY_VOID(remove_names(job, job.names, job.source));
+    TRY_VOID(remove_names(job, job.names, job.source, true));
     TRY_VOID(durability_.sync_directory(call, job.name.parent, job.source));
     TRY_VOID(steps_.drop_migration_xattrs(call, job.inode, child));
     for (std::size_t i = 0; i < job.names.size(); ++i)
