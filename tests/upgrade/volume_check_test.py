@@ -73,6 +73,8 @@ def test_bricks_of_the_previous_release_are_named_and_nothing_is_repaired(box):
     node.run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
     node.start_glusterd()
     wait_for("the old bricks", lambda: all(volume.is_brick_up(index) for index in range(2)))
+    # A restarted glusterd learns the ports of running bricks a moment later.
+    wait_for("the ports of the bricks", lambda: "not online" not in (check(volume)["error"] or ""), poll_s=0.3)
     refusal = check(volume, "repair", status=2)["error"]
     assert "runs an earlier release" in refusal, refusal
     report = check(volume, status=2)
