@@ -231,7 +231,8 @@ def test_a_dead_brick_is_reported_everywhere_and_replaced_by_a_spare(box):
     wait_for("the metric", lambda: metrics(node)["ashlar_brick_up"][of_brick(volume, 2)] == 0)
     wait_for("the problem in the console's API", lambda: problem in get(node, "/api/health")[1], poll_s=0.2)
     status, page = get(node, "/")
-    assert status == 200 and 'id="problems"' in page
+    assert status == 200 and 'src="main.js"' in page
+    assert "'problems'" in get(node, "/problems.js")[1]
 
     volume.set("cluster.spare-after", "10")
     wait_for("the replacement", lambda: has_brick(node, spare), timeout_s=90, poll_s=0.3)

@@ -6,7 +6,6 @@ import shutil
 from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
                  volume_check)
 from lib.clones import clone
-from lib import bitrot, georep, provisioner, quota, recycle, restarts, s3, snapshots, trees
 from lib.console import Console
 from lib.pairs import workload
 from lib.pairs.site import TREE, is_redundant
