@@ -67,7 +67,12 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
 
 template <class F>
 Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
-  if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
+  std::optional<WritebackErrors::Watch> watch;
+  if constexpr (ChangesData<F>) {
+    const FdPtr& fd = changed_fd(op);
+    record_writer(call, fd);
+    if (fd && is_synchronous(op)) watch.emplace(writeback_errors_, fd->gfid());
+  }
   Result<typename F::Reply> reply = serve_change(call, op);
   // A sync that ran meanwhile has removed the writer, but may not have covered this change.
   if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
@@ -75,6 +80,8 @@ Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
     if (reply && is_synchronous(op)) {
       Fsync sync{.fd = changed_fd(op)};
       TRY_VOID(serve(call, sync));
+      if (watch && watch->error() != Errno::ok)
+        return raise(watch->error(), "a write-back of the file failed during this change");
     }
   }
   return reply;

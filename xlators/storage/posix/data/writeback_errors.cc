@@ -31,6 +31,13 @@ void UnsyncedWriters::add(const UnsyncedWriters& others) {
   for (const Writer writer : others.writers_) add(writer);
 }
 
+WritebackErrors::Watch::Watch(WritebackErrors& errors, const Gfid& gfid)
+    : errors_(errors), gfid_(gfid) {
+  errors_.watches_.push_back(this);
+}
+
+WritebackErrors::Watch::~Watch() { std::erase(errors_.watches_, this); }
+
 Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool is_shared,
                                 const std::function<Errno()>& sync) {
   if (is_shared) {
@@ -46,6 +53,8 @@ Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool
     covered.add(writers);
     std::erase(removed_, gfid);  // it has come back
     for (const Writer writer : covered.all()) unreported_[gfid][writer] = outcome;
+    for (Watch* watch : watches_)
+      if (watch->gfid_ == gfid) watch->error_ = outcome;
   }
   if (is_shared) {
     shared_syncs_.erase(gfid);

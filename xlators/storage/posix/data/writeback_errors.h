@@ -39,6 +39,24 @@ class UnsyncedWriters {
 /// new one.
 class WritebackErrors {
  public:
+  /// Sees the syncs of one file that fail during its life. A synchronous write needs that, because
+  /// another request of its client can take the only report of the failure that lost its data.
+  class Watch {
+   public:
+    Watch(WritebackErrors& errors, const Gfid& gfid);
+    ~Watch();
+    Watch(const Watch&) = delete;
+    Watch& operator=(const Watch&) = delete;
+
+    Errno error() const { return error_; }
+
+   private:
+    friend class WritebackErrors;
+    WritebackErrors& errors_;
+    const Gfid gfid_;
+    Errno error_ = Errno::ok;
+  };
+
   /// Runs `sync`, which syncs the file and may suspend. If it fails, the error is kept for all
   /// `writers`, including those that are added meanwhile. If it succeeds, it has covered the
   /// writers that were there when it began, and they are removed.
@@ -63,6 +81,7 @@ class WritebackErrors {
   std::deque<Gfid> removed_;  ///< The removed files in `unreported_`, oldest first.
   std::unordered_set<Gfid, GfidHash> shared_syncs_;
   Condition shared_sync_ended_;
+  std::vector<Watch*> watches_;
   Nanos in_doubt_until_ = Nanos::min();
 };
 

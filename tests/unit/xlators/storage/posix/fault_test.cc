@@ -134,6 +134,30 @@ TEST_F(PosixFaultTest, AWriteBackErrorReachesEachWriterOnce) {
   });
 }
 
+TEST_F(PosixFaultTest, AWriteBackErrorFailsAllSynchronousWritesInProgress) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const auto synchronous_write = [&] {
+      return Write{.fd = fd, .flag = O_DSYNC, .data = Payload(IoBuf::copy_of("data"))};
+    };
+    // The write stops at the xattr that it sets, and an fsync of the same client takes the error.
+    Write stopped = synchronous_write();
+    stopped.xdata = with(names::protect_writes, "1");
+    stopped.data = Payload(IoBuf::copy_of(std::string(1 << 20, 'x')));
+    faults.is_frozen = true;
+    Nursery nursery;
+    nursery.spawn([&] { EXPECT_EQ(error_of(stopped), Errno::io); });
+    wait_for([] { return faults.is_blocked.load(); });
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    faults.is_frozen = false;
+    faults.is_frozen.notify_all();
+    faults.is_blocked = false;
+    nursery.join();
+    EXPECT_EQ(error_of(synchronous_write()), Errno::ok);
+  });
+}
+
 TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheSourceOfAMigration) {
   serve([&] {
     const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
