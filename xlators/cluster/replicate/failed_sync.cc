@@ -1,6 +1,8 @@
 // Blames the bricks on which a sync failed, and keeps the error for the application.
 #include "xlators/cluster/replicate/failed_sync.h"
 
+#include <mutex>
+
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
@@ -16,6 +18,7 @@ SyncState* find_syncs(GoodReplicas& replicas, const Fd& fd) {
 ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                            ChildSet guilty) {
   Shield shield;
+  const std::lock_guard one_at_a_time(replicas.state(*inode).syncs().blaming);
   Call call{.pid = pids::self_heal};
   const Result<ReplicaStates> seen = replicas.look(call, inode);
   if (!seen || (assess(*seen, group.arbiters()).data - guilty).empty()) return {};

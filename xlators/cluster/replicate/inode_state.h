@@ -31,7 +31,8 @@ struct Readable {
 
 /// The syncs of one inode that failed without a quorum, see failed_sync.h.
 struct SyncState {
-  Mutex turn;  ///< Held by an fsync from its start until its failures are recorded.
+  Mutex turn;     ///< Held by an fsync from its start until its failures are recorded.
+  Mutex blaming;  ///< Held by blame_unless_last(), so that each call sees the blame of the others.
   std::uint32_t error_count = 0;
   Error last_error;
   bool is_reported = true;  ///< Some fd has reported `last_error`.

@@ -275,6 +275,27 @@ TEST_F(DiskErrorTest, AFailedFsyncdirBlamesTheBrickOrFails) {
   });
 }
 
+TEST_F(DiskErrorTest, SynchronousWritesThatFailOnDifferentBricksLeaveOneCopyGood) {
+  with_disks({}, [](FailingDisks& disks) {
+    disks.make(100);
+    // Each write fails on a brick of its own, and cannot record that in the usual way.
+    for (const std::size_t brick : {0, 1, 2})
+      disks.gate(brick).before = [brick, writes = std::size_t{0}](std::string_view fop) mutable {
+        const bool fails = fop == "fxattrop" || (fop == "write" && writes++ == brick);
+        return fails ? Errno::nospc : Errno::ok;
+      };
+    const auto outcomes = parallel(std::array<std::uint64_t, 3>{0, 10, 20}, [&](auto offset) {
+      Write write{.fd = disks.fd, .offset = offset, .flag = O_DSYNC};
+      write.data = Payload(IoBuf::copy_of("data"));
+      return disks.client.send(write);
+    });
+    EXPECT_FALSE(outcomes[0] && outcomes[1] && outcomes[2]);
+    settle();
+    EXPECT_NE(disks.blamed(), "");
+    EXPECT_NE(disks.blamed(), "012");
+  });
+}
+
 TEST_F(DiskErrorTest, BlameThatDoesNotFitFailsTheChangeWithTheBricksErrno) {
   with_disks({}, [](FailingDisks& disks) {
     disks.make(100);
