@@ -166,7 +166,10 @@ class LuksSite(Site):
         super().__init__(box)
 
     def shell(self, name, command, uid=0):
-        return super().shell(name, command.replace("disk1_crypt", self.mappings[name]), uid)
+        command = command.replace("disk1_crypt", self.mappings[name])
+        if command.startswith("cryptdisks_"):
+            command += " && dmsetup mknodes"  # the hosts have no udev
+        return super().shell(name, command, uid)
 
     def close_mappings(self):
         """The kernel removes each of them when its file system is unmounted at the end of the test."""
