@@ -127,6 +127,7 @@ std::vector<Component*> Glusterd::components() {
 
 void Glusterd::wake_components() {
   for (Component* component : components()) component->wake();
+  pool_changed_.notify_all();
 }
 
 Result<Void> Glusterd::run(const std::function<void()>& ready) {
@@ -147,7 +148,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
         pool_.run(
             [this](const cli_protocol::Request& request) { return cli_.answer_node(request); });
       });
-      Fiber& watcher = nursery_.spawn([this] { watch_for_events(services_); });
+      Fiber& watcher = nursery_.spawn([this] { watch_for_events(services_, pool_changed_); });
       nursery_.spawn(return_free_memory);
       ended_.wait_until([this] { return is_ending_; });
       watcher.request_cancel();  // closing the connections must not cause events

@@ -91,6 +91,7 @@ class Glusterd {
   Nursery nursery_;
   bool is_ending_ = false;
   Condition ended_;
+  Condition pool_changed_;  // its configuration, or the connection to a peer
 };
 
 }  // namespace ashlar::glusterd

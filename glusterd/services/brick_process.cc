@@ -34,7 +34,8 @@ ServiceNames names_of_brick(const Settings& settings, const Volume& volume, cons
                    {"--volfile-id", volfile_id_of_brick(volume, brick)}},
       // A brick syncs its file system before it exits. The CLI waits two minutes for a reply.
       .stop_wait = std::chrono::seconds(90),
-      .brick_fields = {{"peer", brick.host}, {"volume", volume.name}, {"brick", brick.path}}};
+      .brick_fields = {{"peer", brick.host}, {"volume", volume.name}, {"brick", brick.path}},
+      .serves_snapshot = !volume.snapshot.empty()};
 }
 
 std::vector<std::string> brick_command_line(const Settings& settings, const Volume& volume,

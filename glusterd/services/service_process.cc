@@ -166,10 +166,13 @@ std::unexpected<Error> ServiceProcess::fail_to_start(Errno code, const std::stri
 }
 
 void ServiceProcess::announce(bool is_connected) {
-  if (std::exchange(is_announced_, is_connected) == is_connected || service_.daemon_of.empty())
-    return;
-  post_event(lane_, is_connected ? "SVC_CONNECTED" : "SVC_DISCONNECTED",
-             {{"svc_name", service_.name}, {"volume", service_.daemon_of}});
+  if (std::exchange(is_announced_, is_connected) == is_connected) return;
+  if (!service_.daemon_of.empty())
+    post_event(lane_, is_connected ? "SVC_CONNECTED" : "SVC_DISCONNECTED",
+               {{"svc_name", service_.name}, {"volume", service_.daemon_of}});
+  if (!service_.brick_fields.empty() && !service_.serves_snapshot)
+    post_event(lane_, is_connected ? "BRICK_CONNECTED" : "BRICK_DISCONNECTED",
+               service_.brick_fields);
 }
 
 void ServiceProcess::connect() {

@@ -34,6 +34,8 @@ struct ServiceNames {
   std::string daemon_of = {};
   /// The fields of a brick's events. Empty for any other process.
   std::map<std::string, std::string> brick_fields = {};
+  /// The brick of a snapshot has events only for its crashes, not for its start and end.
+  bool serves_snapshot = false;
 };
 
 /// The path of the control socket of the process with that pid file.
@@ -88,7 +90,7 @@ class ServiceProcess {
   /// Whether the connected process is known to refuse unknown actions. Requests share the flag,
   /// because they may outlive this object.
   std::shared_ptr<bool> refuses_unknown_;
-  bool is_announced_ = false;  // the last event was SVC_CONNECTED
+  bool is_announced_ = false;  // the last event was SVC_CONNECTED or BRICK_CONNECTED
   Condition changed_;
 };
 

@@ -10,7 +10,7 @@ import uuid
 from e2e.events_test import await_event, eventsapi
 from lib.case import timeout
 from lib.certificates import Authority
-from lib.pool import make_pool
+from lib.pool import connected, make_pool
 from lib.pool_faults import health
 from lib.receiver import Receiver
 from lib.shell import wait_for
@@ -50,6 +50,35 @@ def test_bricks_daemons_and_clients_report_their_failures(box):
         node.gluster("volume", "start", "vol", "force", check=False)
         failed = message_of(receiver, "BRICK_START_FAILED")
         assert (failed["peer"], failed["brick"]) == (node.address, str(volume.bricks[2])) and failed["error"]
+
+
+@timeout(240)
+def test_states_that_last_only_briefly_are_reported(box):
+    node, peer = make_pool(box, 2)
+    volume = Volume.create(node)
+    rounds = 8
+    with Receiver(node, peer) as receiver:
+        eventsapi(node, "webhook-add", receiver.url("/hook"))
+
+        def await_pairs(*pair, **fields):
+            def seen():
+                return [post.body["event"] for post in receiver.at("/hook")
+                        if post.body["event"] in pair and fields.items() <= post.body["message"].items()]
+            wait_for(f"{rounds} times {pair}", lambda: seen() == [*pair] * rounds)
+
+        for number in range(rounds):
+            take(volume, f"brief{number}", activate=True)
+            snapshot(node, "delete", f"brief{number}")
+        await_pairs("SNAPSHOT_CREATED", "SNAPSHOT_DELETED")
+        for _ in range(rounds):
+            volume.kill_brick()
+            volume.restart_brick()
+        await_pairs("BRICK_DISCONNECTED", "BRICK_CONNECTED")
+        for _ in range(rounds):
+            peer.kill_glusterd()
+            peer.start_glusterd()
+            wait_for("the peer", lambda: connected(node) == 1)
+        await_pairs("PEER_DISCONNECT", "PEER_CONNECT", peer=peer.address)
 
 
 @timeout(240)

@@ -18,18 +18,6 @@ using EventFields = std::map<std::string, std::string>;
 /// The things that are in one state, each as the fields of its event.
 using Observed = std::set<EventFields>;
 
-Observed online_bricks(Services& services) {
-  Observed found;
-  for (const auto& [name, record] : services.cluster.state().volumes) {
-    for (const Brick& brick : services.bricks.local_bricks(record.volume)) {
-      const BrickProcess* process = services.bricks.find(name, brick);
-      if (process != nullptr && process->is_online())
-        found.insert(EventFields{{"peer", brick.host}, {"volume", name}, {"brick", brick.path}});
-    }
-  }
-  return found;
-}
-
 Observed connected_peers(const Services& services) {
   Observed found;
   for (const Pool::Node& node : services.pool.others())
@@ -120,19 +108,17 @@ void post_differences(EventLog& events, Observed& known, Observed now, const cha
 
 }  // namespace
 
-void watch_for_events(Services& services) {
+void watch_for_events(Services& services, Condition& changed) {
   EventLog& events = services.events;
   // A node that has just started has no quorum until its peers connect, which is not a loss.
   const Nanos quorum_due = services.lane.now() + std::chrono::seconds(10);
-  Observed bricks, peers, without_quorum, active_workers, faulty_workers, checkpoints;
+  Observed peers, without_quorum, active_workers, faulty_workers, checkpoints;
   Observed snapshots = complete_snapshots(services.cluster.state());
-  while (this_fiber::sleep_for(std::chrono::milliseconds(250)) != Wake::canceled) {
+  while (changed.wait(services.lane.now() + std::chrono::milliseconds(250)) != Wake::canceled) {
     post_differences(events, peers, connected_peers(services), "PEER_CONNECT", "PEER_DISCONNECT");
     if (services.lane.now() >= quorum_due)
       post_differences(events, without_quorum, volumes_without_quorum(services), "QUORUM_LOST",
                        "QUORUM_REGAINED");
-    post_differences(events, bricks, online_bricks(services), "BRICK_CONNECTED",
-                     "BRICK_DISCONNECTED");
     post_differences(events, active_workers, georep_workers(services, "Active"), "GEOREP_ACTIVE",
                      nullptr);
     post_differences(events, faulty_workers, georep_workers(services, "Faulty"), "GEOREP_FAULTY",
