@@ -11,7 +11,7 @@
 #include "core/files.h"
 #include "core/units_text.h"
 #include "glusterd/console/actions.h"
-#include "glusterd/console/volume_details.h"
+#include "glusterd/console/details.h"
 #include "glusterd/health/health.h"
 #include "glusterd/state/json_text.h"
 
@@ -162,11 +162,13 @@ HttpReply Console::read(std::string_view resource, const HttpRequest& request,
     const Outcome<Json> details = volume_details(services_, name);
     return details ? api_reply(*details) : api_error(404, details.error().text);
   }
-  if (wants_history && units::take(resource, "nodes/"))
-    for (const Pool::Node& node : all_nodes(services_))
-      if (node.contact.uuid.text() == resource)
-        return api_reply(loads.of_pool("", std::string(resource)));
-  return no_such_resource();
+  if (!units::take(resource, "nodes/")) return no_such_resource();
+  const std::string uuid(resource);
+  for (const Pool::Node& node : all_nodes(services_))
+    if (node.contact.uuid.text() == uuid)
+      return api_reply(wants_history ? loads.of_pool("", uuid)
+                                     : node_details(services_, uuid, node.name()));
+  return api_error(404, "the pool has no node with this UUID; /api/health lists the nodes");
 }
 
 // cmd_history.log gets one line for each attempt. CliServer writes it if the command has run.

@@ -112,9 +112,17 @@ def use_every_page(page, size, volume, mount):
     perform(page, "enter-maintenance")
     shows(page, "#problems", f"node {second.address} is in maintenance")
     shows(page, "#bricks", str(brick.brick))
+    shows(page, "#s3", "data", f"http://{second.address}:9000")
+    assert first.address not in page.text("#s3")
     look_at(page, f"{size}-node")
     perform(page, "leave-maintenance")
     assert not any(node["is_in_maintenance"] for node in health(first)[1]["nodes"])
+
+    def sessions_shown_on(node):
+        page.evaluate(f"location.hash = '#/nodes/{node.address}'")
+        shows(page, "#s3", node.address)
+        return page.text("#geo_replication").count("::copy")
+    assert sorted(map(sessions_shown_on, volume.nodes)) == [0, 0, 1]
     page.click("#home")
 
 

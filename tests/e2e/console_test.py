@@ -187,6 +187,9 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     for resource in ("history", "volumes/vol/history", f"nodes/{uuids[1]}/history"):
         wait_for(f"writes in {resource}", lambda resource=resource: has_writes(resource), timeout_s=40, poll_s=1)
     assert console.get(f"nodes/{uuids[2]}/history")["points"] == [], "that node has no brick"
+    details = console.get(f"nodes/{uuids[2]}")
+    assert (details["s3"], details["geo_replication"]) == ({"gateways": []}, {"sessions": []})
+    assert console.request("GET", "/api/nodes/other", token=console.tokens["operator"]).status == 404
 
     console.act("enter-maintenance", 409, node="unknown")
     console.act("delete-volume", 404, volume="vol")

@@ -3,10 +3,17 @@ import {actionButton} from './actions.js';
 import {eventList} from './activity.js';
 import {brickTable} from './bricks.js';
 import {loadCharts} from './charts.js';
-import {columns, item, list, muted, pageTitle, pill, row, section, spaceTile, tile, tiles, volumeLink} from './elements.js';
+import {detailSection, gatewayTable, sessionTable} from './details.js';
+import {columns, empty, item, list, muted, pageTitle, pill, row, section, spaceTile, tile, tiles, volumeLink} from './elements.js';
 import {nodesOf, problemList} from './problems.js';
 
-function render(report, node) {
+const volumeOf = (one) => volumeLink(one.volume);
+const geoReplication = ({sessions}) =>
+  [null, sessions.length === 0 ? empty('No session runs on this node.') : sessionTable(sessions, 'Volume', volumeOf)];
+const s3 = ({gateways}) =>
+  [null, gateways.length === 0 ? empty('No volume has an S3 gateway.') : gatewayTable(gateways, 'Volume', volumeOf)];
+
+function render(report, node, details) {
   const bricks = report.volumes.flatMap((volume) => volume.sets.flatMap((set) => set.bricks)
       .filter((brick) => brick.node === node.name).map((brick) => ({...brick, volume: volume.name})));
   const volumes = new Set(bricks.map(({volume}) => volume));
@@ -24,7 +31,9 @@ function render(report, node) {
     problemList(report, (problem) => nodesOf(problem).includes(node.name)),
     columns([
       loadCharts(),
-      brickTable(bricks, ['Volume'], (brick) => [volumeLink(brick.volume)]),
+      brickTable(bricks, ['Volume'], (brick) => [volumeOf(brick)]),
+      detailSection(details, 'geo_replication', 'Geo-replication', geoReplication),
+      detailSection(details, 's3', 'S3', s3),
     ], [
       section('labels', 'Identity', null, list(facts.map(([name, value]) => item(row(name, muted(value || 'not set')))))),
       eventList(report.events.filter((event) => event.node === node.name || event.fields.peer === node.name)),
@@ -36,6 +45,7 @@ export const nodePage = (name) => ({
   missing: `The pool has no node named ${name}.`,
   subjectOf: (report) => report.nodes.find((node) => node.name === name),
   historyOf: (node) => `nodes/${node.uuid}/history`,
+  detailsOf: (node) => `nodes/${node.uuid}`,
   loadsOf: (node) => [node.load],
   render,
 });

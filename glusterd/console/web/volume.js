@@ -3,8 +3,9 @@ import {actionButton} from './actions.js';
 import {clientList, eventList, taskList} from './activity.js';
 import {brickTable} from './bricks.js';
 import {loadCharts} from './charts.js';
+import {detailSection, gatewayTable, sessionTable} from './details.js';
 import {
-  bar, code, columns, element, empty, headingButtons, item, list, muted, nodeLink, pageTitle, pill, row, section, shortened,
+  bar, code, columns, element, empty, headingButtons, item, list, muted, nodeLink, pageTitle, pill, row, shortened,
   spaceBar, spaceTile, table, tile, tiles, usedText,
 } from './elements.js';
 import {bytes, count, dateAndTime, period, plural} from './format.js';
@@ -37,15 +38,8 @@ function quotas({is_enabled: isEnabled, limits, warnings}, volume) {
 }
 
 function geoReplication({sessions, is_secondary: isSecondary}) {
-  const cells = (one) => [
-    one.secondary,
-    [pill({Active: 'online', Faulty: 'critical'}[one.state] ?? 'stopped', one.state), one.fault && muted(one.fault)],
-    one.last_synced ? dateAndTime(one.last_synced) : '–',
-    one.lag === undefined ? '–' : period(one.lag),
-    `${one.failures ?? 0}`,
-  ];
   const role = isSecondary ? 'This volume is a secondary.' : 'There are no sessions.';
-  return [null, sessions.length === 0 ? empty(role) : table(['Secondary', 'State', 'Synced up to', 'Lag', 'Failures'], sessions.map(cells))];
+  return [null, sessions.length === 0 ? empty(role) : sessionTable(sessions, 'Node', (one) => one.node)];
 }
 
 function storageClasses({classes, directories, rules}) {
@@ -67,9 +61,8 @@ function storageClasses({classes, directories, rules}) {
 
 function s3({is_enabled: isEnabled, gateways, keys}, volume) {
   if (!isEnabled) return [null, empty(`The S3 gateway is off. 'gluster volume s3 ${volume} enable' starts it.`)];
-  const cells = (one) => [nodeLink(one.node), code(one.url), [pill(one.failure ? 'offline' : 'online'), one.failure && muted(one.failure)]];
   const names = keys.map((key) => key.name + (key.read_only ? ' (read-only)' : ''));
-  return [null, table(['Node', 'Endpoint', 'State'], gateways.map(cells)),
+  return [null, gatewayTable(gateways, 'Node', (one) => nodeLink(one.node)),
     note(keys.length === 0 ? 'There are no keys.' : `${plural(keys.length, 'key')}: ${names.slice(0, 20).join(', ')}${keys.length > 20 ? ', …' : ''}`)];
 }
 
@@ -79,11 +72,7 @@ const options = ({changed}) => [null, list(changed.map((one) => item(element('p'
 function render(report, volume, details) {
   const {name, redundancy_left: left} = volume;
   const isStarted = volume.state !== 'stopped';
-  // `show` returns what stands beside the heading, and then the section's content.
-  const detail = (id, title, show) => {
-    const data = details?.[id];
-    return section(id, title, ...!data ? [null, empty('Loading…')] : data.error ? [null, empty(`This is not available: ${data.error}`)] : show(data, name));
-  };
+  const detail = (id, title, show) => detailSection(details, id, title, (data) => show(data, name));
   const bricks = volume.sets.flatMap((set, number) => set.bricks.map((brick) => ({...brick, set: number})));
   return [
     pageTitle(`${volume.type} volume`, name, [pill(volume.state)], ...!isStarted ? [] : [

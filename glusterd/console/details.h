@@ -1,4 +1,4 @@
-// What the console's page of a volume shows in addition to the health report.
+// What the console's pages of a volume and a node show in addition to the health report.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -14,5 +14,8 @@ struct Services;
 /// collected has the member `error`, and does not fail the others. Suspends.
 /// errors  the volume does not exist
 Outcome<nlohmann::json> volume_details(Services& services, const std::string& name);
+
+/// Returns the S3 gateways and geo-replication sessions that belong to the node. Suspends.
+nlohmann::json node_details(Services& services, const std::string& uuid, const std::string& name);
 
 }  // namespace ashlar::glusterd

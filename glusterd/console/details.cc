@@ -1,5 +1,5 @@
-// Collects the sections of a volume's page from the handlers of the commands that list them.
-#include "glusterd/console/volume_details.h"
+// Collects the sections of the pages from the handlers of the commands that list them.
+#include "glusterd/console/details.h"
 
 #include <algorithm>
 #include <set>
@@ -9,6 +9,7 @@
 
 #include "core/check.h"
 #include "glusterd/commands/operation.h"
+#include "glusterd/georep/status.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
 
@@ -73,14 +74,17 @@ Outcome<Json> quotas_section(Services& services, const VolumeRecord& record) {
               {"warnings", warnings}};
 }
 
+Json shown_session(const Json& row) {
+  return with_members(
+      row, {"volume", "secondary", "node", "state", "fault", "last_synced", "lag", "failures"});
+}
+
 Outcome<Json> georep_section(Services& services, const VolumeRecord& record) {
   TRY(const Json listed,
       listed_by(services, op::georep_status,
                 {{"volname", record.volume.name}, {"host", ""}, {"secondary", ""}}));
   Json sessions = Json::array();
-  for (const Json& one : list_in(listed, "sessions"))
-    sessions.push_back(with_members(
-        one, {"secondary", "node", "state", "fault", "last_synced", "lag", "failures"}));
+  for (const Json& one : list_in(listed, "sessions")) sessions.push_back(shown_session(one));
   return Json{{"sessions", std::move(sessions)}, {"is_secondary", record.georep.is_secondary()}};
 }
 
@@ -129,6 +133,34 @@ constexpr VolumeSection volume_sections[] = {
 };
 // clang-format on
 
+Json sessions_of_node(Services& services, const std::string& uuid) {
+  Json sessions = Json::array();
+  for (const Json& one : georep_status(services))
+    if (text_in(one, "node_uuid") == uuid) sessions.push_back(shown_session(one));
+  return Json{{"sessions", std::move(sessions)}};
+}
+
+Outcome<Json> gateways_of_node(Services& services, const std::string& node) {
+  std::vector<std::string> volumes;
+  const ClusterState& state = services.cluster.state();
+  for (const auto& [name, record] : state.volumes)
+    if (state.settings.s3_gateway_of(name).is_enabled()) volumes.push_back(name);
+  const std::vector<Outcome<Json>> statuses = parallel(volumes, [&](const std::string& volume) {
+    return listed_by(services, op::volume_s3_status, {{"volname", volume}});
+  });
+  Json gateways = Json::array();
+  for (std::size_t i = 0; i < volumes.size(); ++i) {
+    if (!statuses[i]) return statuses[i];
+    for (const Json& one : list_in(*statuses[i], "gateways"))
+      if (text_in(one, "node") == node) gateways.emplace_back(one)["volume"] = volumes[i];
+  }
+  return Json{{"gateways", std::move(gateways)}};
+}
+
+Json section_or_error(Outcome<Json> collected) {
+  return collected ? *std::move(collected) : Json{{"error", collected.error().text}};
+}
+
 }  // namespace
 
 Outcome<Json> volume_details(Services& services, const std::string& name) {
@@ -136,12 +168,17 @@ Outcome<Json> volume_details(Services& services, const std::string& name) {
   const VolumeRecord record = *found;
   Json details = {{"name", name}, {"id", record.volume.id.text()}};
   parallel(volume_sections, [&](const VolumeSection& section) {
-    Outcome<Json> collected = section.collect(services, record);
-    details[section.name] =
-        collected ? *std::move(collected) : Json{{"error", collected.error().text}};
+    details[section.name] = section_or_error(section.collect(services, record));
     return Void{};
   });
   return details;
+}
+
+Json node_details(Services& services, const std::string& uuid, const std::string& name) {
+  return {{"name", name},
+          {"uuid", uuid},
+          {"geo_replication", sessions_of_node(services, uuid)},
+          {"s3", section_or_error(gateways_of_node(services, name))}};
 }
 
 }  // namespace ashlar::glusterd
