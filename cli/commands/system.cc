@@ -207,6 +207,12 @@ Output show_export_classic(const Exchange& exchange) {
     for (const Json& volume : list(reply.data, "class_volumes"))
       lines += fmt::format("A rebalance by GlusterFS will mix the storage classes of volume {}.\n",
                            as_text(volume));
+  if (reply.data.contains("striped_volumes"))
+    for (const Json& volume : list(reply.data, "striped_volumes"))
+      lines += fmt::format(
+          "GlusterFS cannot serve the striped volume {}. Copy its files elsewhere, delete it, and "
+          "export again.\n",
+          as_text(volume));
   if (reply.data.contains("snapshots") && number(reply.data, "snapshots") > 0)
     lines += "Snapshots are left out, and keep their space on the bricks unless you delete them.\n";
   if (reply.data.contains("quota_scripts"))

@@ -137,9 +137,13 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
     })));
     script_paths.push_back(target + script.first);
   }
+  Json striped = Json::array();
+  for (const auto& [name, record] : state.volumes)
+    if (record.volume.stripe > 1) striped.push_back(name);
   return Json{{"path", target},
               {"dropped", std::move(dropped)},
               {"class_volumes", with_classes},
+              {"striped_volumes", std::move(striped)},
               {"snapshots", state.snapshot_catalog.of("").size()},
               {"quota_scripts", std::move(script_paths)}};
 }

@@ -35,6 +35,7 @@ def test_a_file_lies_on_all_bricks(box):
     assert (mount / "g").read_bytes() == data[:1000]
     os.unlink(other / "g")
     assert [sorted(os.listdir(brick)) for brick in volume.bricks] == [[".glusterfs"]] * 3
+    assert "cannot serve the striped volume vol" in node.gluster("system::", "export-classic", "/run/export").stdout
 
 
 @timeout(300)
