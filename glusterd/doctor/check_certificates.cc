@@ -5,12 +5,14 @@
 #include <sys/stat.h>
 
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <optional>
 
 #include "core/manual.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/doctor/checks.h"
+#include "rpc/tls/default_files.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -61,12 +63,26 @@ void check_key(const std::string& path, Findings& findings) {
                    fmt::format("chmod 600 {}", path));
 }
 
+/// Returns the remedy for each certificate file that an option of a started volume names.
+std::map<std::string, std::string> certificates_in_options(const ClusterState& state) {
+  std::map<std::string, std::string> remedies;
+  for (const auto& [name, record] : state.volumes) {
+    if (record.volume.status != VolumeStatus::started) continue;
+    for (const auto& [key, path] : record.volume.options)
+      if (key == "ssl.own-cert" || key == "ssl.ca-list" || key == "s3.tls-certificate")
+        remedies.emplace(path,
+                         fmt::format("Renew it; the option {} of volume {} names it", key, name));
+  }
+  return remedies;
+}
+
 }  // namespace
 
 void check_certificates(Services& services, Findings& findings) {
   const std::string pool = services.settings.working_directory + "/pool";
   const std::string console = console_certificate_path(services.settings);
   const bool has_console = services.cluster.state().settings.console.is_enabled();
+  std::map<std::string, std::string> remedies = certificates_in_options(services.cluster.state());
   offload([&] {
     check_file(pool + "/node.pem",
                "Renew it with the same key, see " ASHLAR_DOC_DIR "docs/guide/security.md",
@@ -77,8 +93,9 @@ void check_certificates(Services& services, Findings& findings) {
                  findings);
       check_key(console, findings);
     }
-    for (const char* file : {"/etc/ssl/glusterfs.pem", "/etc/ssl/glusterfs.ca"})
-      check_file(file, "Clients and bricks need it for TLS: renew it", findings);
+    for (const char* name : {"glusterfs.pem", "glusterfs.ca"})
+      remedies[default_tls_file(name)] = "Clients and bricks need it for TLS: renew it";
+    for (const auto& [path, remedy] : remedies) check_file(path, remedy, findings);
     for (const std::string& key : {pool + "/node.key", std::string("/etc/ssl/glusterfs.key")})
       check_key(key, findings);
   });

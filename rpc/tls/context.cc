@@ -20,6 +20,7 @@
 #include "core/check.h"
 #include "core/lane.h"
 #include "core/manual.h"
+#include "rpc/tls/default_files.h"
 #include "rpc/tls/https_identity.h"
 #include "rpc/tls/openssl.h"
 
@@ -61,9 +62,7 @@ Result<Void> check_readable(const std::string& path) {
 // --- Default file locations ---------------------------------------------------------------------
 
 std::string found(const std::string& given, const std::string& name) {
-  if (!given.empty()) return given;
-  const std::string first = "/etc/ssl/" + name, second = "/usr/lib/ssl/" + name;
-  return ::access(first.c_str(), F_OK) != 0 && ::access(second.c_str(), F_OK) == 0 ? second : first;
+  return given.empty() ? default_tls_file(name) : given;
 }
 
 TlsFiles found(const TlsFiles& given) {

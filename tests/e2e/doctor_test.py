@@ -4,8 +4,10 @@ import json
 import shutil
 
 from lib.case import timeout
+from lib.certificates import Authority
 from lib.pool import PoolVolume, kill_host, make_pool
 from lib.shell import wait_for
+from lib.volume import Volume
 
 
 def doctor(node):
@@ -62,6 +64,20 @@ def test_every_kind_of_trouble_is_named(box):
     key.chmod(0o600)
     kill_host(nodes[2])
     wait_for("the peer's loss", lambda: f"{nodes[2].address} is not connected" in texts(nodes[0], "peers"))
+
+
+def test_certificates_in_other_places_are_checked_too(box):
+    node, authority, folder = box.node(), Authority(box), box.local("certificates")
+    volume = Volume.create(node)
+    for option in ("s3.tls-certificate", "ssl.own-cert", "ssl.ca-list"):
+        path = folder / option
+        path.write_text(authority.issue("server", ends_s=86400)[0])
+        volume.set(option, str(path))
+        assert f"{path} expires in" in texts(node, "certificates", "warning")
+        path.write_text(authority.issue("server")[0])
+    assert not texts(node, "certificates", "warning")
+    authority.equip(node, ends_s=-60)
+    assert "/usr/lib/ssl/glusterfs.pem has expired" in texts(node, "certificates")
 
 
 def test_names_that_lead_astray(box):

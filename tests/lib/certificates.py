@@ -32,7 +32,7 @@ class Authority:
         run(["openssl", "req", "-x509", *_KEY, "-days", "100", "-subj", f"/CN={name}",
              "-keyout", self.folder / "ca.key", "-out", self.certificate])  # fmt: skip
 
-    def issue(self, name, begins_s=-3600, ends_s=86400):
+    def issue(self, name, begins_s=-3600, ends_s=90 * 86400):
         """A certificate for `name` and its key, as texts; seconds from now on."""
         request, key, signed = (self.folder / f"{name}.{ending}" for ending in ("csr", "key", "pem"))
         run(["openssl", "req", "-new", *_KEY, "-subj", f"/CN={name}", "-keyout", key, "-out", request])
