@@ -11,9 +11,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lib import bitrot, rebalance, recycle
+from lib import bitrot, classes, rebalance, recycle, restarts, volume_check
 from lib.case import timeout
 from lib.certificates import Authority
+from lib.clones import clone
 from lib.console import Console
 from lib.georep import Session
 from lib.pool import PoolVolume, make_pool
@@ -30,8 +31,9 @@ FRESH = "entry-timeout=0,attribute-timeout=0"
 # A secondary needs the same options for sharding and the recycle bin.
 LAYOUT = (("features.shard", "on"), ("features.shard-block-size", "4MB"), *recycle.ON)
 OPTIONS = (*LAYOUT, ("changelog.changelog", "on"), ("performance.delegations", "write"), ("features.uss", "on"),
-           ("cluster.relay-writes", "always"))
+           ("cluster.relay-writes", "always"), ("features.trash", "on"))
 NAMES = 40
+CHANGES = ("write", "write", "append", "rename", "clone", "remove", "list")
 
 
 class Files:
@@ -82,7 +84,7 @@ class Workload:
     """
 
     def __init__(self, bucket, mounts, client):
-        self.bucket, self.model, self.steps = bucket, {}, 0
+        self.bucket, self.mounts, self.model, self.steps = bucket, mounts, {}, 0
         self.rng = random.Random(f"{SEED} {bucket}")
         client.put(f"/{bucket}")
         self.folders = [mount / bucket for mount in mounts]
@@ -91,7 +93,7 @@ class Workload:
     def step(self):
         rng, model = self.rng, self.model
         name, other = (f"file{number}" for number in rng.sample(range(NAMES), 2))
-        change = rng.choice(("write", "write", "append", "rename", "remove", "list")) if name in model else "write"
+        change = rng.choice(CHANGES) if name in model else "write"
         if change == "write":
             model[name] = rng.randbytes(rng.randrange(6 << 20 if rng.random() < 0.02 else 32 << 10))
             rng.choice(self.accesses).write(name, model[name])
@@ -104,6 +106,11 @@ class Workload:
             folder = rng.choice(self.folders)
             (folder / name).rename(folder / other)
             model[other] = model.pop(name)
+            name = other
+        elif change == "clone" and other not in model:
+            mount = rng.choice(self.mounts)
+            clone(mount, mount / self.bucket / name, mount / self.bucket / other)
+            model[other] = model[name]
             name = other
         elif change == "remove":
             rng.choice(self.accesses).remove(name)
@@ -152,6 +159,7 @@ def assert_steady(samples, least_count):
         third = len(values) // 3
         for index, (unit, slack) in enumerate((("MiB", 8), ("descriptors", 8))):
             early, late = max(one[index] for one in values[:third]), min(one[index] for one in values[-third:])
+            print(f"{early:4.0f} -> {late:4.0f} {unit:11} {process}")
             if late > 1.2 * early + slack:
                 growing.append(f"{process}: from {early:.0f} to {late:.0f} {unit}")
     assert not growing, "\n".join(growing)
@@ -160,8 +168,8 @@ def assert_steady(samples, least_count):
 class Site:
     """Three hosts with a replica 3 volume, two clients, and a secondary site.
 
-    The processes of the last host are never killed, so that each kind of process has one instance in which a leak can
-    add up.
+    The processes of the last host and the second client are never killed or restarted, so that each kind of process
+    has one instance in which a leak can add up.
     """
 
     def __init__(self, box):
@@ -169,7 +177,7 @@ class Site:
         self.spared, remote, authority = self.nodes[-1], box.node(), Authority(box)
         for node in (*self.nodes, remote):
             authority.equip(node)
-        self.volume = volume = PoolVolume.across(self.nodes, "replica", "3", name="data")
+        self.volume = volume = PoolVolume.across(self.nodes, "replica", "3", name="data", kind="auto")
         self.hosts_of_bricks = list(self.nodes)
         self.spared.gluster("volume", "set", "data", *itertools.chain(*OPTIONS))
         quota(volume, "enable")
@@ -180,9 +188,10 @@ class Site:
         self.client = gateway.client(gateway.add_key("root", 0, "create-buckets"), self.spared)
         self.session = Session(volume, Volume.create(remote, "copy", options=LAYOUT))
         self.session.set_up()
-        self.mounts = [box.node(glusterd=False).mount(node, "data", FRESH) for node in self.nodes[:2]]
+        self.mounts = [box.node(glusterd=False).mount(node, "data", options)
+                       for node, options in zip(self.nodes, (FRESH, f"{FRESH},supervise"))]
         self.hosts = [*self.nodes, remote, *(mount.node for mount in self.mounts)]
-        self.kills = 0
+        self.kills, self.has_classes, self.moved_files = 0, False, 0
 
     def wait_until_whole(self):
         def is_whole():
@@ -194,9 +203,9 @@ class Site:
         # A gateway that has not reconnected yet makes new files that need heal, so one good report is not enough.
         wait_for("a whole volume", lambda: is_whole() and not time.sleep(3) and is_whole(), timeout_s=300, poll_s=1)
 
-    def grow(self):
-        paths = [node.sandbox.new_store(kind="dir") / "brick" for node in self.nodes]
-        self.spared.gluster("volume", "add-brick", "data",
+    def grow(self, *form):
+        paths = [node.sandbox.new_store() / "brick" for node in self.nodes]
+        self.spared.gluster("volume", "add-brick", "data", *form,
                             *(f"{node.address}:{path}" for node, path in zip(self.nodes, paths)), "force")
         self.volume.bricks += paths
         self.hosts_of_bricks += self.nodes
@@ -208,6 +217,11 @@ class Site:
         report = wait_for("the rebalance", final_report, timeout_s=600, poll_s=1)
         assert (report["statusStr"], report["failures"]) == ("completed", "0"), report
         self.wait_until_whole()
+
+    def add_dispersed_class(self):
+        self.grow("class", "cold", *classes.DISPERSE3)
+        classes.command(self.volume, "rule", "add", "odd", "cold", "name", "file*[13579]")
+        self.has_classes = True
 
     def kill_next(self):
         """Kills a brick and a glusterd in turn, on the first two hosts in turn."""
@@ -226,12 +240,17 @@ class Site:
         self.wait_until_whole()
 
     def use_features(self):
-        """Also frees the space of the recycle bin and of the snapshot, so that a long run fits on the disk."""
+        """Also frees the space of the recycle bin, the trash and the snapshot, so that a long run fits on the disk."""
         self.console.get("volumes/data", self.spared)
         self.console.get("history", self.spared)
         take(self.volume, f"after-kill-{self.kills}")
         snapshot(self.spared, "delete", f"after-kill-{self.kills}")
         recycle.recycle(self.mounts[0], "purge", "--yes", self.mounts[0].path)
+        for path in (self.mounts[0] / ".trashcan").glob("*/file*"):
+            path.unlink()
+        restarts.restart(self.mounts[0])
+        if self.has_classes:
+            self.moved_files += classes.run(self.volume)["files"]
 
 
 @timeout(2 * SECONDS + 1500)
@@ -254,16 +273,18 @@ def test_nothing_is_lost_and_nothing_keeps_growing(box):
 
         try:
             # New bricks need memory and descriptors, so the measurement begins after the last growth.
-            for share in (0.1, 0.3) if SECONDS >= 600 else (0.2,):
-                disturb(share)
-                site.grow()
+            disturb(0.1)
+            site.grow()
+            disturb(0.3)
+            site.add_dispersed_class()
             measured = threads.submit(measure, site.hosts, stop)
             disturb(1)
         finally:
             stop.set()
         for one in running:
             one.result()
-    print(f"{sum(workload.steps for workload in workloads)} steps, {site.kills} kills")
+    print(f"{sum(workload.steps for workload in workloads)} steps, {site.kills} kills, {site.moved_files} files moved")
+    assert site.moved_files > 0
 
     site.wait_until_whole()
     site.session.wait_until_synced(timeout_s=300)
@@ -275,4 +296,4 @@ def test_nothing_is_lost_and_nothing_keeps_growing(box):
         workload.assert_intact("a new mount", Files(fresh / workload.bucket))
         workload.assert_intact("the secondary", Files(site.session.target / workload.bucket))
     assert_steady(measured.result(), least_count=10)
-    site.spared.gluster("volume", "check", "data", "min-age", "0", timeout_s=600)
+    volume_check.assert_clean(site.volume)

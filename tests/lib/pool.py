@@ -39,8 +39,8 @@ class PoolVolume(Volume):
     """A volume with one brick on each of `nodes`, which is asked of the first one."""
 
     @classmethod
-    def across(cls, nodes, *form, name="vol"):
-        volume = cls(nodes[0], name, *(node.sandbox.new_store(kind="dir") / "brick" for node in nodes))
+    def across(cls, nodes, *form, name="vol", kind="dir"):
+        volume = cls(nodes[0], name, *(node.sandbox.new_store(kind=kind) / "brick" for node in nodes))
         volume.nodes = nodes
         names = [f"{node.address}:{brick}" for node, brick in zip(nodes, volume.bricks)]
         nodes[0].gluster("volume", "create", name, *form, *names, "force")
