@@ -58,8 +58,7 @@ class Node:
         self.run(["mount", "-t", "tmpfs", "tmpfs", "/run"])
         for target, source in (("/var/lib/glusterd", self.state), ("/var/log/glusterfs", self.logs)):
             # /var/lib and /var/log may lack the folder where GlusterFS was never installed.
-            if not os.path.isdir(target):
-                os.makedirs(target)
+            os.makedirs(target, exist_ok=True)
             self.run(["mount", "--bind", source, target])
         if self.product.image:
             self.run(["mount", "--bind", self.product.installed(), self.product.prefix])
