@@ -16,6 +16,7 @@ unless lib/skips.py lists it. --jobs N runs N sandboxes at a time; tests marked 
 """
 
 import argparse
+import functools
 import importlib.util
 import json
 import os
@@ -62,6 +63,7 @@ def parse_arguments():
     return options
 
 
+@functools.cache
 def load(path):
     spec = importlib.util.spec_from_file_location(path.stem, path)
     module = importlib.util.module_from_spec(spec)
