@@ -7,11 +7,9 @@
 
 #include "core/gfid.h"
 #include "core/iatt.h"
+#include "protocol/names/trash_directory.h"
 
 namespace ashlar::trash {
-
-/// The reserved gfid of the trash directory, which is the same on all bricks.
-inline constexpr Gfid folder_gfid = Gfid::reserved(5);
 
 /// Returns the name of a deleted file in the trash: its old name and the local time. An `attempt`
 /// above 0 distinguishes files deleted in the same second. The result is at most NAME_MAX long.

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
 #include "protocol/index_keys.h"
+#include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/heal/brick_verification.h"
 #include "xlators/cluster/common/listing.h"
@@ -21,9 +22,9 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 void HealDaemon::start() {
   work_.between_steps = std::bind_front(&HealDaemon::between_steps, this);
   for (std::size_t child = 0; child < group_.size(); ++child)
-    for (const auto loop :
-         {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
-          &HealDaemon::repair_when_damaged, &HealDaemon::compare_names_when_scrubbed})
+    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
+                            &HealDaemon::heal_trash_when_due, &HealDaemon::repair_when_damaged,
+                            &HealDaemon::compare_names_when_scrubbed})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
   nursery_.spawn([this] { verify_when_woken(); });
 }
@@ -67,6 +68,9 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
       if (swept && healed == 0) healed = clean_up();
       if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
     }
+    if (wake != Wake::signaled) continue;
+    is_trash_due_[child] = true;
+    woken_.notify_all();
   }
 }
 
@@ -113,6 +117,17 @@ void HealDaemon::crawl_when_asked(std::size_t child) {
     if (!crawled)
       group_.log().warning("the full crawl of {} was interrupted; run heal full again: {}",
                            group_[child].xlator->name(), describe(crawled.error()));
+  }
+}
+
+/// Each brick fills its trash by itself, so no index lists what a brick has missed there.
+void HealDaemon::heal_trash_when_due(std::size_t child) {
+  while (woken_.wait_until([&] { return is_trash_due_[child]; }) == Wake::signaled) {
+    is_trash_due_[child] = false;
+    if (!may_run(child)) continue;
+    if (const Result<Void> healed = heal_trash(child); !healed && !this_fiber::stopping())
+      group_.log().warning("the crawl of the trash on {} was interrupted; run heal again: {}",
+                           group_[child].xlator->name(), describe(healed.error()));
   }
 }
 
@@ -269,17 +284,29 @@ void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome,
 Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
   std::lock_guard turn(walking_);
   HealCrawl& crawl = begin(child, true);
-  const Result<Void> done = heal_tree(child, crawl);
+  const Result<Void> done = heal_tree(child, group_.inodes().root(), crawl);
   const std::size_t healed = crawl.healed;
   finish(child, crawl);
   if (!done) return std::unexpected(done.error());
   return healed;
 }
 
-Result<Void> HealDaemon::heal_tree(std::size_t child, HealCrawl& crawl) {
-  std::vector<InodePtr> directories = {group_.inodes().root()};
+Result<Void> HealDaemon::heal_trash(std::size_t child) {
   Call call = daemon_call();
-  record_outcome(Gfid::root(), work_.heal_object(call, directories.back()), crawl);
+  const InodePtr top = group_.inodes().intern(trash::folder_gfid, S_IFDIR);
+  const auto found = group_.wind(child, call, Lookup{.loc = Loc::of(top)});
+  // The directory does not exist unless the trash has been on.
+  if (!found && (found.error() == Errno::noent || found.error() == Errno::stale)) return Void{};
+  if (!found) return std::unexpected(found.error());
+  std::lock_guard turn(walking_);
+  HealCrawl crawl;  // the statistics list only index sweeps and full crawls
+  return heal_tree(child, top, crawl);
+}
+
+Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealCrawl& crawl) {
+  std::vector<InodePtr> directories = {top};
+  Call call = daemon_call();
+  record_outcome(top->gfid(), work_.heal_object(call, top), crawl);
   while (!directories.empty()) {
     const InodePtr directory = directories.back();
     directories.pop_back();

@@ -84,7 +84,7 @@ class HealDaemon {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
   };
 
-  /// Starts four fibers for each child, and one that verifies bricks after an unclean stop.
+  /// Starts five fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
@@ -122,10 +122,12 @@ class HealDaemon {
   void verify_when_woken();
   Result<Void> verify_bricks();
   void crawl_when_asked(std::size_t child);
+  void heal_trash_when_due(std::size_t child);
+  Result<Void> heal_trash(std::size_t child);
   HealCrawl& begin(std::size_t child, bool is_full);
   void finish(std::size_t child, HealCrawl& crawl);
   Result<Void> heal_index(std::size_t child, HealCrawl& crawl);
-  Result<Void> heal_tree(std::size_t child, HealCrawl& crawl);
+  Result<Void> heal_tree(std::size_t child, const InodePtr& top, HealCrawl& crawl);
   bool is_local(std::size_t child);
   std::size_t clean_up();
   void record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
@@ -177,6 +179,7 @@ class HealDaemon {
   bool is_cleaning_ = false;
   Mutex sweeping_, walking_;
   std::uint64_t wakes_ = 0, full_wakes_ = 0;
+  std::array<bool, children_max> is_trash_due_{};
   Condition woken_;
   Counts counts_;
   qos::Pacer pacer_ = qos::Pacer::below(group_.xlator());
