@@ -69,8 +69,9 @@ class Session:
             session.set_up()
         return session
 
-    def set_up(self, *force):
-        gluster(self.secondary, "accept", self.primary.node.name, *force)
+    def set_up(self, *force, workers=()):
+        """workers  the nodes that the secondary accepts; by default only the primary's first"""
+        gluster(self.secondary, "accept", ",".join(node.name for node in workers or [self.primary.node]), *force)
         self.command("create", *force)
         self.command("start")
 
