@@ -11,7 +11,9 @@ from lib import rebalance
 from lib.bitrot import BLOCK, read_direct, scrub, total
 from lib.case import expect_errno, only_ashlar, timeout
 from lib.disks import FORMS, SHARDS
+from lib.kinds import for_kinds
 from lib.shell import wait_for
+from lib.snapshots import mount_snapshot, snapshot, take
 
 
 def remove_with_handle(path):
@@ -57,8 +59,8 @@ def make_damage(volume, mount, bricks, kinds, sizes):
     return files, copies
 
 
-def check_files(volume, files):
-    folder = fresh_mount(volume) / "d"
+def check_files(volume, files, mount=None):
+    folder = (mount or fresh_mount(volume)) / "d"
     assert {entry.name: entry.stat().st_size for entry in os.scandir(folder)} == {n: len(d) for n, d in files.items()}
     assert [name for name, data in files.items() if (folder / name).read_bytes() != data] == []
 
@@ -92,6 +94,17 @@ def check_scrub(box, form):
     wait_for_copies(copies)
     wait_for("an empty list", lambda: total(volume, "errorCount") == 0, poll_s=1)
     assert total(volume, "repairedBlocks") >= len(copies)
+    check_files(volume, files)
+
+
+@for_kinds("replica3", "disperse", "sharded-replica3")
+def a_snapshot_hides_damage_that_was_not_found_yet(box, kind):
+    volume, files, _ = damaged_volume(box, kind.removeprefix("sharded-"), SHARDS if "sharded" in kind else ())
+    take(volume, "damaged", activate=True)
+    check_files(volume, files, mount_snapshot(volume, "damaged"))
+    volume.stop()
+    snapshot(volume.node, "restore", "damaged")
+    volume.start()
     check_files(volume, files)
 
 

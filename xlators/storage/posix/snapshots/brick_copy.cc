@@ -287,6 +287,10 @@ Result<Void> BrickCopy::open_checksums(ObjectCopy& object) const {
   TRY_VOID(require(copy_->checksums().make_directories(path)));
   TRY(object.checksums.copy,
       require_open(::openat(copy_->private_dir(), path.c_str(), copy_file_flags, 0600)));
+  // A file that was shortened on the brick has checksums beyond its end, which no piece covers.
+  // Without them, the lost blocks would pass for a hole.
+  const std::uint64_t blocks = bitrot::Blocks::of_bytes(0, object.data_bytes()).end;
+  TRY_VOID(copy_data(object.checksums, blocks * sizeof(std::uint32_t), UINT64_MAX));
   return Void{};
 }
 
