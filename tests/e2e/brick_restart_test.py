@@ -23,18 +23,18 @@ def await_restart(volume, index=0):
     wait_for("the brick's restart", lambda: volume.is_brick_up(index), timeout_s=60, poll_s=0.2)
 
 
-def await_problem(node, text, remedy=""):
+def await_problem(node, text, remedy="", among="problems"):
     def find():
-        return next((one for one in health(node)[1]["problems"] if text in one["text"] and remedy in one["remedy"]),
+        return next((one for one in health(node)[1][among] if text in one["text"] and remedy in one["remedy"]),
                     None)
     return wait_for(f"'{text}' in the health report", find, poll_s=0.3)
 
 
-def assert_stays_down(volume, index, witness=0):
+def assert_stays_down(volume, index, witness=0, among="problems"):
     """glusterd has had its chance once it has restarted the brick `witness`, which crashes later."""
     crash(volume, witness)
     await_restart(volume, witness)
-    await_problem(volume.node, f"{volume.brick_name(index)} of volume vol does not run", "start vol force")
+    await_problem(volume.node, f"{volume.brick_name(index)} of volume vol does not run", "start vol force", among)
     assert not volume.is_brick_up(index)
 
 
@@ -105,7 +105,7 @@ def test_the_option_chooses_which_bricks_are_restarted(box):
         await_restart(volume, 1)
     node.gluster("peer", "maintenance", "localhost", "on")
     volume.kill_brick(signal.SIGKILL, 1)
-    assert_stays_down(volume, 1)
+    assert_stays_down(volume, 1, among="silenced")
 
 
 @timeout(240)
