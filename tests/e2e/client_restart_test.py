@@ -220,10 +220,12 @@ def test_an_unreported_write_error_survives(box):
     writer, other = (os.open(mount / "file", os.O_CREAT | os.O_WRONLY) for _ in range(2))
     with open(volume.brick.parent / "filler", "wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, os.statvfs(volume.brick).f_bavail * 4096 - MIB // 4)
-    assert os.write(writer, bytes(MIB)) == MIB
+    assert os.write(writer, bytes(MIB - 4096)) == MIB - 4096  # the kernel would split a larger write
     expect_errno(errno.ENOSPC, os.close, other)  # this discards the data, and the writer does not know yet
     os.unlink(volume.brick.parent / "filler")
     assert operator.run(node.product.program("glusterfs"), "--restart", str(mount.path)) == "ok"
+    expect_errno(errno.ENOSPC, os.write, writer, b"more")
+    assert os.write(writer, b"more") == 4
     expect_errno(errno.ENOSPC, os.close, writer)
 
 

@@ -147,6 +147,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
     Error error;
     std::int32_t pid;  ///< The writer's.
     unwritten::Losses::Token token;
+    bool has_failed_write = false;
   };
   struct FdState final : Slot {
     std::optional<Loss> loss;
@@ -219,7 +220,7 @@ Result<Void> WriteBehind::wait_all_written() {
 
 void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
   std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
-  if (!loss) loss = Loss{error, pid, losses_.add(fd.gfid())};
+  if (!loss || loss->has_failed_write) loss = Loss{error, pid, losses_.add(fd.gfid())};
 }
 
 /// Returns the descriptor's unreported write error, if it has one, and clears it.
@@ -275,7 +276,11 @@ bool WriteBehind::may_answer_early(const Write& op) const {
 }
 
 Result<Write::Reply> WriteBehind::fop(Call& call, Write& op) {
-  TRY_VOID(take_loss(*op.fd));
+  // The error stays for fsync or close, because the program may never see this one: the kernel
+  // splits a large write, and turns the error of a later part into a short count.
+  if (FdState* const state = find_state(*op.fd);
+      state && state->loss && !std::exchange(state->loss->has_failed_write, true))
+    return std::unexpected(state->loss->error);
   if (!may_answer_early(op) || call.is_internal()) {
     TRY_VOID(wait_written<Ftruncate>(op.fd->inode()));
     return write_through(call, op);

@@ -25,13 +25,26 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
   return Void{};
 }
 
+constexpr const char* restart_write_failure =
+    "earlier writes failed while the client was being restarted";
+
+/// Returns Handle::write_error for one write, and keeps it: the kernel splits a large write, and
+/// turns the error of a later part into a short count.
+Result<Void> show_write_error(Bridge& bridge, const fuse_file_info& info) {
+  Handle* handle = bridge.find_handle(info.fh);
+  if (!handle || handle->write_error == Errno::ok || std::exchange(handle->has_failed_write, true))
+    return Void{};
+  return fail(handle->write_error, "fuse", restart_write_failure);
+}
+
 /// Returns Handle::write_error, if the handle has one, and clears it.
 Result<Void> take_write_error(Bridge& bridge, const fuse_file_info& info) {
   Handle* handle = bridge.find_handle(info.fh);
   if (!handle || handle->write_error == Errno::ok) return Void{};
   const Errno code = std::exchange(handle->write_error, Errno::ok);
+  handle->has_failed_write = false;
   bridge.recorder_.handle_changed(*handle);
-  return fail(code, "fuse", "earlier writes failed while the client was being restarted");
+  return fail(code, "fuse", restart_write_failure);
 }
 
 /// The records are dropped before the bricks are told, so that no later client of the mount
@@ -93,7 +106,7 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
                    std::size_t size, off_t offset, fuse_file_info* info) {
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
-  TRY_VOID(take_write_error(request.bridge(), *info));
+  TRY_VOID(show_write_error(request.bridge(), *info));
   TRY_VOID(request.drop_setid(id));
   const auto start =
       static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());

@@ -471,6 +471,8 @@ TEST_F(WriteBehindTest, TheWriterGetsAnErrorThatAnotherDescriptorMetFirst) {
     EXPECT_EQ(fsync(), Errno::nospc);
     lose_data();
     EXPECT_FALSE(write(4, "more"));
+    EXPECT_TRUE(write(4, "more")) << "a program repeats the rest of a short write";
+    EXPECT_EQ(flush(), Errno::nospc);
     EXPECT_EQ(flush(), Errno::ok);
   });
 }
