@@ -249,7 +249,8 @@ void Charge::set_xattrs(const Dict& xattrs) {
     } else if (name == shard_block_xattr) {
       shard_block_bytes = leading_number(value);
     } else if (name == shard_size_xattr) {
-      sharded_length = leading_number(value);
+      // A replica that awaits heal can have a negative length, because clients send differences.
+      sharded_length = std::max<std::int64_t>(static_cast<std::int64_t>(leading_number(value)), 0);
       sharded_blocks = sharded_blocks_in(value);
     } else if (name == disperse_keys::config.text) {
       const std::uint64_t config = leading_number(value);
