@@ -3,6 +3,7 @@
 
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
+#include "xlators/cluster/disperse/heal/sparse_write.h"
 
 namespace ashlar::disperse {
 
@@ -108,21 +109,26 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
     return group_.raise(Errno::again,
                         "all bricks that were being healed have disconnected or failed");
   TRY(const StripeIo::ReadResult got, io_.read(call, held, fd, begin, end));
-  const std::uint64_t bytes = group_.in_fragment(end - begin);
   const std::uint64_t offset = group_.in_fragment(begin);
-  const bool is_hole = is_all_zeros(got.data);
+  const std::vector<FragmentRun> runs = fragment_runs(group_, got.data);
+  const bool is_hole = std::ranges::all_of(runs, &FragmentRun::is_zeros);
   ChildSet targets;
   for (const std::size_t sink : plan.sinks)
     if (!is_hole || offset < plan.lengths[sink]) targets.add(sink);
   const std::vector<IoBuf> fragments =
       encode_payload(group_.codec(), Payload(got.data), targets, call.priority);
-  const Answers<Write> answers = group_.ask_all<Write>(targets, [&](std::size_t sink) {
-    return group_.wind(sink, call,
-                       Write{.fd = fd, .offset = offset, .data = Payload(fragments[sink])});
-  });
+  const Answers<Write> answers =
+      group_.ask_all<Write>(targets, [&](std::size_t sink) -> Result<Write::Reply> {
+        const SparseWrite write{.fd = fd,
+                                .sink = sink,
+                                .offset = offset,
+                                .old_length = plan.lengths[sink],
+                                .part = fragments[sink]};
+        TRY_VOID(write.send(group_, call, runs));
+        return Write::Reply{};
+      });
   group_.log_disk_errors("heal", held.inode()->gfid(), answers);
-  for (const std::size_t sink : targets)
-    if (!*answers[sink] || (*answers[sink])->written != bytes) plan.sinks.remove(sink);
+  plan.sinks -= targets - succeeded(answers);
   return Void{};
 }
 
