@@ -48,8 +48,19 @@ Outcome<Request> start_bricks_request(Services& services, const Json& body) {
                         fmt::format("volume start {} force", name));
 }
 
-Outcome<Request> heal_request(Services&, const Json& body) {
+// The command fails while a brick is offline, but with GlusterFS's text, which names no cause.
+Outcome<Request> heal_request(Services& services, const Json& body) {
   const std::string name = text_in(body, "volume");
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  const Volume volume = record->volume;
+  std::vector<std::string> offline = parallel(volume.bricks, [&](const Brick& brick) {
+    return services.bricks.is_online(name, brick) ? std::string() : brick_name(brick);
+  });
+  std::erase(offline, "");
+  if (volume.status == VolumeStatus::started && !offline.empty())
+    return refuse(fmt::format(
+        "these bricks are offline: {}. Start them or their nodes; heal then begins by itself",
+        fmt::join(offline, ", ")));
   return action_request(op::volume_heal, {{"volname", name}, {"words", Json::array()}},
                         "volume heal " + name);
 }
@@ -143,7 +154,9 @@ Outcome<Void> check_action_body(const ConsoleAction& action, const Json& body) {
     if (key.empty() || (key != action.optional && std::ranges::count(action.required, key) == 0))
       return refuse(fmt::format("the action {} has no member \"{}\"", action.name, key), EINVAL);
     if (!value.is_string() || value.get_ref<const std::string&>().contains('\0'))
-      return refuse(fmt::format("\"{}\" must be a string without NUL", key), EINVAL);
+      return refuse(
+          fmt::format("\"{}\" must be a JSON string, and must not contain a NUL character", key),
+          EINVAL);
   }
   for (const std::string_view key : action.required)
     if (!key.empty() && text_in(body, std::string(key)).empty())
@@ -183,7 +196,8 @@ Outcome<Json> result_of_action(Services& services, const Request& request, const
     offline.push_back(brick.get<std::string>());
   if (!offline.empty())
     return refuse(
-        fmt::format("these bricks are still offline: {}. Run 'gluster doctor' on their nodes",
+        fmt::format("these bricks are still offline: {}. Check that their nodes are up, and run "
+                    "'gluster doctor' there",
                     fmt::join(offline, ", ")));
   if (request.op != op::snapshot_create) return result;
   TRY(const Json progress, await_console_snapshot(services, data));

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/files.h"
+#include "core/manual.h"
 #include "core/units_text.h"
 #include "glusterd/console/actions.h"
 #include "glusterd/console/details.h"
@@ -99,7 +100,9 @@ HttpReply Console::route(const HttpRequest& request) {
     return reply;
   }
   if (is_api && units::take(path, "actions/")) {
-    if (!is_console_action(path)) return api_error(404, "there is no such action");
+    if (!is_console_action(path))
+      return api_error(
+          404, "there is no such action; see " ASHLAR_DOC_DIR "docs/reference/console-api.md");
     return request.is_post() ? act(path, request, user) : method_not_allowed("POST");
   }
   if (request.is_post()) return method_not_allowed("GET, HEAD");
@@ -116,9 +119,11 @@ HttpReply Console::challenge(const HttpRequest& request, bool has_tried) const {
                 "give the token in dashboard.token in glusterd's working directory, as a password "
                 "or as a bearer token\n",
             .headers = "WWW-Authenticate: Basic realm=\"Ashlar\"\r\n"};
-  HttpReply reply = request.path == "/"
-                        ? web_file("login.html")
-                        : api_error(200, "log in, or send 'Authorization: Bearer TOKEN'");
+  const char* const advice =
+      request.header("authorization").empty()
+          ? "log in, or send 'Authorization: Bearer TOKEN'"
+          : "this token is wrong or has been removed; 'gluster console token add' creates one";
+  HttpReply reply = request.path == "/" ? web_file("login.html") : api_error(200, advice);
   if (reply.status != 200) return reply;
   constexpr std::string_view hidden = " hidden>";  // the page's only hidden element is the refusal
   if (const std::size_t at = reply.body.find(hidden); has_tried && at != std::string::npos)
@@ -171,7 +176,8 @@ HttpReply Console::read(std::string_view resource, const HttpRequest& request,
   return api_error(404, "the pool has no node with this UUID; /api/health lists the nodes");
 }
 
-// cmd_history.log gets one line for each attempt. CliServer writes it if the command has run.
+// cmd_history.log gets a line for each attempt. CliServer writes it if the command has run. A
+// second line follows if the command has succeeded without the intended effect.
 HttpReply Console::act(std::string_view action, const HttpRequest& request,
                        const ConsoleUser& user) {
   const Shield shield;
@@ -191,6 +197,8 @@ HttpReply Console::act(std::string_view action, const HttpRequest& request,
   const cli_protocol::Reply reply = cli_.answer(attributed, false);
   const Outcome<Json> result = reply.op_ret == 0 ? result_of_action(services_, *command, reply.data)
                                                  : Outcome<Json>(refuse(reply.op_errstr));
+  if (reply.op_ret == 0 && !result)
+    history_.record(who + std::string(action), error_reply(result.error()));
   NodeEvent event{
       .name = "CONSOLE_ACTION",
       .fields = {{"user", user.name}, {"address", request.peer}, {"command", command->command}}};

@@ -13,7 +13,7 @@ from e2e.monitoring_test import exchange
 from lib.case import quick, timeout
 from lib.certificates import Authority
 from lib.console import PORT, Console
-from lib.pool import PoolVolume, make_pool
+from lib.pool import PoolVolume, kill_host, make_pool
 from lib.pool_faults import health
 from lib.quota import quota
 from lib.shell import wait_for
@@ -171,6 +171,7 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     brick = Volume(nodes[1], "vol", volume.bricks[1])
     brick.kill_brick()
     (mount / "file").write_text("written meanwhile")
+    assert f"offline: {brick.brick_name()}" in console.act("heal", 409, volume="vol")["error"]
     brick.brick.rename(brick.brick.with_name("away"))
     brick.brick.mkdir()
     assert "mounted" in console.act("start-bricks", 409, volume="vol")["error"]
@@ -190,6 +191,15 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     details = console.get(f"nodes/{uuids[2]}")
     assert (details["s3"], details["geo_replication"]) == ({"gateways": []}, {"sessions": []})
     assert console.request("GET", "/api/nodes/other", token=console.tokens["operator"]).status == 404
+
+    assert "without one" in console.act("mute", 409, code="node-down", duration="1h", volume="vol")["error"]
+    assert "token is wrong" in console.request("GET", "/api/health", token="mistyped").json()["error"]
+    kill_host(nodes[1])
+    wait_for("a leader", lambda: nodes[0].gluster("volume", "set", "vol", "user.a", "b", check=False).returncode == 0)
+    assert "still offline" in console.act("start-bricks", 409, volume="vol")["error"]
+    assert b"start-bricks : FAILED : these bricks are still" in (nodes[0].logs / "cmd_history.log").read_bytes()
+    nodes[1].start_glusterd()
+    wait_for("the node's return", lambda: volume.online() == 2)
 
     console.act("enter-maintenance", 409, node="unknown")
     console.act("delete-volume", 404, volume="vol")
