@@ -50,7 +50,7 @@ def test_switches_are_refused_exactly_where_the_table_says(box):
             continue
         key, volume = option["key"], "all" if option["scope"] == "all" else "v"
         value = {"integer": "2", "enum": option["limits"].split(",")[0]}.get(option["type"], "on")
-        value = "off" if key == "nfs.disable" else value
+        value = "off" if key in ("nfs.disable", "storage.require-encryption") else value
         done = node.gluster("volume", "set", volume, key, value, check=False)
         if (done.returncode != 0) != (option["effect"] == "refused"):
             wrong[key] = done.stdout + done.stderr

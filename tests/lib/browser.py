@@ -48,6 +48,8 @@ class Browser:
             text, _, self._received = self._received.partition(b"\0")
             message = json.loads(text)
             if message.get("id") == self._calls:
+                if "target navigated" in message.get("error", {}).get("message", ""):
+                    raise OSError(message)  # wait_for asks the next page
                 assert "error" not in message, message
                 return message["result"]
 

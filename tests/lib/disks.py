@@ -136,6 +136,9 @@ class DiskVolume(Volume):
     def lose_power(self, *indexes):
         """Cuts the power of these bricks. They stay down until restore_power()."""
         pids = [self.brick_pid(index) for index in indexes]
+        # The disks stop one after another, and the later bricks must not accept changes meanwhile.
+        for pid in pids[1:]:
+            os.kill(pid, signal.SIGSTOP)
         for index in indexes:
             self.disks[index].cut_power()
         for pid in filter(is_alive, pids):
