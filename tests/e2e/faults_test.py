@@ -1,5 +1,6 @@
 """One fault at a time, on a volume of one brick: calls wait and go on, or fail with the errno that docs/internals/reconnect.md names."""
 
+import ctypes
 import errno
 import fcntl
 import os
@@ -13,6 +14,7 @@ from lib.case import alone, expect_errno, only_ashlar, timeout
 from lib.shell import is_alive, run, wait_for
 
 BLOCK = b"0123456789abcdef" * 256
+CLONE_FILES = 0x400
 
 
 class Writer(threading.Thread):
@@ -21,15 +23,18 @@ class Writer(threading.Thread):
     def __init__(self, path):
         super().__init__(daemon=True)
         self.path, self.written, self.error = path, 0, None
-        self._fd = os.open(path, os.O_CREAT | os.O_RDWR, 0o644)
         self._is_over = threading.Event()
 
     def run(self):
+        # A program that the test starts would close its copy of the descriptor, and so wait for a dead brick.
+        assert ctypes.CDLL(None).unshare(CLONE_FILES) == 0
         try:
+            fd = os.open(self.path, os.O_CREAT | os.O_RDWR, 0o644)
             while not self._is_over.is_set():
-                os.pwrite(self._fd, BLOCK, self.written * len(BLOCK))
-                os.fsync(self._fd)
+                os.pwrite(fd, BLOCK, self.written * len(BLOCK))
+                os.fsync(fd)
                 self.written += 1
+            os.close(fd)
         except OSError as error:
             self.error = error
 
@@ -47,7 +52,6 @@ class Writer(threading.Thread):
         self._is_over.set()
         self.join(60)
         assert not self.is_alive(), "a write hangs"
-        os.close(self._fd)
         assert self.error is None, self.error
         assert self.path.read_bytes() == BLOCK * self.written
 
@@ -74,6 +78,7 @@ def test_a_brick_that_was_given_up_is_taken_back(box):
     only_ashlar(volume, "fails such calls at once")
     writer = Writer(mount / "file")
     writer.start()
+    writer.wait_for_more()
     with open(mount / "locked", "w") as locked:
         fcntl.lockf(locked, fcntl.LOCK_EX)
         writer.wait_for_more()
