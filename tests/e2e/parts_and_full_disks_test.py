@@ -31,6 +31,30 @@ def test_a_directory_stays_usable_if_it_is_renamed_on_a_full_disk(box):
     assert (mount / "new/file").read_text() == "data"
 
 
+def test_a_link_reaches_a_directory_that_a_full_brick_lacks(box):
+    node, stores = box.node(), [box.new_store(kind="dir") for _ in range(2)]
+    run(["mount", "-t", "tmpfs", "-o", "nr_inodes=3000", "tmpfs", stores[0]])
+    volume = Volume(node, "vol", *(store / "brick" for store in stores))
+    node.gluster("volume", "create", "vol", *map(volume.brick_name, range(2)), "force")
+    volume.start()
+    mount = node.mount(node, "vol", "entry-timeout=600,attribute-timeout=600")
+    volume.wait_for_bricks(mount, 2)
+    for number in range(24):
+        (mount / f"file{number}").write_text("data")
+    file, name = (next(brick.glob("file*")).name for brick in volume.bricks)
+    (mount / name).unlink()  # a directory of this name hashes to the second brick
+    fillers = [stores[0] / str(number) for number in range(os.statvfs(stores[0]).f_ffree)]
+    for filler in fillers:
+        filler.touch()
+    (mount / name).mkdir()
+    assert not (volume.brick / name).exists()
+    expect_errno(errno.ENOSPC, os.link, mount / file, mount / name / "link")
+    for filler in fillers:
+        filler.unlink()
+    os.link(mount / file, mount / name / "link")
+    assert (node.mount(node, "vol") / name / "link").read_text() == "data"
+
+
 def test_the_trash_keeps_no_part_of_a_truncated_file(box):
     node = box.node()
     for form, options in (("stripe", ()), ("disperse", ()), ("single", SHARDS)):

@@ -4,6 +4,7 @@
 // Otherwise the client takes the namespace lock, creates the linkto file, and then the link. A
 // client that dies in between leaves a stale linkto file.
 #include "xlators/cluster/distribute/directory/directories.h"
+#include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/namespace/create.h"
@@ -47,6 +48,12 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
       TRY_VOID(directories_.refresh_layout(call, op.to.parent));
     } else if (is_absent(reply.error().code)) {
       TRY_VOID(lookup_.relocate(call, op.from.inode));
+      TRY(const Child holder, lookup_.cached_of(call, op.from.inode));
+      if (holder != cached) continue;
+      // The file's subvolume lacks the new parent if it was full or down during the mkdir.
+      Call root = as_root(call);
+      const Result<Void> healed = heal_.heal_path(root, op.to.parent);
+      if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());
     } else if (reply.error() == Errno::exist) {
       TRY(const Place place, lookup_.find(call, op.to, {}));
       // The file migrated onto the linkto file that an earlier attempt created.
