@@ -126,7 +126,7 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
         return [brick["state"] for brick in health(nodes[0])[1]["volumes"][0]["sets"][0]["bricks"]]
 
     wait_for("three bricks", lambda: states() == ["online"] * 3, poll_s=0.5)
-    wait_for("the election", lambda: health(nodes[0])[1]["has_majority"], poll_s=0.5)
+    wait_for("the election and the new self-heal daemon", lambda: health(nodes[0])[0] == 0, poll_s=0.5)
     screen = nodes[0].gluster("health").stdout
     if previous_pool_version() == 1:
         assert "it runs an older release" in screen and "unknown on 2 nodes" in screen, screen
