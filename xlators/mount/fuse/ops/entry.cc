@@ -87,15 +87,22 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   return Void{};
 }
 
+/// A fast listing spends some of its evictions on nodes that the kernel is about to forget anyway,
+/// so the table can still be too large afterwards.
+void forget_node(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
+  Bridge& bridge = *static_cast<Bridge*>(fuse_req_userdata(raw));
+  bridge.nodes_.forget(id, nlookup);
+  bridge.trim_nodes();
+}
+
 // Forget requests are frequent, have no reply and need no graph, so they bypass Request.
 void forget(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
-  static_cast<Bridge*>(fuse_req_userdata(raw))->nodes_.forget(id, nlookup);
+  forget_node(raw, id, nlookup);
   fuse_reply_none(raw);
 }
 
 void forget_multi(fuse_req_t raw, std::size_t count, fuse_forget_data* forgets) {
-  NodeTable& nodes = static_cast<Bridge*>(fuse_req_userdata(raw))->nodes_;
-  for (std::size_t i = 0; i < count; ++i) nodes.forget(forgets[i].ino, forgets[i].nlookup);
+  for (std::size_t i = 0; i < count; ++i) forget_node(raw, forgets[i].ino, forgets[i].nlookup);
   fuse_reply_none(raw);
 }
 
