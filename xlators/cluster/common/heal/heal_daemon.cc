@@ -125,7 +125,9 @@ void HealDaemon::heal_trash_when_due(std::size_t child) {
   while (woken_.wait_until([&] { return is_trash_due_[child]; }) == Wake::signaled) {
     is_trash_due_[child] = false;
     if (!may_run(child)) continue;
-    if (const Result<Void> healed = heal_trash(child); !healed && !this_fiber::stopping())
+    const Result<Void> healed = heal_trash(child);
+    // A brick that reconnects starts another crawl.
+    if (!healed && healed.error() != Errno::notconn && !this_fiber::stopping())
       group_.log().warning("the crawl of the trash on {} was interrupted; run heal again: {}",
                            group_[child].xlator->name(), describe(healed.error()));
   }
