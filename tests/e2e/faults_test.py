@@ -189,7 +189,7 @@ def check_read_only_disk(box, form):
     assert all(is_alive(volume.brick_pid(index)) for index in range(3))
     for index in range(3):
         volume.kill_brick(index=index)
-    run(["umount", store])
+    wait_for("the last threads of the bricks to end", lambda: run(["umount", store], check=False).returncode == 0)
     image = store.with_suffix(".img")
     assert run(["fsck.ext4", "-fp", image], check=False).returncode in (0, 1)  # 1: it has mended something
     run(["mount", "-o", "loop", image, store])
