@@ -125,6 +125,7 @@ def test_listing_a_directory_keeps_a_mount_near_its_lru_limit(box):
         return int(re.search(r"^nodes=(\d+)", volume.statedump(mount.client_pid()), re.M)[1])
 
     wait_for("the kernel to drop inodes", lambda: nodes() <= 200, timeout_s=10)
+    assert nodes() >= 30, "the mount has evicted far more than its limit requires"
 
 
 def test_top_measures_a_large_block_with_a_small_buffer(box):

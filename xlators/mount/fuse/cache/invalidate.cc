@@ -33,9 +33,12 @@ void Bridge::forget_attributes() {
 }
 
 void Bridge::trim_nodes() {
-  if (options_.lru_limit == 0 || nodes_.size() <= options_.lru_limit) return;
+  if (options_.lru_limit == 0) return;
   // Up to two evictions for each new node: the table shrinks, and no single request pays for many.
   for (int tries = 0; tries < 2; ++tries) {
+    // Evictions wait while the kernel lists their directory. Count them as done, or a fast listing
+    // would queue more of them than there are nodes.
+    if (nodes_.size() <= options_.lru_limit + invalidator_.pending()) return;
     if (options_.invalidate_limit > 0 && invalidator_.pending() >= options_.invalidate_limit)
       return;
     Node* node = nodes_.oldest();

@@ -87,23 +87,18 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   return Void{};
 }
 
-/// A fast listing spends some of its evictions on nodes that the kernel is about to forget anyway,
-/// so the table can still be too large afterwards.
-void forget_node(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
-  Bridge& bridge = *static_cast<Bridge*>(fuse_req_userdata(raw));
-  bridge.nodes_.forget(id, nlookup);
-  bridge.trim_nodes();
-}
-
 // Forget requests are frequent, have no reply and need no graph, so they bypass Request.
-void forget(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
-  forget_node(raw, id, nlookup);
+void forget_multi(fuse_req_t raw, std::size_t count, fuse_forget_data* forgets) {
+  Bridge& bridge = *static_cast<Bridge*>(fuse_req_userdata(raw));
+  for (std::size_t i = 0; i < count; ++i) bridge.nodes_.forget(forgets[i].ino, forgets[i].nlookup);
+  // Some evictions free no node, so the table can still be too large when no new nodes arrive.
+  for (std::size_t i = 0; i < count; ++i) bridge.trim_nodes();
   fuse_reply_none(raw);
 }
 
-void forget_multi(fuse_req_t raw, std::size_t count, fuse_forget_data* forgets) {
-  for (std::size_t i = 0; i < count; ++i) forget_node(raw, forgets[i].ino, forgets[i].nlookup);
-  fuse_reply_none(raw);
+void forget(fuse_req_t raw, fuse_ino_t id, std::uint64_t nlookup) {
+  fuse_forget_data one{.ino = id, .nlookup = nlookup};
+  forget_multi(raw, 1, &one);
 }
 
 Result<Void> mknod(Request& request, fuse_ino_t parent, const char* name, mode_t mode, dev_t dev) {
