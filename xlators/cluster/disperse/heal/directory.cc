@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 
+#include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/identity.h"
@@ -193,6 +194,28 @@ std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
   return begun.has_value();
 }
 
+/// Each brick creates the directories of the trash by itself, without the parent's lock. One that
+/// only `source` has found may therefore belong to a deletion that the others are about to make. It
+/// has no version, and unlike after an interrupted rename, no brick has it under another path.
+/// cost  0 or 2 round trips. Suspends.
+bool Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
+                             const Lookup::Reply& directory) {
+  if (!EcXattrs::read(directory.xdata).version.is_zero()) return false;
+  constexpr KeyName path_key{"glusterfs.ancestry.path"};
+  const auto ask_path = [&](const Gfid& gfid) {
+    return Getxattr{.loc = Loc::of(group_.inodes().intern(gfid, S_IFDIR)),
+                    .name_ = std::string(path_key.text)};
+  };
+  const auto top = group_.wind(source, call, ask_path(trash::folder_gfid));
+  if (!top) return false;  // the trash has never been on
+  const std::string prefix = std::string(top->dict.get_text(path_key).value_or("/")) + '/';
+  const Answers<Getxattr> answers = group_.wind_all(bricks, call, ask_path(directory.stat.gfid));
+  std::set<std::string_view> paths;
+  for (const std::size_t child : succeeded(answers))
+    paths.insert((*answers[child])->dict.get_text(path_key).value_or(""));
+  return paths.size() == 1 && paths.begin()->starts_with(prefix);
+}
+
 /// Heals one name; the caller holds the directory's lock. The lock's members are the sources: a
 /// name that none of them has is removed. If they differ, a change was interrupted, and the object
 /// stays if enough bricks have it.
@@ -231,6 +254,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     const bool may_be_gone = group_.is_enough((members - same) | down);
     if (may_exist && may_be_gone && !down.empty()) return Healed::incomplete;
     is_kept = may_exist || (object->is_dir() && !may_be_gone);
+    if (!is_kept && object->is_dir())
+      is_kept = is_new_in_trash(call, held.locked(), same.front(), **answers[same.front()]);
     // An interrupted removal may have left too few fragments, unless bricks that are down have
     // more.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();

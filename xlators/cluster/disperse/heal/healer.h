@@ -118,6 +118,8 @@ class Healer final : public HealWork {
   Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
   std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders);
+  bool is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
+                       const Lookup::Reply& directory);
   Result<bool> drop_other_type(Call& call, std::size_t child, const Iatt& right);
   Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                    const Iatt& stat);
