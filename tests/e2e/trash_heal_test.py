@@ -1,6 +1,7 @@
-"""A brick that was down gets the files that the other bricks put into their trash meanwhile."""
+"""The bricks agree on their trash after an outage, beside self-heal, and after a user has restored a directory."""
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.kinds import create, for_kinds
 from lib.shell import wait_for
@@ -38,3 +39,54 @@ def the_trash_is_healed_without_a_lookup(box, kind):
     volume.kill_brick(index=1)
     trash = node.mount(node, volume.name) / ".trashcan"
     assert {path.name: path.read_bytes() == DATA for path in trash.glob("*/*")} == dict.fromkeys(kept, True)
+
+
+@for_kinds("replica3", "disperse", "disperse6")
+def heal_keeps_a_deletion_that_only_some_bricks_have_made(box, kind):
+    node = box.node()
+    delays = [("debug.delay-gen", "locks"), ("delay-gen.enable", "unlink"), ("delay-gen.delay-percentage", "70"),
+              ("delay-gen.delay-duration", "6000000")]
+    volume = create(node, kind, [("features.trash", "on"), *delays])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    files = [mount / f"directory{number}" / "file" for number in range(12)]
+    for path in files:
+        path.parent.mkdir()
+        path.write_bytes(DATA)
+
+    with ThreadPoolExecutor(len(files)) as threads:
+        removals = threads.map(os.unlink, files)
+        wait_for("the first bricks' deletions", lambda: any(map(sizes_in_trash, volume.bricks)))
+        node.gluster("volume", "heal", volume.name)
+        assert len(list(removals)) == len(files)
+    wait_for("the end of the heal", poll_s=0.5, timeout_s=60, condition=lambda: node.gluster(
+        "volume", "heal", volume.name, "info").stdout.count("entries: 0") == len(volume.bricks))
+    assert [len(list(brick.glob(".trashcan/*/*"))) for brick in volume.bricks] == [len(files)] * len(volume.bricks)
+    trash = node.mount(node, volume.name) / ".trashcan"
+    assert [path.read_bytes() == DATA for path in trash.glob("*/*")] == [True] * len(files)
+
+
+@for_kinds("single", "distribute", "2x3", "disperse")
+def a_directory_that_left_the_trash_is_not_affected_by_later_deletions(box, kind):
+    node = box.node()
+    volume = create(node, kind, [("features.trash", "on")])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    (mount / "work/sub").mkdir(parents=True)
+
+    def delete_files(prefix):
+        for number in range(8):
+            (mount / f"work/sub/{prefix}{number}").write_bytes(DATA)
+            (mount / f"work/sub/{prefix}{number}").unlink()
+
+    def files_below(directory):
+        return sorted(path.name.partition("_")[0] for path in directory.glob("sub/*") if path.read_bytes() == DATA)
+
+    for prefix in ("first", "second"):
+        delete_files(prefix)
+        other = node.mount(node, volume.name)
+        os.rename(other / ".trashcan/work", other / prefix)
+    delete_files("third")
+    other = node.mount(node, volume.name)
+    for prefix, directory in (("first", "first"), ("second", "second"), ("third", ".trashcan/work")):
+        assert files_below(other / directory) == [f"{prefix}{number}" for number in range(8)]

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "names.h"
+#include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {
@@ -94,26 +95,44 @@ Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
       trash::is_within_any(path, options_.eliminated))
     return InodePtr{};
   InodePtr original = inodes().root(), place = inodes().intern(trash::folder_gfid, S_IFDIR);
-  std::string walked;
+  std::string seed;
   for (const std::string_view name : trash::components(path)) {
-    walked.append("/").append(name);
+    seed.append("/").append(name);
     Lookup look{.loc = Loc::of(original, name)};
     TRY(const Lookup::Reply found, next(own, look));
     original = inodes().intern(found.stat);
-    TRY(place, enter(own, place, name, found.stat, walked));
+    TRY(place, enter(own, place, name, found.stat, seed));
+    // The subdirectories of a directory that was moved away may exist only on other bricks, so
+    // those of its successor must not compete for their gfids.
+    if (place->gfid() != trash::gfid_of(seed)) seed = place->gfid().text();
   }
   return place;
 }
 
+Result<Gfid> Trash::unused_gfid(Call& own, std::string seed) {
+  for (;; seed += '/') {
+    const InodePtr candidate = inodes().intern(trash::gfid_of(seed), S_IFDIR);
+    Lookup look{.loc = Loc::of(candidate)};
+    if (const auto found = next(own, look); !found) {
+      if (found.error() == Errno::noent || found.error() == Errno::stale) return candidate->gfid();
+      return std::unexpected(found.error());
+    }
+    // The other bricks of the set have removed a directory that self-heal has set aside here.
+    TRY(const std::string path, path_of(own, candidate));
+    if (path.substr(1).starts_with(root_names::anonymous_prefix)) return candidate->gfid();
+  }
+}
+
 Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_view name,
-                              const Iatt& original, std::string_view path) {
+                              const Iatt& original, const std::string& seed) {
   Lookup look{.loc = Loc::of(parent, name)};
   if (const auto found = next(own, look)) return inodes().intern(found->stat);
   Call maker = own;
   maker.uid = original.uid;
   maker.gid = original.gid;
   Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
-  make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path));
+  TRY(const Gfid gfid, unused_gfid(own, seed));
+  make.xdata.set_gfid(keys::gfid_req, gfid);
   if (const auto made = next(maker, make)) {
     report_change(parent->gfid());
     return inodes().intern(made->stat);

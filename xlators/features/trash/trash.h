@@ -88,7 +88,10 @@ class Trash final : public Xlator {
   /// owner and mode. Returns null if files from `path` are not kept.
   Result<InodePtr> trash_directory_for(Call& own, std::string_view path);
   Result<InodePtr> enter(Call& own, const InodePtr& parent, std::string_view name,
-                         const Iatt& original, std::string_view path);
+                         const Iatt& original, const std::string& seed);
+  /// Derives the gfid of a new directory from `seed`. It skips the gfids of earlier directories
+  /// that a user has renamed, for example to restore them. Suspends.
+  Result<Gfid> unused_gfid(Call& own, std::string seed);
   Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
 
   /// Returns nothing if the file is not to be kept.
