@@ -1,11 +1,9 @@
 // Handlers of health mute and health unmute.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "core/manual.h"
 #include "core/units.h"
@@ -17,14 +15,6 @@ namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-
-bool concerns_volumes(const ProblemKind& kind) {
-  constexpr std::string_view topics[] = {"peers",  "webhooks", "tracing",     "monitoring",
-                                         "clocks", "names",    "certificates"};
-  constexpr std::string_view codes[] = {coded("pool-no-leader").code, coded("node-space-low").code,
-                                        coded("node-maintenance").code};
-  return std::ranges::count(topics, kind.topic) + std::ranges::count(codes, kind.code) == 0;
-}
 
 Outcome<SetMute> named_mute(const Services& services, const Fields& fields) {
   SetMute command{.now_s = services.lane.wall_time().sec};
@@ -41,7 +31,7 @@ Outcome<SetMute> named_mute(const Services& services, const Fields& fields) {
 Outcome<Json> mute_problems(Services& services, const Fields& fields) {
   constexpr std::int64_t days_max = 366;
   TRY(SetMute command, named_mute(services, fields));
-  if (!command.mute.volume.empty() && !concerns_volumes(*find_problem_kind(command.mute.code)))
+  if (!command.mute.volume.empty() && find_problem_kind(command.mute.code)->scope == of_pool)
     return refuse(fmt::format("the problem {} does not belong to a volume; mute it without one",
                               command.mute.code));
   TRY(const std::string duration, fields.text("duration"));
