@@ -73,6 +73,18 @@ void merge_findings(const PoolMember& member, std::vector<Problem>& problems) {
   }
 }
 
+// `volume start force` would heal a whole brick onto the file system below its unmounted disk.
+void defer_to_directory_findings(const std::vector<Problem>& findings,
+                                 std::vector<Problem>& problems) {
+  for (const Problem& finding : findings) {
+    if (finding.code != coded("brick-directory").code) continue;
+    for (Problem& problem : problems)
+      if (problem.code == coded("brick-down").code && problem.volume == finding.volume &&
+          std::ranges::find_first_of(problem.nodes, finding.nodes) != problem.nodes.end())
+        problem.remedy = "Solve the problem brick-directory on that node before you start it";
+  }
+}
+
 Json node_health(const ClusterState& state, const std::vector<PoolMember>& members,
                  const PoolMember& member) {
   std::uint64_t bricks = 0, online = 0, size_bytes = 0, free_bytes = 0;
@@ -193,6 +205,7 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
   for (const PoolMember& member : members) merge_findings(member, findings);
   for (const auto& [name, record] : state.volumes)
     volumes.push_back(volume_health(record.volume, members, problems));
+  defer_to_directory_findings(findings, problems);
   problems.insert(problems.end(), findings.begin(), findings.end());
   for (Problem& problem : problems) silences.apply(problem);
   for (const Mute& mute : silences.mutes())

@@ -84,6 +84,9 @@ def use_every_page(page, size, volume, mount):
     assert health(first)[1]["mutes"] == []
 
     page.click("#volumes a")
+    shows(page, "#bricks", "offline")
+    shows(page, "#problems", "need heal")
+    assert page.count("[data-action=heal]") == 0, "heal is refused while a brick is offline"
     page.click("#bricks [data-action=start-bricks]")
     page.click("dialog [type=button]")
     assert not brick.is_brick_up(), "the action was not confirmed"

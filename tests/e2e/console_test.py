@@ -175,6 +175,8 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     brick.brick.rename(brick.brick.with_name("away"))
     brick.brick.mkdir()
     assert "mounted" in console.act("start-bricks", 409, volume="vol")["error"]
+    remedies = {problem["code"]: problem["remedy"] for problem in health(nodes[0])[1]["problems"]}
+    assert "brick-directory" in remedies["brick-down"] and "force" not in remedies["brick-down"]
     assert not os.listdir(brick.brick) and not os.listxattr(brick.brick)
     brick.brick.with_name("away").rename(brick.brick)
     console.act("start-bricks", via=nodes[2], volume="vol")
@@ -192,7 +194,8 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     assert (details["s3"], details["geo_replication"]) == ({"gateways": []}, {"sessions": []})
     assert console.request("GET", "/api/nodes/other", token=console.tokens["operator"]).status == 404
 
-    assert "without one" in console.act("mute", 409, code="node-down", duration="1h", volume="vol")["error"]
+    for code in ("node-down", "port-unreachable"):
+        assert "without one" in console.act("mute", 409, code=code, duration="1h", volume="vol")["error"]
     assert "token is wrong" in console.request("GET", "/api/health", token="mistyped").json()["error"]
     kill_host(nodes[1])
     wait_for("a leader", lambda: nodes[0].gluster("volume", "set", "vol", "user.a", "b", check=False).returncode == 0)

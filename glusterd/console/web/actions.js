@@ -82,6 +82,9 @@ export const allowActions = () => isOperator = true;
 export const actionButton = (action, label, preset, className = '') => !isOperator ? null :
   having({'data-action': action, 'data-preset': JSON.stringify(preset)}, element('button', className, label));
 
+// glusterd refuses the heal of a volume with a brick that is not online.
+export const canHeal = (volume) => /Replicate|Disperse|Mixed/.test(volume.type) && volume.bricks_online === volume.bricks;
+
 let noticeTimer;
 function showNotice(message, isLasting) {
   const notice = document.getElementById('notice');

@@ -1,9 +1,14 @@
 // The list of problems, grouped by code, and the problems that are silenced.
-import {actionButton} from './actions.js';
+import {actionButton, canHeal} from './actions.js';
 import {code, element, having, item, muted, pill, row, shortened, strong, volumeLink, withCommands} from './elements.js';
 import {dateAndTime, plural} from './format.js';
 
-const REMEDIES = {'brick-down': ['start-bricks', 'Start bricks'], 'heal-backlog': ['heal', 'Heal now']};
+function remedyButton(report, problemCode, name) {
+  const volume = report.volumes.find((one) => one.name === name);
+  if (!volume) return null;
+  if (problemCode === 'brick-down') return actionButton('start-bricks', 'Start bricks', {volume: name}, 'small');
+  return problemCode === 'heal-backlog' && canHeal(volume) && actionButton('heal', 'Heal now', {volume: name}, 'small');
+}
 
 function groupedByCode(problems) {
   const groups = new Map();
@@ -21,7 +26,7 @@ function textOf(problem) {
   return isNamed ? text : `on ${nodes.join(', ')}: ${text}`;
 }
 
-function group(problems) {
+function group(report, problems) {
   const [first] = problems;
   const volume = problems.every((one) => one.volume === first.volume) ? first.volume : '';
   const [shown, more] = shortened(`problems ${first.code}`, problems, 3);
@@ -33,7 +38,7 @@ function group(problems) {
       row(element('b', 'sentence', heading), pill(first.severity)),
       problems.length === 1 ? remedy(first) : element('ul', '', ...entries),
       element('div', 'foot', muted(code(first.code), volume && ' on ', volume && volumeLink(volume)), more,
-          element('div', 'buttons', volume && REMEDIES[first.code] && actionButton(...REMEDIES[first.code], {volume}, 'small'),
+          element('div', 'buttons', remedyButton(report, first.code, volume),
               actionButton('mute', 'Mute', {code: first.code, volume}, 'small')))));
 }
 
@@ -59,6 +64,6 @@ export function problemList(report, concerns) {
   const mutes = report.mutes.filter((mute) =>
     !concerns || silenced.some((one) => one.code === mute.code && [one.volume, ''].includes(mute.volume)));
   return having({id: 'problems', 'aria-label': 'Problems'}, element('section', '',
-      ...groupedByCode(report.problems.filter(concerns ?? Boolean)).map(group),
+      ...groupedByCode(report.problems.filter(concerns ?? Boolean)).map((problems) => group(report, problems)),
       silences(silenced, mutes)));
 }

@@ -1,5 +1,5 @@
 // The page of one volume. `details` is described in docs/reference/console-api.md.
-import {actionButton} from './actions.js';
+import {actionButton, canHeal} from './actions.js';
 import {clientList, eventList, taskList} from './activity.js';
 import {brickTable} from './bricks.js';
 import {loadCharts} from './charts.js';
@@ -76,7 +76,7 @@ function render(report, volume, details) {
   const bricks = volume.sets.flatMap((set, number) => set.bricks.map((brick) => ({...brick, set: number})));
   return [
     pageTitle(`${volume.type} volume`, name, [pill(volume.state)], ...!isStarted ? [] : [
-      /Replicate|Disperse|Mixed/.test(volume.type) && actionButton('heal', 'Heal now', {volume: name}),
+      canHeal(volume) && actionButton('heal', 'Heal now', {volume: name}),
       actionButton('snapshot', 'Take snapshot', {volume: name}),
     ]),
     tiles(
