@@ -3,11 +3,12 @@
 import errno
 import mmap
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import fragments
 from lib.case import expect_errno, timeout
 from lib.disks import FILE_SYSTEMS, DiskVolume
-from lib.shell import wait_for
+from lib.shell import unshare_descriptors, wait_for
 from lib.volume import Volume
 
 NO_DAEMON = (("cluster.disperse-self-heal-daemon", "disable"),)
@@ -89,19 +90,25 @@ def all_bricks_lose_power(box, form, file_system):
     mount = mount_of(volume)
     synced = os.urandom(9000)
     writes = {"append": (9000, 50000), "small": (100, 300), "large": (0, 20480), "gap": (40960, 4096)}
-    fds = {name: write_synced(mount / name, synced) for name in writes}
-    directory = os.open(mount.path, os.O_RDONLY)
-    os.fsync(directory)
-    os.close(directory)
     written = {}
-    for name, (offset, size) in writes.items():
-        data = os.urandom(size)
-        os.pwrite(fds[name], data, offset)
-        written[name] = synced[:offset].ljust(offset, b"\0") + data + synced[offset + size:]
-    volume.disks[0].sync()
-    volume.disks[1].commit_journal()
-    volume.lose_power(*everyone(volume))
-    abandon(mount, fds.values())
+
+    def write_files():
+        fds = {name: write_synced(mount / name, synced) for name in writes}
+        directory = os.open(mount.path, os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
+        for name, (offset, size) in writes.items():
+            data = os.urandom(size)
+            os.pwrite(fds[name], data, offset)
+            written[name] = synced[:offset].ljust(offset, b"\0") + data + synced[offset + size:]
+
+    # The files stay open until the thread ends. A flush would make the client sync the writes.
+    with ThreadPoolExecutor(1, initializer=unshare_descriptors) as writer:
+        writer.submit(write_files).result()
+        volume.disks[0].sync()
+        volume.disks[1].commit_journal()
+        volume.lose_power(*everyone(volume))
+        abandon(mount, [])
 
     last = len(volume.bricks) - 1
     volume.restore_power(*range(last))

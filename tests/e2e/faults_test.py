@@ -1,6 +1,5 @@
 """One fault at a time, on a volume of one brick: calls wait and go on, or fail with the errno that docs/internals/reconnect.md names."""
 
-import ctypes
 import errno
 import fcntl
 import os
@@ -11,10 +10,9 @@ import time
 from pathlib import Path
 
 from lib.case import alone, expect_errno, only_ashlar, timeout
-from lib.shell import is_alive, run, wait_for
+from lib.shell import is_alive, run, unshare_descriptors, wait_for
 
 BLOCK = b"0123456789abcdef" * 256
-CLONE_FILES = 0x400
 
 
 class Writer(threading.Thread):
@@ -26,8 +24,7 @@ class Writer(threading.Thread):
         self._is_over = threading.Event()
 
     def run(self):
-        # A program that the test starts would close its copy of the descriptor, and so wait for a dead brick.
-        assert ctypes.CDLL(None).unshare(CLONE_FILES) == 0
+        unshare_descriptors()  # or a program that the test starts would wait for a dead brick
         try:
             fd = os.open(self.path, os.O_CREAT | os.O_RDWR, 0o644)
             while not self._is_over.is_set():

@@ -1,5 +1,6 @@
 """Running commands and waiting for conditions, with errors that say what was seen."""
 
+import ctypes
 import os
 import subprocess
 import time
@@ -36,6 +37,15 @@ def run(argv, *, check=True, timeout_s=120, cwd=None, env=None, stdin=""):
     if check and result.returncode != 0:
         raise CommandFailed(argv, result)
     return result
+
+
+def unshare_descriptors():
+    """Hides the files that this thread opens from the programs that other threads start.
+
+    Such a program would close its copies of the descriptors, which flushes the files.
+    """
+    clone_files = 0x400
+    assert ctypes.CDLL(None).unshare(clone_files) == 0
 
 
 def wait_for(what, condition, *, timeout_s=30, poll_s=0.05):
