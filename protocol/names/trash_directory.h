@@ -1,11 +1,16 @@
-// How bricks and the self-heal daemon find the directory of features/trash, whose name can change.
+// How clients, bricks and daemons find the directory of features/trash, whose name can change.
 #pragma once
 
 #include "core/gfid.h"
+#include "core/keys.h"
 
 namespace ashlar::trash {
 
 /// The reserved gfid of the trash directory, which is the same on all bricks.
 inline constexpr Gfid folder_gfid = Gfid::reserved(5);
+
+/// In a SETATTR: the directory is about to leave the trash, so heal must compare all its names on
+/// the replicas that miss this change.
+inline constexpr KeyName restore_key{"ashlar.trash-restore"};
 
 }  // namespace ashlar::trash

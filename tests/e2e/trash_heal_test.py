@@ -1,8 +1,10 @@
 """The bricks agree on their trash after an outage, beside self-heal, and after a user has restored a directory."""
 
 import os
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 
+from lib.disks import DiskVolume
 from lib.kinds import create, for_kinds
 from lib.shell import wait_for
 
@@ -90,3 +92,80 @@ def a_directory_that_left_the_trash_is_not_affected_by_later_deletions(box, kind
     other = node.mount(node, volume.name)
     for prefix, directory in (("first", "first"), ("second", "second"), ("third", ".trashcan/work")):
         assert files_below(other / directory) == [f"{prefix}{number}" for number in range(8)]
+
+
+def names_below(directory):
+    """The paths of all files, without the time that the trash has appended."""
+    return sorted(str(path.relative_to(directory)).partition("_")[0] for path in directory.rglob("*") if path.is_file())
+
+
+@for_kinds("distribute", "2x3", "2xdisperse", "stripe")
+def all_subdirectories_of_the_trash_can_be_listed_restored_and_removed(box, kind):
+    node = box.node()
+    volume = create(node, kind, [("features.trash", "on")])
+    mount, other = (node.mount(node, volume.name) for _ in range(2))
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    names = sorted(f"d{number}/e{number}/file" for number in range(12))
+    for top in ("listed", "restored", "removed"):
+        for name in names:
+            (mount / top / name).parent.mkdir(parents=True)
+            (mount / top / name).write_bytes(b"data")
+    for name in names[:6]:
+        (mount / "listed" / name).unlink()
+    assert names_below(other / ".trashcan/listed") == names[:6]
+    for top in ("listed", "restored", "removed"):
+        shutil.rmtree(mount / top)
+    other = node.mount(node, volume.name)
+    assert names_below(other / ".trashcan/listed") == names
+
+    os.rename(other / ".trashcan/restored", other / "restored")
+    fresh = node.mount(node, volume.name)
+    stored = {path.relative_to(brick) for brick in volume.bricks for path in brick.glob("restored/*/*/*")}
+    assert [(fresh / path).read_bytes() for path in stored] == [b"data"] * len(names), "found without a listing"
+    assert names_below(fresh / "restored") == names
+
+    shutil.rmtree(other / ".trashcan/removed")
+    assert [path for brick in volume.bricks for path in brick.glob(".trashcan/removed")] == []
+
+
+@for_kinds("replica3", "disperse", "disperse6", "2x3")
+def the_trash_is_emptied_filled_and_restored_during_an_outage(box, kind):
+    node = box.node()
+    created = create(node, kind, [("features.trash", "on")])
+    volume = DiskVolume(node, created.name, *created.bricks)
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    trash, tops = mount / ".trashcan", ("refilled", "refilled-restored", "restored")
+    for top in tops:
+        (mount / top / "sub").mkdir(parents=True)
+        for name in ("a", "b", "c"):
+            (mount / top / "sub" / name).write_bytes(DATA)
+        for name in ("a", "b"):
+            (mount / top / "sub" / name).unlink()
+    other = node.mount(node, volume.name)
+    for top in tops:
+        next((other / ".trashcan" / top).glob("sub/a_*")).unlink()
+    other.unmount()
+
+    volume.kill_brick()
+    for top in tops[:2]:
+        shutil.rmtree(trash / top)
+    for top in tops:
+        (mount / top / "sub/c").unlink()
+    mount.unmount()
+    other = node.mount(node, volume.name)
+    for top in tops[1:]:
+        os.rename(other / ".trashcan" / top, other / top / "back")
+    other.unmount()
+    volume.restart_brick()
+
+    expected = {".trashcan/refilled": ["sub/c"], "refilled-restored/back": ["sub/c"], "restored/back": ["sub/b", "sub/c"]}
+    for path, names in expected.items():
+        wait_for(f"{path} on the first brick", timeout_s=60, poll_s=0.3,
+                 condition=lambda: names_below(volume.brick / path) == names_below(volume.bricks[1] / path))
+    volume.wait_until_healed()
+    volume.kill_brick(index=1)
+    fresh = node.mount(node, volume.name)
+    for path, names in expected.items():
+        assert names_below(fresh / path) == names, path
+        assert [file.read_bytes() == DATA for file in (fresh / path).glob("sub/*")] == [True] * len(names), path

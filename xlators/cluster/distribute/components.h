@@ -6,6 +6,7 @@
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/readdir.h"
+#include "xlators/cluster/distribute/directory/trash_directories.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/client.h"
@@ -39,6 +40,7 @@ struct Components {
   LinktoRepair linkto{context, durability, evaluator, directories, heal, name_locks, lookup, steps};
   MigrationSteps steps{context, durability};
   UnsyncedWrites unsynced{context};
+  TrashDirectories trash{context, directories};
 
   // The fops.
   MigrationClient migration{context, durability, lookup, steps, unsynced};

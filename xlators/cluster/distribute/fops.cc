@@ -84,7 +84,11 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
 // --- Names ---------------------------------------------------------------------------------------
 
 Result<Lookup::Reply> Distribute::fop(Call& call, Lookup& op) {
-  return is_single() ? parts_.single.lookup_single(call, op) : parts_.lookup.fop(call, op);
+  const InodePtr parent = op.loc.is_named() ? op.loc.parent : InodePtr();
+  Result<Lookup::Reply> reply =
+      is_single() ? parts_.single.lookup_single(call, op) : parts_.lookup.fop(call, op);
+  if (reply) parts_.trash.record(parent, reply->stat);
+  return reply;
 }
 
 Result<Create::Reply> Distribute::fop(Call& call, Create& op) {
@@ -131,6 +135,7 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
 Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
   if (!is_single() && op.xdata.contains(recycle::keep_key))
     return parts_.create.rename_into_bin(call, op);
+  TRY_VOID(parts_.trash.prepare_rename(call, op.from));
   return move_within_quota(*this, call, op, [&](Rename& move) {
     if (!is_single()) return parts_.rename.fop(call, move);
     return name_on_single(parts_.durability, call, move,

@@ -23,6 +23,7 @@ struct InodeState final : Slot {
   /// predate the rebalance that wrote the layout, and then says nothing about the layout.
   bool has_later_commit = false;
   bool has_all_subdirectories = false;  ///< Checked since the ranges last changed.
+  bool is_in_trash = false;             ///< Directories: see TrashDirectories.
   bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
   Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
   /// Files: this client's unsynced writes (migration/unsynced_writes.h).

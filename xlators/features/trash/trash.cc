@@ -123,6 +123,21 @@ Result<Gfid> Trash::unused_gfid(Call& own, std::string seed) {
   }
 }
 
+Result<Dict> Trash::blame_for_all_names(Call& own, const InodePtr& directory) {
+  // Replicate's counters of data, metadata and entries. Data in a directory stands for all names.
+  constexpr std::string_view all_names("\0\0\0\1\0\0\0\0\0\0\0\1", 12);
+  Getxattr list{.loc = Loc::of(directory)};
+  TRY(const Getxattr::Reply xattrs, next(own, list));
+  Dict blame;
+  for (const auto& [key, value] : xattrs.dict) {
+    if (!key.text().starts_with("trusted.afr.") || key.text() == keys::afr_dirty.text) continue;
+    const std::string_view counters = xattrs.dict.get_bytes(key.text()).value_or("");
+    if (counters.find_first_not_of('\0') != std::string_view::npos)
+      blame.set_bytes(key, std::string(all_names));
+  }
+  return blame;
+}
+
 Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_view name,
                               const Iatt& original, const std::string& seed) {
   Lookup look{.loc = Loc::of(parent, name)};
@@ -132,6 +147,9 @@ Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_vie
   maker.gid = original.gid;
   Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
   TRY(const Gfid gfid, unused_gfid(own, seed));
+  // A stale replica may still have a removed directory with this gfid. Without the blame, heal
+  // would bring its files back.
+  TRY(make.xdata, blame_for_all_names(own, parent));
   make.xdata.set_gfid(keys::gfid_req, gfid);
   if (const auto made = next(maker, make)) {
     report_change(parent->gfid());
@@ -262,6 +280,19 @@ Result<Ftruncate::Reply> Trash::fop(Call& call, Ftruncate& op) {
 }
 Result<Open::Reply> Trash::fop(Call& call, Open& op) {
   if (op.flags & O_TRUNC) before_truncate(call, op.loc.inode, 0);
+  return next(call, op);
+}
+
+// Restoring
+
+// Replicate has already blamed the absent replicas for this change, but not for the names.
+Result<Setattr::Reply> Trash::fop(Call& call, Setattr& op) {
+  if (op.xdata.contains(trash::restore_key) && op.loc.inode) {
+    Call own = own_call(call);
+    Xattrop count{.loc = Loc::of(op.loc.inode), .flags = XattropFlags::add32};
+    TRY(count.dict, blame_for_all_names(own, op.loc.inode));
+    if (!count.dict.empty()) TRY_VOID(next(own, count));
+  }
   return next(call, op);
 }
 

@@ -61,6 +61,7 @@ class Trash final : public Xlator {
   Result<Truncate::Reply> fop(Call& call, Truncate& op) override;
   Result<Ftruncate::Reply> fop(Call& call, Ftruncate& op) override;
   Result<Open::Reply> fop(Call& call, Open& op) override;
+  Result<Setattr::Reply> fop(Call& call, Setattr& op) override;
   Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override;
   Result<Rename::Reply> fop(Call& call, Rename& op) override;
@@ -92,6 +93,9 @@ class Trash final : public Xlator {
   /// Derives the gfid of a new directory from `seed`. It skips the gfids of earlier directories
   /// that a user has renamed, for example to restore them. Suspends.
   Result<Gfid> unused_gfid(Call& own, std::string seed);
+  /// Returns the xattrs that make heal compare all names of a directory on those replicas that
+  /// `directory` blames for anything. Suspends.
+  Result<Dict> blame_for_all_names(Call& own, const InodePtr& directory);
   Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
 
   /// Returns nothing if the file is not to be kept.

@@ -138,6 +138,7 @@ class Healer final : public HealWork {
 
   // recreated.cc
   Result<bool> is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found);
+  Result<Void> outvote(Call& call, const InodePtr& inode, ChildSet bricks, const Counters& old);
   Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
 
   Group& group_;

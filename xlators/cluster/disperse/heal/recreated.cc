@@ -30,6 +30,17 @@ Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const Recreated
   return true;
 }
 
+/// Gives `bricks`, which have no version, one above `old`. cost  1 round trip. Suspends.
+Result<Void> Healer::outvote(Call& call, const InodePtr& inode, ChildSet bricks,
+                             const Counters& old) {
+  Xattrop count{.loc = Loc::of(inode), .flags = XattropFlags::add64};
+  count.dict.set_bytes(keys::version,
+                       encode(Counters{.data = old.data + 1, .metadata = old.metadata + 1}));
+  const Answers<Xattrop> answers = group_.wind_all(bricks, call, count);
+  if (!group_.is_enough(succeeded(answers))) return std::unexpected(group_.relevant_error(answers));
+  return Void{};
+}
+
 /// After an interrupted creation or removal, a few bricks have the object, and heal has given the
 /// others an empty one. If the object is empty, the latter get its attributes and version, and
 /// count as up to date.
@@ -49,6 +60,15 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
     EcXattrs latest;
     for (const std::size_t child : answered)
       if (xattrs(child).version > latest.version) latest = xattrs(child);
+    // The trash gives a new directory the gfid of its predecessor at that path, and no version
+    // xattr. If enough bricks have such a directory, the others have missed the removal of the old
+    // one.
+    ChildSet successors;
+    for (const std::size_t child : answered)
+      if (!(*answers[child])->xdata.contains(keys::version)) successors.add(child);
+    if (inode->is_dir() && !inode->is_root() && group_.is_enough(successors) &&
+        !latest.version.is_zero() && !latest.is_healing())
+      return outvote(call, inode, successors, latest.version);
     RecreatedObject found{.answered = answered, .right = {}, .fresh = {}, .size = latest.size};
     for (const std::size_t child : answered) {
       if (xattrs(child).fits(latest)) found.right.add(child);

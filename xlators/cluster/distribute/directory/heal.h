@@ -89,7 +89,8 @@ class DirectoryHeal : Component {
                                     const std::set<std::string>& wanted);
   /// Completes the subdirectories of a directory whose ranges heal has changed. A rebalance does
   /// this before it writes ranges; heal cannot, because it holds locks then.
-  /// Suspends; cost 0, or once that of complete_subdirectories
+  /// In the trash, any deletion can add a subdirectory, so each listing completes them.
+  /// Suspends; cost 0, or that of complete_subdirectories
   void prepare_listing(const Call& call, const InodePtr& directory);
 
  private:

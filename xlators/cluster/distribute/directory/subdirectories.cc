@@ -55,8 +55,9 @@ Result<Void> DirectoryHeal::complete_directories(const Call& caller, const Inode
 
 void DirectoryHeal::prepare_listing(const Call& call, const InodePtr& directory) {
   const InodeState& known = state_of(*directory);
-  if (!known.layout || known.layout->commit() != Range::changed || known.has_all_subdirectories)
-    return;
+  const bool has_new_ranges =
+      known.layout && known.layout->commit() == Range::changed && !known.has_all_subdirectories;
+  if (!has_new_ranges && !known.is_in_trash) return;
   const Result<Void> complete = complete_subdirectories(call, directory);
   state_of(*directory).has_all_subdirectories = complete.has_value();
   if (!complete)

@@ -191,7 +191,8 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
     if (place && !place->exists()) place->is_consistent = false;
   } else if (hashed) {
     std::optional<Range> range;
-    if (!must_look_everywhere(*layout)) range = (*layout)[*hashed].range;
+    if (!must_look_everywhere(*layout) && !state_of(*loc.parent).is_in_trash)
+      range = (*layout)[*hashed].range;
     place = look(call, loc, *hashed, range, xdata);
     if (place && place->has_stale_layout) {
       place = look_with_fresh_layout(call, loc, xdata);
