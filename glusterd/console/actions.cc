@@ -53,6 +53,8 @@ Outcome<Request> heal_request(Services& services, const Json& body) {
   const std::string name = text_in(body, "volume");
   TRY(const VolumeRecord* record, services.cluster.state().get(name));
   const Volume volume = record->volume;
+  if (!has_redundant_sets(volume))
+    return refuse(fmt::format("volume {} has no redundancy, so there is nothing to heal", name));
   std::vector<std::string> offline = parallel(volume.bricks, [&](const Brick& brick) {
     return services.bricks.is_online(name, brick) ? std::string() : brick_name(brick);
   });

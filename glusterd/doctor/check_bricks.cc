@@ -34,7 +34,7 @@ std::string last_error_in(const std::string& log) {
 }
 
 void report_down(Services& services, const Volume& volume, const Brick& brick, bool is_held,
-                 Findings& findings) {
+                 bool has_directory, Findings& findings) {
   const std::string name = brick_name(brick);
   if (is_held) {
     return findings.problem(
@@ -49,8 +49,10 @@ void report_down(Services& services, const Volume& volume, const Brick& brick, b
   findings.problem("bricks",
                    fmt::format("brick {} of volume {} does not run{}{}", name, volume.name,
                                reason.empty() ? "" : ". The last error in its log: ", reason),
-                   fmt::format("See {}; 'gluster volume start {} force' starts it again",
-                               names.log_file, volume.name));
+                   has_directory
+                       ? fmt::format("See {}; 'gluster volume start {} force' starts it again",
+                                     names.log_file, volume.name)
+                       : "Solve the problem with its directory before you start it");
 }
 
 bool check_directory(const Volume& volume, const Brick& brick, Findings& findings) {
@@ -63,8 +65,7 @@ bool check_directory(const Volume& volume, const Brick& brick, Findings& finding
   return false;
 }
 
-void check_disk(const Volume& volume, const Brick& brick, Findings& findings) {
-  if (!check_directory(volume, brick, findings)) return;
+void check_attributes(const Brick& brick, Findings& findings) {
   const Outcome<Void> xattrs = offload([&] { return check_xattrs(brick); });
   if (xattrs) return;
   findings.problem("attributes", xattrs.error().text,
@@ -149,8 +150,9 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
                        "See the kernel's log (dmesg) for errors of that disk");
       continue;
     }
-    check_disk(*volume, *brick, findings);
-    if (!one.is_up) report_down(services, *volume, *brick, one.is_held, findings);
+    const bool has_directory = check_directory(*volume, *brick, findings);
+    if (has_directory) check_attributes(*brick, findings);
+    if (!one.is_up) report_down(services, *volume, *brick, one.is_held, has_directory, findings);
     if (one.disk->heals_pending > 0)
       findings.warning(
           "heals",

@@ -46,7 +46,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"brick-inodes-low", "space", "bricks are short of inodes", of_volume},
     {"node-space-low", "space", "the configuration or the logs are short of space", of_pool},
     {"self-heal-down", "heals", "self-heal daemons do not run", of_volume, true},
-    {"heal-backlog", "heals", "files need heal", of_volume, true},
+    {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
     {"task-failed", "tasks", "rebalances or brick removals have failed", of_volume},
     {"class-full", "classes", "storage classes are full", of_volume},

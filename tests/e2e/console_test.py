@@ -177,6 +177,7 @@ def test_actions_have_their_effect_and_destroy_nothing(box):
     assert "mounted" in console.act("start-bricks", 409, volume="vol")["error"]
     remedies = {problem["code"]: problem["remedy"] for problem in health(nodes[0])[1]["problems"]}
     assert "brick-directory" in remedies["brick-down"] and "force" not in remedies["brick-down"]
+    assert "start vol force" not in nodes[1].gluster("doctor", check=False).stdout
     assert not os.listdir(brick.brick) and not os.listxattr(brick.brick)
     brick.brick.with_name("away").rename(brick.brick)
     console.act("start-bricks", via=nodes[2], volume="vol")
