@@ -191,6 +191,7 @@ def check_read_only_disk(box, form):
     assert run(["fsck.ext4", "-fp", image], check=False).returncode in (0, 1)  # 1: it has mended something
     run(["mount", "-o", "loop", image, store])
     volume.start("force")
+    volume.wait_for_bricks(mount, 3)  # all are unverified, so an old file can need all of them
     wait_for("the volume's return", lambda: is_written(mount / "next"), timeout_s=30)
     assert (mount / "old").read_bytes() == BLOCK
 

@@ -173,7 +173,7 @@ def test_the_console_describes_events_and_follows_the_color_scheme(box):
         for scheme, color in (("dark", "#6ba0ff"), ("light", "#2f6fed")):
             page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
             wait_for(f"the {scheme} chart", lambda color=color: page.evaluate(
-                "Chart.getChart('iops').data.datasets[0].borderColor") == color)
+                "window.Chart?.getChart('iops')?.data.datasets[0].borderColor") == color)
 
 
 def test_the_console_has_a_sentence_for_each_event_of_a_command(box):
