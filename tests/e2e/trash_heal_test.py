@@ -159,7 +159,8 @@ def the_trash_is_emptied_filled_and_restored_during_an_outage(box, kind):
     other.unmount()
     volume.restart_brick()
 
-    expected = {".trashcan/refilled": ["sub/c"], "refilled-restored/back": ["sub/c"], "restored/back": ["sub/b", "sub/c"]}
+    expected = {".trashcan/refilled": ["sub/c"], "refilled-restored/back": ["sub/c"],
+                "restored/back": ["sub/b", "sub/c"]}
     for path, names in expected.items():
         wait_for(f"{path} on the first brick", timeout_s=60, poll_s=0.3,
                  condition=lambda: names_below(volume.brick / path) == names_below(volume.bricks[1] / path))

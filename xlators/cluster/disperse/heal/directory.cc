@@ -200,7 +200,7 @@ std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
 /// cost  0 or 2 round trips. Suspends.
 bool Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
                              const Lookup::Reply& directory) {
-  if (!EcXattrs::read(directory.xdata).version.is_zero()) return false;
+  if (!directory.stat.is_dir() || !EcXattrs::read(directory.xdata).version.is_zero()) return false;
   constexpr KeyName path_key{"glusterfs.ancestry.path"};
   const auto ask_path = [&](const Gfid& gfid) {
     return Getxattr{.loc = Loc::of(group_.inodes().intern(gfid, S_IFDIR)),
@@ -253,9 +253,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     const bool may_exist = group_.is_enough(holders.all | down);
     const bool may_be_gone = group_.is_enough((members - same) | down);
     if (may_exist && may_be_gone && !down.empty()) return Healed::incomplete;
-    is_kept = may_exist || (object->is_dir() && !may_be_gone);
-    if (!is_kept && object->is_dir())
-      is_kept = is_new_in_trash(call, held.locked(), same.front(), **answers[same.front()]);
+    is_kept = may_exist || (object->is_dir() && !may_be_gone) ||
+              is_new_in_trash(call, held.locked(), same.front(), **answers[same.front()]);
     // An interrupted removal may have left too few fragments, unless bricks that are down have
     // more.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
