@@ -11,7 +11,8 @@ from upgrade.previous import previous_release
 
 def check_large_file(client, volume):
     mount = client.mount(volume.node, volume.name)
-    volume.wait_for_bricks(mount, 3)
+    # The first release has no .meta directory, which wait_for_bricks() reads.
+    wait_for("all bricks", lambda: all(f"brick {brick}\n" in mount.log() for brick in volume.bricks))
     data = random.randbytes(32 << 20)
     (mount / "f").write_bytes(data)
     for brick in volume.bricks:
