@@ -32,9 +32,9 @@ function group(report, problems) {
   const [shown, more] = shortened(`problems ${first.code}`, problems, 3);
   const remedy = (one) => element('p', 'muted remedy', ...withCommands(one.remedy));
   const entries = shown.map((one, i) => item(element('p', 'sentence', textOf(one)),
+      one.remedy !== shown[i + 1]?.remedy && remedy(one),
       !volume && one.volume && element('div', 'foot', volumeLink(one.volume),
-          element('div', 'buttons', remedyButton(report, one.code, one.volume))),
-      one.remedy !== shown[i + 1]?.remedy && remedy(one)));
+          element('div', 'buttons', remedyButton(report, one.code, one.volume)))));
   const heading = problems.length === 1 ? textOf(first) : `${first.title}: ${problems.length}`;
   return having({'data-code': first.code}, element('div', `card problem ${first.severity}`,
       row(element('b', 'sentence', heading), pill(first.severity)),
