@@ -105,6 +105,7 @@ TEST_F(WatchRegistryTest, MayHoldTheLastReferenceToAClient) {
   a = {};
   registry.reap(never);
   EXPECT_EQ(registry.size(), 0u);
+  inodes.drop_slots();
 }
 
 TEST(WatchedObjectTest, KnowsTheLastChangeByAnotherClient) {
@@ -121,6 +122,7 @@ TEST(WatchedObjectTest, KnowsTheLastChangeByAnotherClient) {
   object.record_change(b.get(), 8);
   EXPECT_EQ(object.last_change_by_other(a.get()), 8u);
   EXPECT_EQ(object.last_change_by_other(b.get()), 6u);
+  inodes.drop_slots();
 }
 
 }  // namespace
