@@ -70,7 +70,8 @@ bool needs_version_4(const Command& command) {
     return is_key_in(keys_of_version_4, reset->key);
   if (const auto* add = std::get_if<AddBricks>(&command)) return !add->class_name.empty();
   return is_one_of<SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner, RemoveProvisioner,
-                   ChangeClasses>(command);
+                   ChangeClasses, SwitchConsole, AddConsoleToken, RemoveConsoleToken, SetMute>(
+      command);
 }
 
 bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
