@@ -175,7 +175,7 @@ Result<CopyFileRange::Reply> Shard::handle(Call& call, CopyFileRange& op) {
   TRY_VOID(check_locks(call, op.from));
   TRY_VOID(check_locks(call, op.to));
   Result<CopyFileRange::Reply> reply = copy_range(call, op, from, to);
-  if (!reply) renew_marker(call, op.to);
+  if (!reply) after_failed_change(call, op.to);
   return reply;
 }
 
@@ -189,6 +189,8 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
   op.size = static_cast<std::uint32_t>(
       std::min<std::uint64_t>(op.size, source_size - std::min(source_size, op.off_in)));
   FileState& state = *to.state;
+  // The copy skips the holes of its source.
+  if (op.size > 0) TRY_VOID(clear_tail_before(call, to, op.off_out + op.size));
   const std::shared_lock shared(state.data);
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, to));
   TRY_VOID(sizes_.ensure_size_known(call, to));

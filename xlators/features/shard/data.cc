@@ -202,11 +202,12 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   return reply;
 }
 
-/// A failed request may have created shards. If the file is unlinked, its shards and marker may
-/// already have been removed, so the marker is written again. Suspends; cost 0, or 1 to 3 round
-/// trips
-void Shard::renew_marker(const Call& call, const FdPtr& fd) {
+/// A failed request may have left data beyond the end of the file. If the file is unlinked, its
+/// shards and marker may already have been removed, so the marker is written again.
+/// Suspends; cost 0, or 1 to 3 round trips
+void Shard::after_failed_change(const Call& call, const FdPtr& fd) {
   const FileStatePtr state = fd ? known(fd->gfid()) : nullptr;
+  if (state) state->size_lock.is_tail_clear = false;
   if (!state || state->marker_size.value_or(0) == 0) return;
   const Result<Void> marked =
       removals_.add_marker(call, fd->gfid(), state->block_size, *state->marker_size);
@@ -220,7 +221,7 @@ void Shard::renew_marker(const Call& call, const FdPtr& fd) {
 ///       on the first of several extending writes; 3 more for a new block
 Result<Write::Reply> Shard::handle(Call& call, Write& op) {
   Result<Write::Reply> reply = write(call, op);
-  if (!reply) renew_marker(call, op.fd);
+  if (!reply) after_failed_change(call, op.fd);
   return reply;
 }
 
@@ -236,6 +237,7 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
     return write_at(call, file, op, state.stat.size, &held);
   }
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
+  TRY_VOID(clear_tail_before(call, file, op.offset));
   std::shared_lock shared(state.data);
   if (op.offset + op.data.size() <= state.stat.size)
     return write_at(call, file, op, op.offset, nullptr);

@@ -48,6 +48,7 @@ class SharedMutex {
 struct SizeLock {
   bool is_held = false;
   bool is_size_known = false;  ///< FileState::stat has the size, which no other client can change.
+  bool is_tail_clear = false;  ///< No block has data beyond the end of the file.
   bool is_due = false;         ///< To be released as soon as it has no users.
   std::uint32_t users = 0;
   /// The number of lock requests sent. One that failed with a lost connection may still have been

@@ -152,7 +152,7 @@ class Shard final : public EveryFopXlator<Shard> {
                                   const SizeKeeper::Hold* held);
   Result<Write::Reply> write_at(const Call& call, const File& file, const Write& op,
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
-  void renew_marker(const Call& call, const FdPtr& fd);
+  void after_failed_change(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
@@ -185,6 +185,7 @@ class Shard final : public EveryFopXlator<Shard> {
                            std::uint64_t end);
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const File& file);
+  Result<Void> clear_tail_before(const Call& call, const File& file, std::uint64_t offset);
   Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last);
   template <class F>

@@ -55,7 +55,7 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
     return std::unexpected(locked.error());
   }
   state.size_lock.is_held = true;
-  state.size_lock.is_size_known = state.size_lock.is_due = false;
+  state.size_lock.is_size_known = state.size_lock.is_tail_clear = state.size_lock.is_due = false;
   state.size_lock.since = owner_.lane().now();
   nursery_.spawn(
       [this, inode = file.inode, shared = file.state] { release_when_idle(inode, shared); });

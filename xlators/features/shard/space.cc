@@ -43,6 +43,36 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   return gained + blocks_gained(reply->prestat, reply->poststat, false);
 }
 
+/// Prepares a change at `offset` that leaves a gap after the end of the file. Blocks can have data
+/// there from a failed write, or from one whose new size a power loss has undone, and the gap must
+/// read as zeros. The caller holds no lock.
+/// Suspends; cost 0 without a gap, else 1 round trip each time that the size lock is acquired
+Result<Void> Shard::clear_tail_before(const Call& call, const File& file, std::uint64_t offset) {
+  FileState& state = *file.state;
+  SizeLock& lock = state.size_lock;
+  if (offset <= state.stat.size || (lock.is_held && lock.is_tail_clear)) return Void{};
+  const std::lock_guard alone(state.data);
+  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
+  TRY_VOID(sizes_.ensure_size_known(call, file));
+  const std::uint64_t size = state.stat.size, last = last_block(size, file.block_size());
+  if (offset <= size || lock.is_tail_clear) return Void{};
+  // A truncation would also release the space that fallocate has reserved, so look first.
+  Call own = as_root(call);
+  Fstat look{.fd = file.fd};
+  TRY(const std::optional<Fstat::Reply> block,
+      last == 0 ? Result<std::optional<Fstat::Reply>>(next(own, look))
+                : store_.send(call, file.gfid(), last, look));
+  const bool is_long = block && block->stat.size > size - last * file.block_size();
+  if (is_long && last == 0) {
+    Ftruncate truncation{.fd = file.fd, .offset = size};
+    TRY_VOID(next(own, truncation));
+  }
+  // The size and the allocation have never counted what this removes.
+  if (is_long || state.reach > last) TRY_VOID(truncate_shards(call, file, size, state.reach));
+  lock.is_tail_clear = true;
+  return Void{};
+}
+
 /// Truncates block 0 first, because its brick checks the caller's permission. A file that grows is
 /// first truncated to its old size: a client that died before it updated the size may have left
 /// data beyond the end.
@@ -147,6 +177,8 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   if (op.size == 0) return raise(Errno::inval);
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
   FileState& state = *file.state;
+  // Unlike a write, fallocate does not replace the data in its own range.
+  if (!keeps_size) TRY_VOID(clear_tail_before(call, file, op.offset + op.size));
   std::shared_lock shared(state.data);
   // A missing shard does not reveal a truncation by another client, so read the size under lock.
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
@@ -192,7 +224,7 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
 
 Result<Fallocate::Reply> Shard::handle(Call& call, Fallocate& op) {
   Result<Fallocate::Reply> reply = change_range(call, op, (op.flags & FALLOC_FL_KEEP_SIZE) != 0);
-  if (!reply) renew_marker(call, op.fd);
+  if (!reply) after_failed_change(call, op.fd);
   return reply;
 }
 Result<Discard::Reply> Shard::handle(Call& call, Discard& op) {
