@@ -53,6 +53,16 @@ std::string describe_object(const F& op) {
 
 template <class F>
 Result<typename F::Reply> Posix::every(Call& call, F& op) {
+  if constexpr (std::same_as<F, CopyFileRange>) {
+    TRY_VOID(follow_new_inode(op.from));
+    TRY_VOID(follow_new_inode(op.to));
+  } else if constexpr (FdFop<F>) {
+    TRY_VOID(follow_new_inode(op.fd));
+    if constexpr (InodeWrite<F>)
+      if (op.fd) record_change_of(*op.fd->inode(), op.fd->slots().template get<OpenFile>(index()));
+  } else if constexpr (InodeWrite<F>) {
+    if (op.loc.inode) record_change_of(*op.loc.inode, nullptr);
+  }
   if constexpr (WritesToDisk<F>) {
     const Shield shield;
     change_permits_.acquire();

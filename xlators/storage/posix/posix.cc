@@ -7,6 +7,7 @@
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/stray_objects.h"
 #include "protocol/quota_keys.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -53,7 +54,13 @@ void FdCache::drop_all() {
 OpenFile::OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags)
     : posix_(posix), inode_(std::move(inode)), descriptor_(std::move(descriptor)), flags_(flags) {}
 
+void OpenFile::replace(Descriptor descriptor) {
+  if (replaced_) posix_.close_later(std::make_shared<const Descriptor>(std::move(replaced_)));
+  replaced_ = std::exchange(descriptor_, std::move(descriptor));
+}
+
 OpenFile::~OpenFile() {
+  if (replaced_) posix_.close_later(std::make_shared<const Descriptor>(std::move(replaced_)));
   posix_.released(*inode_, posix_.object_of(*inode_), std::move(descriptor_));
 }
 
@@ -225,7 +232,9 @@ Iatt Posix::cache_found(const Found& found) {
 FdPtr Posix::open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                      Descriptor descriptor) {
   FdPtr fd(new Fd(inode, flags, pid));
-  fd->slots().put(index(), std::make_unique<OpenFile>(*this, inode, std::move(descriptor), flags));
+  auto file = std::make_unique<OpenFile>(*this, inode, std::move(descriptor), flags);
+  file->creations = object_of(*inode).creations;
+  fd->slots().put(index(), std::move(file));
   return fd;
 }
 
@@ -241,6 +250,7 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(call, op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
+  if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
   if (lost_writes::is_query(op)) {
     const Errno lost =
         writeback_errors_.take_after_migration(lost_writes::file_in(op), writer_of(call));
@@ -275,6 +285,7 @@ NewObject::~NewObject() {
 
 void NewObject::made(const struct stat& st) {
   is_made = true;
+  ++object.creations;
   inode->set_type(st.st_mode);
   posix.fds_.drop(object);  // may belong to an earlier object with this gfid
   posix.clear_dying(object);

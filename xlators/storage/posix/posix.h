@@ -67,6 +67,11 @@ class Object final : public Slot {
   bool is_queued = false;                   ///< In Posix::unflushed_.
   bool is_unlinked = false;                 ///< It is in .glusterfs/unlink.
   bool is_written_anonymously = false;      ///< Through `fd`.
+  /// How often the gfid has been created while this object was cached.
+  std::uint64_t creations = 0;
+  /// The value of `creations` at the last change that reached the newest inode. Older descriptors
+  /// stay on their inode until then, because the holder of the file's lock may still use it.
+  std::uint64_t creations_in_use = 0;
   UnsyncedWriters writers;
   /// On a directory: held while one of its names is removed or renamed, so that the name still
   /// leads to the object that was examined. On a file: held while one of its names is removed, so
@@ -107,6 +112,9 @@ class OpenFile final : public Slot {
   ~OpenFile() override;
   int fd() const { return descriptor_.get(); }
   std::int32_t flags() const { return flags_; }
+  /// Later requests use this descriptor. The present one stays open for those in progress.
+  void replace(Descriptor descriptor);
+  std::uint64_t creations = 0;  ///< Object::creations when the descriptor was opened.
   /// Any thread: orders the steps of one readdir.
   std::mutex reading;
   std::uint64_t position = 0;  ///< Of the descriptor; with `reading` held.
@@ -114,7 +122,7 @@ class OpenFile final : public Slot {
  private:
   Posix& posix_;
   const InodePtr inode_;
-  Descriptor descriptor_;
+  Descriptor descriptor_, replaced_;
   const std::int32_t flags_;
 };
 
@@ -181,6 +189,7 @@ class Target {
   const InodePtr inode_;
   Object& object_;
   OpenFile* file_ = nullptr;
+  int file_fd_ = -1;  ///< Of `file_` when the fop began.
   SharedFd cached_;
   bool is_fresh_ = false;  ///< cached_ was opened here.
   bool is_anonymous_ = false;
@@ -286,6 +295,8 @@ class Posix final : public EveryFopXlator<Posix> {
   // remove.cc
   Result<Unlink::Reply> serve(Call& call, Unlink& op);
   Result<Rmdir::Reply> serve(Call& call, Rmdir& op);
+  // stray.cc
+  Result<Ipc::Reply> set_stray_aside(const Call& call, const Ipc& op);
   // rename.cc
   Result<Rename::Reply> serve(Call& call, Rename& op);
   // attributes.cc
@@ -300,6 +311,11 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Open::Reply> serve(Call& call, Open& op);
   Result<Opendir::Reply> serve(Call& call, Opendir& op);
   Result<Flush::Reply> serve(Call& call, Flush& op);
+  // reopen.cc
+  /// Records that a request changes the file, `through` a descriptor unless that is null.
+  void record_change_of(Inode& inode, const OpenFile* through);
+  /// Reopens the fd if it refers to an earlier inode of its gfid. May suspend.
+  Result<Void> follow_new_inode(const FdPtr& fd);
   // data.cc
   Result<Read::Reply> serve(Call& call, Read& op);
   Result<Write::Reply> serve(Call& call, Write& op);

@@ -19,6 +19,7 @@ Target::Target(Posix& posix, const FdPtr& fd) : Target(posix, fd->inode()) {
   if (is_anonymous_) return;
   file_ = fd->slots().get<OpenFile>(posix.index());
   is_badf_ = !file_;
+  if (file_) file_fd_ = file_->fd();
   // If another program has removed the file, heal makes a new copy that this fd would not change.
   may_be_nameless_ = file_ && (object_.is_dying || inode_->is_dir() ||
                                !posix.brick_->checksums().epochs().is_enabled());
@@ -58,7 +59,7 @@ Result<Void> Target::find(bool with_stat) {
 Result<Void> Target::locate(bool with_stat) {
   if (is_badf_) return fail(Errno::badf, posix_.name(), "the fd was not opened on this brick");
   if (file_) {
-    node_ = Node::of_fd(file_->fd());
+    node_ = Node::of_fd(file_fd_);
   } else if (cached_ || type_ == S_IFDIR) {
     TRY_VOID(open_as_directory());  // or the cached descriptor of a file
   } else {

@@ -202,6 +202,8 @@ class Brick {
   Node handle(const Gfid& gfid) const;
   std::string handle_path(const Gfid& gfid) const;
   Node unlinked(const Gfid& gfid) const;
+  /// Opens the file by its handle, or else among the unlinked files. A failure sets errno.
+  Descriptor open_file(const Gfid& gfid, int flags) const;
   /// Hard-links the object `name` in `dirfd`, whose attributes are `st`, to its handle.
   /// A handle whose object has no name, as a power loss can leave one, is replaced.
   /// errors  exist: the handle belongs to another object

@@ -68,6 +68,12 @@ std::string Brick::handle_path(const Gfid& gfid) const {
   return first_level_path_[gfid.bytes[0]] + HandleName(gfid).c_str();
 }
 
+Descriptor Brick::open_file(const Gfid& gfid, int flags) const {
+  const int fd = ::openat(first_level(gfid), HandleName(gfid).c_str(), flags);
+  if (fd >= 0 || errno != ENOENT) return Descriptor(fd);
+  return Descriptor(::openat(unlink_dir(), gfid.text().c_str(), flags));
+}
+
 Node Brick::unlinked(const Gfid& gfid) const {
   return Node::of_name(unlink_dir(), gfid.text(), &unlink_path_);
 }

@@ -25,9 +25,7 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
     if (type == S_IFLNK) return fail(Errno::loop, name());
     if (type == S_IFBLK || type == S_IFCHR) return fail(Errno::inval, name());
     const Gfid gfid = target.gfid();
-    file = Descriptor(::openat(brick_->first_level(gfid), HandleName(gfid).c_str(), flags));
-    if (!file && errno == ENOENT)
-      file = Descriptor(::openat(brick_->unlink_dir(), gfid.text().c_str(), flags));
+    file = brick_->open_file(gfid, flags);
     if (!file) return fail(last_errno(), name());
     if ((op.flags & O_TRUNC) != 0 && type == S_IFREG) {
       const bool is_writable = (flags & O_ACCMODE) != O_RDONLY;
@@ -40,8 +38,11 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
       target.object().times.advance(Node::of_fd(file.get()), stamped, call.time);
     return Void{};
   };
+  const std::uint64_t creations = target.object().creations;  // another may follow meanwhile
   TRY_VOID(offload_brief(work));
-  return Open::Reply{.fd = open_fd(inode, op.flags, call.pid, std::move(file))};
+  FdPtr fd = open_fd(inode, op.flags, call.pid, std::move(file));
+  fd->slots().get<OpenFile>(index())->creations = creations;
+  return Open::Reply{.fd = std::move(fd)};
 }
 
 /// cost  1 syscall; 3 when the directory's descriptor is not cached
