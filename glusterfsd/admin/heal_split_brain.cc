@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "glusterfsd/admin/heal_index.h"
+#include "glusterfsd/admin/name_conflicts.h"
 
 namespace ashlar {
 namespace {
@@ -111,7 +112,13 @@ Result<Json> resolve_file(const Resolver& resolver, const std::vector<Xlator*>& 
     is_known = true;
     const std::string said = resolver.heal(*group, inode);
     was_healed = was_healed || said.empty();
-    if (!said.empty()) failure = said;
+    if (said.empty()) continue;
+    failure = said;
+    if (!inode->is_dir() || was_healed) continue;
+    // heal info lists a directory in place of its names that are in split brain.
+    if (const auto conflict = describe_name_conflict(*group, inode, file);
+        conflict && !conflict->empty())
+      return Json{{"files", Json::array({file_result(file, *conflict)})}};
   }
   if (!is_known)
     return fail(Errno::noent, {},

@@ -27,6 +27,10 @@ for line in sys.stdin:
         fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
         is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
         answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
+    elif verb == b"pid":
+        answer = os.getpid()
+    elif verb == b"truncate":
+        answer = outcome(lib.glfs_truncate(fs, words[0], ctypes.c_long(0)))
     elif verb == b"rmdir":
         answer = outcome(lib.glfs_rmdir(fs, words[0]))
     elif verb == b"volfile-has":

@@ -93,8 +93,12 @@ Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
     open->fds[child] = reply.fd;
   } else {
     Open op{.loc = loc, .flags = open->flags & ~flags_of_first_open};
-    TRY(const Open::Reply reply, children_[child].xlator->fop(own, op));
-    open->fds[child] = reply.fd;
+    const Result<Open::Reply> reply = children_[child].xlator->fop(own, op);
+    // The caller's permission has been checked, so this is a fault of the child's copy.
+    if (!reply && reply.error() == Errno::perm)
+      return raise(Errno::badf, "the brick refuses to open its copy; is the file immutable there?");
+    if (!reply) return std::unexpected(reply.error());
+    open->fds[child] = reply->fd;
   }
   return open->fds[child];
 }

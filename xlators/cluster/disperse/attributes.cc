@@ -135,7 +135,9 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
     if (left.empty()) return std::unexpected(std::move(last));
     const std::size_t child = group_.choose_one(left, inode->gfid());
     Result<typename F::Reply> reply = group_.wind(child, call, op);
-    if (reply || !is_child_failure(reply.error().code)) return reply;
+    // ACCESS denies with EACCES. EPERM means that this brick's fragment is immutable.
+    const bool is_immutable = std::same_as<F, Access> && !reply && reply.error() == Errno::perm;
+    if (reply || !(is_immutable || is_child_failure(reply.error().code))) return reply;
     last = std::move(reply.error());
     if (tried.empty()) good_bricks_.forget(*inode);
     tried.add(child);

@@ -142,7 +142,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   std::uint32_t count_links(const Call& call, const Loc& loc, const Answers<Lookup>& answers,
                             ChildSet having);
   ChildSet with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const;
-  bool has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
+  bool has_divergent_brick(Inode& inode, const Answers<Lookup>& answers, ChildSet up_to_date,
                            std::uint64_t size) const;
   Result<Void> complete_size(Call& call, const Lookup& op, const Known& known,
                              std::uint64_t asked_at, Lookup::Reply& reply);

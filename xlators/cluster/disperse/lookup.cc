@@ -335,13 +335,21 @@ ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildS
                            }));
 }
 
-/// Whether bricks with the same version differ nevertheless. The object must not be changing.
-bool Disperse::has_divergent_brick(const Answers<Lookup>& answers, ChildSet up_to_date,
-                                   std::uint64_t size) const {
+/// Whether bricks with the same version differ nevertheless. While the object is locked, only the
+/// holder can tell, and only by the length of the fragments between its writes.
+bool Disperse::has_divergent_brick(Inode& inode, const Answers<Lookup>& answers,
+                                   ChildSet up_to_date, std::uint64_t size) const {
+  const bool may_be_changing = is_busy(answers);
+  if (may_be_changing) {
+    const HeldLockPtr held = locks_.present(inode);
+    if (!held || held->writing.is_locked()) return false;
+    // The file may have grown since the bricks answered.
+    size = std::min(size, EcXattrs::read((*answers[up_to_date.front()])->xdata).size);
+  }
   for (const std::size_t child : up_to_date) {
     const Lookup::Reply& reply = **answers[child];
     if (reply.stat.is_regular() && reply.stat.size < group_.fragment_bytes(size)) return true;
-    if (!have_same_status(reply, **answers[up_to_date.front()])) return true;
+    if (!may_be_changing && !have_same_status(reply, **answers[up_to_date.front()])) return true;
   }
   return false;
 }
@@ -401,8 +409,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   const auto& [up_to_date, size] = known;
   const ChildSet best = size ? up_to_date & having : with_latest_attributes(answers, having);
   const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
-  const bool is_divergent =
-      size && !is_busy(answers) && has_divergent_brick(answers, up_to_date, *size);
+  const bool is_divergent = size && has_divergent_brick(*inode, answers, up_to_date, *size);
   if ((is_behind || is_divergent) && !call.is_internal()) heal_in_background(inode);
   const ChildSet senders = with_common_attributes(answers, best.empty() ? having : best);
   Lookup::Reply reply = **answers[group_.choose_one(senders, inode->gfid())];

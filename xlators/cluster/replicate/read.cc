@@ -43,7 +43,9 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     if constexpr (std::same_as<F, Read>) hedges_.record_latency(child, took);
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
-    if (reply || !is_child_failure(reply.error().code)) return reply;
+    // ACCESS denies with EACCES. EPERM means that this brick's copy is immutable.
+    const bool is_immutable = std::same_as<F, Access> && !reply && reply.error() == Errno::perm;
+    if (reply || !(is_immutable || is_child_failure(reply.error().code))) return reply;
     if constexpr (ReadsData<F>)
       if (is_damage(reply.error().code)) report_unreadable(call, inode);
     if (!is_damage(last.code)) last = std::move(reply.error());

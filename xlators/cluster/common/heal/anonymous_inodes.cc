@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/keys.h"
+#include "protocol/cluster/stray_objects.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 namespace ashlar::cluster {
@@ -72,6 +73,8 @@ Result<Answers<Lookup>> AnonymousInodes::ask_others(Call& call, std::size_t chil
 Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& place,
                                      const Iatt& stat) {
   const bool may_stay = are_used() && !stat.gfid.is_null();
+  // No other brick has the content of such an object. An older brick can only remove it.
+  if (stat.gfid.is_null() && group_.wind(child, call, strays::set_aside(place))) return Void{};
   if (stat.is_dir()) {
     if (may_stay) {
       TRY(const bool is_kept, keep_directory(call, child, place, stat));

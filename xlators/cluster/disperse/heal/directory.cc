@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 
+#include "protocol/cluster/stray_objects.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -18,6 +19,13 @@ namespace {
 
 /// Whether this is a linkto file of distribute.
 bool is_linkto(const Iatt& stat) { return stat.is_regular() && (stat.mode & 07777) == S_ISVTX; }
+
+ChildSet with_null_gfid(const Answers<Lookup>& answers) {
+  ChildSet found;
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->stat.gfid.is_null()) found.add(child);
+  return found;
+}
 
 }  // namespace
 
@@ -230,12 +238,11 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
   const ChildSet members = group_.prefer_verified(held.members());
   if (!group_.is_enough(members)) return Healed::incomplete;
-  ChildSet gfidless;
-  for (const std::size_t child : having)
-    if (stat(child).gfid.is_null()) gfidless.add(child);
-  for (const std::size_t child : gfidless)
-    TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
+  const ChildSet gfidless = with_null_gfid(answers);
   having -= gfidless;
+  const Gfid gfid = group_.is_enough(having) ? stat(having.front()).gfid : Gfid::null();
+  for (const std::size_t child : gfidless)
+    TRY_VOID(remove_without_gfid(call, child, place, stat(child), gfid));
   ChildSet candidates = having & members, same;
   bool is_kept = false;
   // After an interrupted rename, the file that was to be replaced may already be lost. The other
@@ -310,10 +317,12 @@ Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& 
 }
 
 /// Removes what a creation left that was interrupted before it set the gfid, and so was never
-/// acknowledged. Data that was put on the brick by hand is no fragment, and stays.
+/// acknowledged. Data that was put on the brick by hand is no fragment. It stays, unless
+/// the name belongs to the object `gfid` on the other bricks; the brick then moves it aside.
 /// cost  1 round trip. Suspends. errors  io: the object holds data
 Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Loc& place,
-                                         const Iatt& stat) {
+                                         const Iatt& stat, const Gfid& gfid) {
+  if (!gfid.is_null() && group_.wind(child, call, strays::set_aside(place, gfid))) return Void{};
   Result<Void> removed = Void{};
   if (stat.is_dir()) {
     if (const auto gone = group_.wind(child, call, Rmdir{.loc = place}); !gone)

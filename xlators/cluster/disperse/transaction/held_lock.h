@@ -75,6 +75,10 @@ class HeldLock : public SharedLock {
   /// Whether a write or another change under this lock has left undo records on the bricks.
   bool has_changes() const { return leaves_records_; }
 
+  /// Whether the lock is on a regular file, and no write has used it.
+  bool is_for_reading() const { return !is_dir() && dirty_added_.data == 0 && !leaves_records_; }
+  Nanos requested_at() const { return requested_at_; }
+
   // --- State -------------------------------------------------------------------------------------
 
   /// The bricks that hold the lock and have every change.
@@ -232,7 +236,8 @@ class HeldLock : public SharedLock {
   bool has_atomic_writes_ = false;
   bool has_stale_tail_ = false;
   bool has_found_dirty_ = false;
-  bool has_written_ = false;     // an atomic write has used the random step
+  bool has_written_ = false;  // an atomic write has used the random step
+  const Nanos requested_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
 

@@ -80,6 +80,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// How long an unused lock is kept.
   Nanos idle_timeout(const Inode& inode) const;
   Nanos expiry(const HeldLock& held) const override;
+  bool may_reuse(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;
 
   Group& group_;

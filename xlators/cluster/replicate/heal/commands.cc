@@ -1,4 +1,5 @@
 // The heal and split-brain requests that the heal tool, operators and glusterd send as xattrs.
+#include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -60,7 +61,12 @@ std::string Replicate::resolve(Call& call, const InodePtr& inode, const HealRequ
   if (!seen) return describe(seen.error());
   const bool is_data = is_split(*seen, ChangeType::data);
   const bool is_metadata = is_split(*seen, ChangeType::metadata);
-  if (!is_data && !is_metadata) return "File not in split-brain";
+  if (!is_data && !is_metadata) {
+    // The cause of a directory's mark may be gone by now. If it is not, the tool names it.
+    const bool is_marked = has_fault(witnesses_of(*seen), ChangeType::entry);
+    if (is_marked && healer_.heal(call, inode) == Healed::healed) return {};
+    return "File not in split-brain";
+  }
   const Result<Healed> healed = healer_.heal(call, inode, request);
   if (!healed) return describe(healed.error());
   if (*healed == Healed::incomplete) return "Not all bricks of the replica took part; try again";

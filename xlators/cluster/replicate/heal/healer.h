@@ -223,6 +223,8 @@ class Healer final : public HealWork {
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  bool resolve_stray(Call& call, std::size_t child, const Loc& place, const Inspection& found,
+                     ChildSet made);
   void report_conflict(const Loc& place, const Inspection& found, const Inspection& directory,
                        std::string_view what);
   /// Post AFR_SPLIT_BRAIN, in the self-heal daemon only. `type` is "data" or "metadata".

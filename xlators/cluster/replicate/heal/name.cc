@@ -1,7 +1,9 @@
 // Heals one name of a directory by creating, removing or replacing it.
+#include "protocol/cluster/stray_objects.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -95,6 +97,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     const Iatt& stat = found.seen[child]->stat;
     TRY(const bool is_removed, remove_if_empty(call, child, place, stat));
     if (is_removed) continue;
+    if (resolve_stray(call, child, place, found, made))
+      return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
     report_conflict(place, found, directory,
                     "a brick has content without a gfid under this name; move it away");
     // The replicas with a gfid can still be served, unless even the type is in doubt.
@@ -184,6 +188,25 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
   const Result<Rmdir::Reply> removed = group_.wind(child, call, Rmdir{.loc = place});
   if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
   return removed.has_value();
+}
+
+/// Deals with content that has no gfid on `child`, where `made` have an object of that name. A
+/// directory takes their gfid, so that its entries are healed one by one. The brick moves any other
+/// object aside. Returns false if nothing has changed.
+/// cost  1 or 2 round trips. Suspends.
+bool Healer::resolve_stray(Call& call, std::size_t child, const Loc& place, const Inspection& found,
+                           ChildSet made) {
+  const Iatt& right = found.seen[made.front()]->stat;
+  const bool do_agree =
+      most_alike(made, [&](std::size_t other) { return found.seen[other]->stat.gfid; }) == made;
+  if (!right.is_dir() && (made - group_.arbiters()).empty()) return false;
+  if (!do_agree || !right.is_dir() || !found.seen[child]->stat.is_dir())
+    return group_.wind(child, call, strays::set_aside(place, right.gfid)).has_value();
+  if (blame_for_new(group_, call, right, made, ChildSet::of(child)) != made) return false;
+  replicas_.forget(*group_.inodes().intern(right));
+  Lookup look{.loc = place};
+  look.xdata.set_gfid(keys::gfid_req, right.gfid);
+  return group_.wind(child, call, look).has_value();
 }
 
 /// Makes heal info list the directory as in split brain. cost  0 or 1 round trip. Suspends.

@@ -477,7 +477,11 @@ class Transaction {
           is_quorum(refused) && !((good() - behind_) & refused).empty() &&
           give_up(answers, (ok | behind) - refused, refused))
         return std::unexpected(answers[refused.front()]->error());
-    if (ok.empty()) {
+    const ChildSet denied = failed_with(answers, Errno::acces) | failed_with(answers, Errno::perm);
+    const bool is_denied = is_rightly_denied(denied, ok);
+    if (is_denied && give_up(answers, (ok | behind) - denied, denied))
+      return std::unexpected(answers[denied.front()]->error());
+    if (ok.empty() || is_denied) {
       leave_in_doubt();
       return uncertain<F>(group_, answers, Errno::notconn);
     }
@@ -502,7 +506,20 @@ class Transaction {
     return reply;
   }
 
-  /// Called if a majority, including a good replica, refused the change alike. The `others` are
+  /// Whether the children in `done` permitted the change only because they have missed a change of
+  /// mode, owner or ACL. A good replica must remain among those that denied it.
+  /// cost  0 unless the children disagree; then 1 round trip for each locked inode
+  bool is_rightly_denied(ChildSet denied, ChildSet done) {
+    if (done.empty() || ((good() - behind_) & denied).empty()) return false;
+    forget_what_is_readable();
+    return std::ranges::any_of(refs_, [&](const auto& ref) {
+      const auto judges = replicas_.good_now(ChangeType::metadata, call_, ref.held->inode());
+      return judges && (*judges & done).empty() && !(*judges & denied).empty();
+    });
+  }
+
+  /// Called if a majority, including a good replica, refused the change alike, or if the replicas
+  /// with the right permissions denied it. The `others` are
   /// stale and may have carried it out, so they are blamed. Returns false if the outcome stays in
   /// doubt.
   bool give_up(const Answers<F>& answers, ChildSet others, ChildSet refused) {

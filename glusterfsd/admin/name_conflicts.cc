@@ -1,0 +1,69 @@
+// Compares the listings of a directory on the bricks of a replica set.
+#include "glusterfsd/admin/name_conflicts.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "core/name_text.h"
+#include "glusterfsd/admin/heal_index.h"
+
+namespace ashlar {
+namespace {
+
+struct ListedCopy {
+  const Xlator* leaf;
+  Iatt stat;
+};
+
+std::string brick_of(const Xlator& leaf) {
+  const GraphSpec& spec = leaf.graph().spec();
+  const OptionMap& options = std::ranges::find(spec, leaf.name(), &XlatorSpec::name)->options;
+  const auto host = options.find("remote-host"), path = options.find("remote-subvolume");
+  if (host == options.end() || path == options.end()) return leaf.name();
+  return host->second + ':' + path->second;
+}
+
+std::string describe_copies(const std::string& path, const ListedCopy& first,
+                            const ListedCopy& second) {
+  const std::string start =
+      fmt::format("{} is a different object on {} and on {}", name_text::to_unicode(path),
+                  brick_of(*first.leaf), brick_of(*second.leaf));
+  for (const ListedCopy* copy : {&first, &second})
+    if (copy->stat.gfid.is_null())
+      return fmt::format("{}. It has no gfid on {}: move it out of that brick, and run heal", start,
+                         brick_of(*copy->leaf));
+  if (first.stat.type() == second.stat.type()) return start + ". Run this command for that path";
+  return start +
+         ", and their types differ. Move the unwanted one out of its brick, delete its "
+         "link in .glusterfs, and run heal";
+}
+
+}  // namespace
+
+Result<std::string> describe_name_conflict(Xlator& group, const InodePtr& directory,
+                                           const std::string& path) {
+  std::map<std::string, ListedCopy> seen;
+  Call call = heal_tool_call();
+  for (Xlator* leaf : group.children()) {
+    Opendir open{.loc = Loc::of(directory)};
+    TRY(const Opendir::Reply opened, leaf->fop(call, open));
+    for (std::uint64_t offset = 0;;) {
+      Readdirp read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
+      TRY(const Readdirp::Reply batch, leaf->fop(call, read));
+      for (const DirEntry& entry : batch.entries) {
+        offset = entry.d_off;
+        if (entry.name == "." || entry.name == "..") continue;
+        const ListedCopy copy{leaf, entry.stat};
+        const ListedCopy& other = seen.try_emplace(entry.name, copy).first->second;
+        if (other.stat.gfid != copy.stat.gfid)
+          return describe_copies(path + (path.ends_with('/') ? "" : "/") + entry.name, other, copy);
+      }
+      if (batch.at_end || batch.entries.empty()) break;
+    }
+  }
+  return std::string();
+}
+
+}  // namespace ashlar
