@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
 #include "protocol/s3/access_key.h"
 #include "protocol/s3/status.h"
@@ -12,15 +13,8 @@
 namespace ashlar {
 namespace {
 
-bool has_brick(const GraphSpec& spec, const XlatorSpec& wanted) {
-  const auto same = [&](const XlatorSpec& one, std::string_view option) {
-    const auto a = one.options.find(option), b = wanted.options.find(option);
-    return a != one.options.end() && b != wanted.options.end() && a->second == b->second;
-  };
-  return std::ranges::any_of(spec, [&](const XlatorSpec& one) {
-    return same(one, "remote-host") && same(one, "remote-subvolume");
-  });
-}
+/// Longer than a graph switch waits for its bricks.
+constexpr Nanos switch_time_max = std::chrono::seconds(45);
 
 /// Waits for newly added bricks, which may still be starting, so that applications do not see them
 /// as down. A brick that is not up within `wait_max` is treated like any offline brick. Suspends.
@@ -73,13 +67,18 @@ void VolfileFollower::stop() {
 Result<GraphSpec> VolfileFollower::spec_of(const std::string& volfile) const {
   const std::string& name =
       arguments_.volfile_id.empty() ? arguments_.volfile : arguments_.volfile_id;
-  return graph_spec(volfile, name, arguments_, volume_id_);
+  TRY(GraphSpec spec, graph_spec(volfile, name, arguments_, volume_id_));
+  if (graph_) keep_credentials(graph_->spec(), spec);
+  return spec;
 }
 
 Result<Void> VolfileFollower::start_next(const GraphSpec& spec) {
   TRY(next_, Graph::build(spec, loader_, lane_, graphs_made_++, lru_max_));
   bricks_ = find_type(spec, "protocol/client") ? Bricks::unknown : Bricks::up;
   next_->on_event([this, id = next_->id()](const Event& event) {
+    if (const auto* report = std::get_if<CacheInvalidation>(&event);
+        report != nullptr && report->xdata.contains(generation::key))
+      return on_newer_generation(report->xdata);
     if (hooks_.event) hooks_.event(event);
     if (id + 1 != graphs_made_) return;  // `bricks_` describes a newer graph
     if (std::holds_alternative<ChildUp>(event)) bricks_ = Bricks::up;
@@ -96,6 +95,62 @@ Result<VolfileFollower::Bricks> VolfileFollower::wait_for_bricks(Nanos wait) {
   bricks_changed_.wait_until([this] { return !bricks_ || *bricks_ != Bricks::unknown; },
                              lane_.now() + wait);
   return bricks_;
+}
+
+Result<VolfileFollower::Bricks> VolfileFollower::connect(VolfileSource& source, Nanos start_wait) {
+  constexpr Nanos pause = std::chrono::milliseconds(100);
+  source_ = &source;
+  const Nanos end = lane_.now() + start_wait;
+  for (;;) {
+    TRY_VOID(wait_for_bricks());
+    if (is_outdated()) {
+      source.seek(reported_, reporting_host_);
+      TRY(std::string volfile, source.await_current(lane_.now() + VolfileSource::first_wait));
+      graph_->stop();
+      retired_.push_back(std::move(graph_));
+      TRY_VOID(start(std::move(volfile), volume_id_));
+      continue;
+    }
+    if (!source.is_volume_started() || lane_.now() >= end) return bricks_;
+    Call call{.deadline = end};
+    Lookup lookup{.loc = Loc::of(graph_->inodes().root())};
+    const Result<Lookup::Reply> root = graph_->top().fop(call, lookup);
+    if (root || root.error() != Errno::notconn) return bricks_;
+    if (this_fiber::sleep_for(pause) == Wake::canceled) return bricks_;
+  }
+}
+
+void VolfileFollower::follow(VolfileSource& source) {
+  source_ = &source;
+  source.watch([this](const std::string& volfile) { on_new_volfile(volfile); });
+  if (is_outdated()) source.seek(reported_, reporting_host_);
+}
+
+bool VolfileFollower::is_outdated() const {
+  return graph_ && generation_of(graph_->spec()).is_superseded_by(reported_);
+}
+
+void VolfileFollower::on_newer_generation(const Dict& report) {
+  if (!reported_.advance_to(
+          generation::Generation::parse(report.get_text(generation::key).value_or(""))))
+    return;
+  reporting_host_ = report.get_text(generation::host).value_or("");
+  if (!is_outdated()) return;
+  log_.info("a brick on {} reports that the volume's bricks have changed", reporting_host_);
+  if (source_ != nullptr) source_->seek(reported_, reporting_host_);
+  if (!changing_.is_locked()) hold_requests(generation::grace);
+}
+
+void VolfileFollower::hold_requests(Nanos duration) {
+  if (hooks_.hold_requests) hooks_.hold_requests(lane_.now() + duration);
+}
+
+void VolfileFollower::set_leaf_option(std::string_view key, bool is_on) {
+  GraphSpec spec = graph_->spec();
+  for (XlatorSpec& one : spec)
+    if (one.type == "protocol/client") one.options[std::string(key)] = is_on ? "on" : "off";
+  if (const Result<bool> set = graph_->reconfigure(spec); !set)
+    log_.error("cannot set {} in graph {}: {}", key, graph_->id(), describe(set.error()));
 }
 
 Result<Void> VolfileFollower::look_up_root(Graph& graph) {
@@ -126,7 +181,12 @@ void VolfileFollower::on_new_volfile(const std::string& volfile) {
   changing_.lock();
   for (Nanos pause = pause_first; newest_volfile_ == volfile;
        pause = std::min(pause * 2, pause_max)) {
+    // After a failed attempt, requests get their errors instead of waiting again.
+    if (pause == pause_first &&
+        generation_of(graph_->spec()).is_superseded_by(generation_of(volfile)))
+      hold_requests(switch_time_max);
     const Result<Void> applied = apply(volfile);
+    hold_requests(applied && is_outdated() ? generation::grace : Nanos(0));
     if (applied) {
       volfile_ = volfile;
       break;
@@ -154,11 +214,19 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
     log_.info("the volfile has another structure now; it comes into force with the next start");
     return Void{};
   }
+  set_leaf_option(generation::is_switching_option, true);
+  set_leaf_option(generation::keeps_sets_option, keeps_sets(before, spec));
+  Result<Void> switched = switch_to(spec);
+  if (!switched) set_leaf_option(generation::is_switching_option, false);
+  return switched;
+}
+
+Result<Void> VolfileFollower::switch_to(const GraphSpec& spec) {
   TRY_VOID(start_next(spec));
   // The old graph of an S3 gateway serves until the new one has tried to reach its bricks. It then
   // stops even if that has failed, because the new graph may also withdraw a key.
   if (arguments_.process_name == s3::daemon_name && wait_for_bricks())
-    await_new_bricks(before, *next_);
+    await_new_bricks(graph_->spec(), *next_);
   Result<Void> moved = hooks_.move_files ? move_to(*next_) : Void{};
   if (moved) std::swap(graph_, next_);
   const Shield shield;  // the graph may still have to send acknowledged writes

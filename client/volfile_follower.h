@@ -25,6 +25,9 @@ class VolfileFollower {
     std::function<void(const Event&)> event;
     /// Runs when the graph has new options.
     std::function<void()> reconfigured;
+    /// Makes new requests wait until this time, or until `move_files` has switched graphs. A later
+    /// call replaces the time.
+    std::function<void(Nanos until)> hold_requests;
   };
   enum class Bricks : std::uint8_t { unknown, up, down };
 
@@ -43,13 +46,16 @@ class VolfileFollower {
   /// Waits until the newest graph reports the state of its bricks, but at most `wait`. Suspends.
   /// errors  acces: the bricks refuse this client
   Result<Bricks> wait_for_bricks(Nanos wait = std::chrono::seconds(20));
+  /// As wait_for_bricks(), for the first graph of a mount or a libgfapi program. If the bricks show
+  /// that the volfile is outdated, it starts the graph of a newer one. While the root of a started
+  /// volume cannot be reached, it waits for up to `start_wait`. Suspends.
+  /// errors  as wait_for_bricks(), start() and VolfileSource::await_current()
+  Result<Bricks> connect(VolfileSource& source, Nanos start_wait = std::chrono::seconds(15));
   /// Looks up the root, for at most 10 seconds. Suspends.
   /// errors  io: the lookup has failed
   Result<Void> look_up_root(Graph& graph);
   /// Applies every later volfile of `source`, which must be stopped before stop() is called.
-  void follow(VolfileSource& source) {
-    source.watch([this](const std::string& volfile) { on_new_volfile(volfile); });
-  }
+  void follow(VolfileSource& source);
   /// Applies the current volfile again, after the overrides in the arguments have changed. If a
   /// new volfile is being applied, this is deferred until that has ended. Suspends.
   void reapply();
@@ -65,7 +71,12 @@ class VolfileFollower {
   Result<Void> start_next(const GraphSpec& spec);
   void on_new_volfile(const std::string& volfile);
   Result<Void> apply(const std::string& volfile);
+  Result<Void> switch_to(const GraphSpec& spec);
   Result<Void> move_to(Graph& next);
+  void on_newer_generation(const Dict& report);
+  bool is_outdated() const;
+  void hold_requests(Nanos duration);
+  void set_leaf_option(std::string_view key, bool is_on);
 
   Lane& lane_;
   const Arguments& arguments_;
@@ -73,6 +84,9 @@ class VolfileFollower {
   const std::size_t lru_max_;
   const Hooks hooks_;
   const Log log_{"glusterfs"};
+  VolfileSource* source_ = nullptr;  ///< Null until connect() or follow().
+  generation::Generation reported_;  ///< The latest that a brick has reported.
+  std::string reporting_host_;
   Gfid volume_id_;
   std::string volfile_, newest_volfile_;
   /// `next_` is kept after a failure, because the error refers to the name of a translator.

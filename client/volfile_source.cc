@@ -7,11 +7,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ranges>
 
+#include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
 #include "client/report_sender.h"
 #include "client/span_xlators.h"
 #include "protocol/mount/epoch_keys.h"
+#include "protocol/mount/getspec_keys.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
@@ -23,6 +26,9 @@ namespace {
 /// The range of GlusterFS op-versions that this build supports.
 constexpr std::int64_t op_version_min = 1, op_version_max = 100000;
 constexpr Nanos answer_wait = std::chrono::seconds(30);
+/// How long a server may lag behind a brick before a client turns to another one.
+constexpr Nanos lag_max = std::chrono::seconds(1);
+constexpr std::uint16_t glusterd_port = 24007;
 
 std::vector<Endpoint> servers_of(const Arguments& arguments) {
   std::vector<Endpoint> servers;
@@ -43,6 +49,12 @@ bool is_client(const Arguments& arguments) {
   return id && !arguments.is_brick() &&
          (id->kind == VolfileKind::client || id->kind == VolfileKind::brick ||
           id->kind == VolfileKind::self_heal);
+}
+
+/// Whether every node serves this volfile. Those of bricks and daemons are for root on the node.
+bool is_served_by_all(const Arguments& arguments) {
+  const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
+  return is_client(arguments) && id->kind != VolfileKind::self_heal;
 }
 
 /// The nodes whose snapshot daemons a client may use: its volfile servers, and then the others.
@@ -86,13 +98,7 @@ class VolfileSource::Callbacks final : public Program {
     if (call.procedure() != msg::fetchspec) return;  // the other procedures concern snapd
     // The fetch runs on its own fiber: this call must end before its connection does, and the reply
     // to the fetch arrives on that connection.
-    source_.nursery_.spawn([this] {
-      ConnectionPtr connection = source_.client_->connection();
-      if (!connection) return;
-      if (Result<Void> got = source_.fetch(*connection); !got)
-        source_.log_.warning("cannot fetch the changed volfile of {}: {}",
-                             source_.arguments_.volfile_id, describe(got.error()));
-    });
+    source_.nursery_.spawn([this] { source_.fetch_again(); });
   }
 
  private:
@@ -118,12 +124,70 @@ VolfileSource::VolfileSource(Lane& lane, const Arguments& arguments, std::vector
       arguments_(arguments),
       callbacks_(std::make_unique<Callbacks>(*this)),
       servers_(std::move(servers)),
+      may_use_any_node_(is_served_by_all(arguments)),
       pinned_id_(arguments.volume_id) {}
 
 VolfileSource::~VolfileSource() = default;
 
-const Endpoint& VolfileSource::next_server() {
-  return servers_[servers_tried_++ % servers_.size()];
+Endpoint VolfileSource::next_server() {
+  if (preferred_server_) return *std::exchange(preferred_server_, std::nullopt);
+  const std::size_t turn = servers_tried_++ % (servers_.size() + learned_servers_.size());
+  return turn < servers_.size() ? servers_[turn] : learned_servers_[turn - servers_.size()];
+}
+
+/// The reply omits the server that sends it.
+void VolfileSource::learn_servers(const Dict& xdata) {
+  learned_servers_.clear();
+  const auto learn = [this](const Endpoint& server) {
+    const auto is_same = [&](const Endpoint& known) { return describe(known) == describe(server); };
+    if (std::ranges::none_of(servers_, is_same)) learned_servers_.push_back(server);
+  };
+  const std::string_view list = xdata.get_text(getspec_keys::other_servers).value_or("");
+  for (const auto part : std::views::split(list, ' ')) {
+    const std::string_view word(part.begin(), part.end());
+    const std::size_t colon = word.rfind(':');
+    if (colon == std::string_view::npos) continue;
+    const Result<std::int64_t> port = option_text::parse_int(word.substr(colon + 1));
+    if (port && std::in_range<std::uint16_t>(*port))
+      learn(Endpoint::tcp(std::string(word.substr(0, colon)), static_cast<std::uint16_t>(*port)));
+  }
+  learn(server_);
+  if (!learned_servers_.empty()) client_->transport_options().connect_timeout = server_wait;
+}
+
+void VolfileSource::fetch_again() {
+  const ConnectionPtr connection = client_->connection();
+  if (!connection) return;
+  const Result<Void> got = fetch(*connection);
+  if (got) return;
+  log_.warning("cannot fetch the changed volfile of {}: {}", arguments_.volfile_id,
+               describe(got.error()));
+  // The node may have left the pool. If it only lags behind, seek() decides when to leave it.
+  if (got.error() != Errno::again && !learned_servers_.empty()) connection->close(got.error());
+}
+
+void VolfileSource::seek(const generation::Generation& newer, const std::string& host) {
+  if (!newest_.advance_to(newer) || !client_ || !may_use_any_node_ || nursery_.is_closing()) return;
+  nursery_.spawn([this, host] {
+    if (arrived_.wait_until([this] { return is_current(); }, lane_.now() + lag_max) !=
+        Wake::timed_out)
+      return;
+    log_.warning("the bricks of {} have changed, but {} has not sent the new volfile; asking {}",
+                 arguments_.volfile_id, describe(server_), host);
+    preferred_server_ = Endpoint::tcp(host, glusterd_port);
+    if (const ConnectionPtr connection = client_->connection())
+      connection->close(Error(Errno::timedout, "glusterfs", "the server's volfile is outdated"));
+    client_->retry_now();
+  });
+}
+
+Result<std::string> VolfileSource::await_current(Nanos deadline) {
+  arrived_.wait_until([this] { return is_current(); }, deadline);
+  if (client_ && is_current()) return text_;
+  return fail(Errno::notconn, "glusterfs",
+              fmt::format("the volfile lists other bricks than the volume has now; {}",
+                          client_ ? "check that glusterd runs on the nodes of the bricks"
+                                  : "use the volfile that glusterd has generated since"));
 }
 
 Result<std::string> VolfileSource::first() {
@@ -132,11 +196,17 @@ Result<std::string> VolfileSource::first() {
   RpcClient::Hooks hooks;
   hooks.find = [this]() -> Result<Endpoint> {
     client_->transport_options().tls = management_credentials();
-    return next_server();
+    server_ = next_server();
+    return server_;
   };
   hooks.greet = [this](Connection& connection) -> Result<Void> {
     TRY_VOID(fetch(connection));
     return register_ports(connection);
+  };
+  hooks.down = [this](const Error& reason) {
+    if (learned_servers_.empty() || this_fiber::stopping()) return;
+    log_.warning("lost the volfile server {}, trying the other nodes: {}", describe(server_),
+                 describe(reason));
   };
   hooks.failed = [this](const Error& error) {
     last_error_ = error;
@@ -170,8 +240,11 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
   request.xdata.dict.set_int(DictKey("max-op-version"), op_version_max);
   if (arguments_.is_brick())
     request.xdata.dict.set_text(DictKey("brick_name"), arguments_.brick_name);
+  // A server that hangs must not keep a client from the others.
+  const bool is_new_server = &connection != client_->connection().get();
+  const Nanos wait = is_new_server && !learned_servers_.empty() ? server_wait : answer_wait;
   TRY(const auto reply, connection.ask<msg::GetspecReply>(msg::programs::handshake, msg::getspec,
-                                                          request, lane_.now() + answer_wait));
+                                                          request, lane_.now() + wait));
   if (reply.op_ret < 0) {
     is_refused_ = !has_text_;
     const char* remedy = reply.op_errno == EACCES
@@ -187,6 +260,17 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
   // The id is requested after the volfile. Ids are never reused, so if the id is unchanged, the
   // volfile belongs to the same volume.
   TRY_VOID(check_volume_id(connection));
+  if (may_use_any_node_) {
+    const generation::Generation fetched = generation_of(reply.spec);
+    if (fetched.is_superseded_by(newest_))
+      return fail(Errno::again, "glusterd",
+                  fmt::format("{} has version {} of the volume, whose bricks have changed since",
+                              describe(server_), fetched.version));
+    generation_ = fetched;
+    newest_.advance_to(fetched);
+    learn_servers(reply.xdata.dict);
+  }
+  is_volume_started_ = reply.xdata.dict.get_int(getspec_keys::is_started) == 1;
   const bool is_first = !has_text_, is_new = reply.spec != text_;
   text_ = reply.spec;
   has_text_ = true;

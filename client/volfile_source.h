@@ -7,6 +7,7 @@
 
 #include "client/arguments.h"
 #include "core/graph.h"
+#include "protocol/cluster/generation.h"
 #include "rpc/client.h"
 
 namespace ashlar {
@@ -15,7 +16,8 @@ class ReportSender;
 
 /// Supplies this process with its volfile, from a file or from glusterd. The connection to glusterd
 /// stays open for the life of the process: glusterd announces new volfiles on it, bricks register
-/// their ports on it, and translators' reports leave on it.
+/// their ports on it, and translators' reports leave on it. A mount or libgfapi program that loses
+/// its servers turns to the other nodes of the pool.
 class VolfileSource {
  public:
   VolfileSource(Lane& lane, const Arguments& arguments);
@@ -32,6 +34,14 @@ class VolfileSource {
   /// From now on, calls `changed(text)` on a fiber whenever glusterd has a different volfile.
   /// A change since first() is reported too.
   void watch(std::function<void(const std::string&)> changed);
+  /// Records that a brick on `host` has this generation. If the server does not supply the matching
+  /// volfile soon, other nodes are asked, beginning with that host.
+  void seek(const generation::Generation& newer, const std::string& host);
+  /// Waits until the volfile is as new as seek() has required, and returns it. Suspends.
+  /// errors  notconn: no server has supplied it by `deadline`
+  Result<std::string> await_current(Nanos deadline);
+  /// Whether glusterd has reported the volume as started.
+  bool is_volume_started() const { return is_volume_started_; }
   /// Calls `dump` on a fiber whenever glusterd wants this process to write a statedump.
   void on_statedump(std::function<void()> dump) { dump_wanted_ = std::move(dump); }
   /// The id that the volume had when a client got its first volfile. A volume that is created later
@@ -56,7 +66,10 @@ class VolfileSource {
  private:
   class Callbacks;
 
-  const Endpoint& next_server();
+  Endpoint next_server();
+  void learn_servers(const Dict& xdata);
+  bool is_current() const { return !generation_.is_superseded_by(newest_); }
+  void fetch_again();
   Result<Void> fetch(Connection& connection);
   Result<Gfid> ask_volume_id(Connection& connection);
   Result<Void> check_volume_id(Connection& connection);
@@ -71,7 +84,14 @@ class VolfileSource {
   std::unique_ptr<RpcClient> client_;
   std::unique_ptr<ReportSender> reports_;
   const std::vector<Endpoint> servers_;
+  std::vector<Endpoint> learned_servers_;     ///< From the last reply to GETSPEC.
+  std::optional<Endpoint> preferred_server_;  ///< For the next attempt only.
+  Endpoint server_;                           ///< Of the current connection or attempt.
   std::size_t servers_tried_ = 0;
+  const bool may_use_any_node_;
+  generation::Generation generation_;  ///< Of `text_`.
+  generation::Generation newest_;      ///< That a volfile or a brick has shown.
+  bool is_volume_started_ = false;
   bool tries_once_ = false;
   std::string text_;
   Gfid pinned_id_;

@@ -67,8 +67,10 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
                georep_),
       hooks_(settings.working_directory + "/hooks/1", ASHLAR_HOOKS_DIR),
       graph_check_(lane, settings),
-      portmap_program_(portmap_, [this](const std::string& path,
-                                        std::uint16_t port) { record_port(path, port); }),
+      portmap_program_(
+          portmap_,
+          [this](const std::string& path, std::uint16_t port) { record_port(path, port); },
+          [this](const std::string& path) { return is_brick_starting(path); }),
       handshake_(settings, cluster_),
       history_(settings.log_directory + "/cmd_history.log"),
       services_{.lane = lane,
@@ -137,6 +139,8 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
     if (!settings_.upgrades_only) {
       nursery_.spawn([this] {
         bricks_.bring_up();
+        has_started_bricks_ = true;
+        portmap_program_.wake();
         for (Component* component : components())
           nursery_.spawn([component] { component->supervise(); });
         if (!is_ending_)
@@ -255,6 +259,16 @@ void Glusterd::end(const char* why) {
   log_.info("ending: {}", why);
   is_ending_ = true;
   ended_.notify_all();
+}
+
+// A brick that has outlived the previous glusterd runs for some seconds before it signs in again.
+bool Glusterd::is_brick_starting(const std::string& path) {
+  for (const auto& [name, record] : cluster_.state().volumes)
+    for (const Brick& brick : record.volume.bricks)
+      if (brick.path == path && bricks_.is_local(brick))
+        return record.volume.status == VolumeStatus::started &&
+               (!has_started_bricks_ || bricks_.is_online(name, brick));
+  return false;
 }
 
 // A brick signs in with its path only, which is unique among this node's bricks.

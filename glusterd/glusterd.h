@@ -47,6 +47,7 @@ class Glusterd {
   Result<Void> listen();
   void forward_hooks();
   void listen_to_signals();
+  bool is_brick_starting(const std::string& path);
   void record_port(const std::string& path, std::uint16_t port);
   void end(const char* why);
 
@@ -89,6 +90,7 @@ class Glusterd {
   Console console_{services_, cli_, history_};
   ManagementListener listener_;
   Nursery nursery_;
+  bool has_started_bricks_ = false;
   bool is_ending_ = false;
   Condition ended_;
   Condition pool_changed_;  // its configuration, or the connection to a peer

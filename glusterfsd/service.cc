@@ -68,6 +68,9 @@ VolfileFollower::Hooks Service::hooks() {
     follow_tracing();
     if (bridge_) bridge_->reconfigured();
   };
+  made.hold_requests = [this](Nanos until) {
+    if (bridge_) bridge_->hold_requests(until);
+  };
   return made;
 }
 
@@ -115,7 +118,8 @@ void Service::sign_in(const GraphSpec& spec) {
 
 Result<Void> Service::mount() {
   // A mount continues without bricks that do not answer in time, as GlusterFS does.
-  TRY_VOID(follower_.wait_for_bricks());
+  // A successor has its own rule for missing bricks.
+  TRY_VOID(origin_.succession ? follower_.connect(source_, Nanos(0)) : follower_.connect(source_));
   Graph& graph = *follower_.graph();
   MountOptions options = arguments_.mount;
   if (options.source == MountOptions{}.source && !arguments_.volfile_servers.empty())
@@ -212,6 +216,7 @@ void Service::shut_down() {
   if (control_) control_->stop();
   source_.stop();
   if (bridge_) {
+    bridge_->hold_requests(Nanos(0));
     if (!unmounted_) bridge_->unmount(unmount_grace);
     bridge_->close();
   }

@@ -30,6 +30,7 @@ class BrickGraph {
     add_optional();
     add_top();
     graph_.apply_options();
+    set_generation(graph_, volume_);
     // The operator's storage.build-pgfid must not switch off what quota and trash need.
     if (needs_pgfid()) {
       graph_.blocks().front().set("update-link-count-parent", "on");

@@ -33,6 +33,7 @@ class ClientGraph {
     add_top();
     graph_.apply_options();
     set_send_gids(graph_);
+    if (!kind_.is_proxy) set_generation(graph_, volume_);
     apply_overrides();
     return graph_.take_finished();
   }

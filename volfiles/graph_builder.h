@@ -104,6 +104,10 @@ VolumeBlock& add_io_stats(GraphBuilder& graph, std::string name,
 VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
                         std::string_view transport_type);
 
+/// Gives the graph's server, or its leaves for bricks, the generation of `volume`
+/// (docs/internals/generations.md).
+void set_generation(GraphBuilder& graph, const Volume& volume);
+
 /// Sets send-gids on every leaf. Only graphs that serve users carry this option.
 void set_send_gids(GraphBuilder& graph);
 

@@ -1,5 +1,7 @@
 // The parts common to several graphs: leaves, replica and disperse sets, stripes, distribute,
 // io-stats and the server.
+#include <fmt/format.h>
+
 #include <array>
 #include <map>
 
@@ -72,6 +74,18 @@ std::string classes_of_children(const Volume& volume) {
   for (const std::span<const Brick> group : brick_groups(volume))
     names.append(names.empty() ? "" : ",").append(class_of(group.front()));
   return names;
+}
+
+// An FNV-1a hash of everything about the bricks that decides where a client reads and writes.
+std::uint64_t digest_of_bricks(const Volume& volume) {
+  std::uint64_t digest = 0xcbf29ce484222325;
+  for (const Brick& brick : volume.bricks) {
+    const std::string line =
+        fmt::format("{} {}:{} {} {} {}\n", brick.id, brick.host, brick.path, class_of(brick),
+                    geometry_of(volume, brick).set_size(), brick.is_decommissioned);
+    for (const char one : line) digest = (digest ^ static_cast<std::uint8_t>(one)) * 0x100000001b3;
+  }
+  return digest;
 }
 
 }  // namespace
@@ -190,6 +204,17 @@ VolumeBlock& add_server(GraphBuilder& graph, const std::string& export_name,
   block.set("auth-path", export_name);
   if (volume.name == shared_storage_volume) block.set("strict-auth-accept", "true");
   return block;
+}
+
+void set_generation(GraphBuilder& graph, const Volume& volume) {
+  if (volume.is_snapshot()) return;
+  const std::string generation =
+      fmt::format("{}-{:016x}", volume.version, digest_of_bricks(volume));
+  for (VolumeBlock& block : graph.blocks()) {
+    const bool leads_to_brick = block.type == "protocol/client" && block.option("remote-host");
+    if (leads_to_brick || block.type == "protocol/server")
+      block.set("ashlar.generation", generation);
+  }
 }
 
 void set_send_gids(GraphBuilder& graph) {

@@ -90,6 +90,7 @@ Volfile self_heal_volfile(const Volume& whole) {
     force_healing(block);  // again: apply_options has just set the clients' values
     block.set("iam-self-heal-daemon", "yes");
   }
+  set_generation(graph, whole);
   return graph.take_finished();
 }
 

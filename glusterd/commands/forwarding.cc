@@ -170,7 +170,10 @@ void aggregate_peer_replies(Services& services, const Request& request, Reply& r
   const bool is_status = request.op == op::volume_status;
   const bool is_about_crawls = asks_for_crawls(request);
   const bool is_for_healers = is_about_crawls || is_heal_launch(request);
-  if (!is_status && !is_for_healers && request.op != op::volume_log_rotate) return;
+  // The client may have its volfile from any node.
+  const bool dumps_client =
+      request.op == op::volume_statedump && text_in(request.args, "target") == "client";
+  if (!is_status && !is_for_healers && !dumps_client && request.op != op::volume_log_rotate) return;
   // A node without bricks of the volume has no daemon for it.
   const Volume* volume = is_for_healers ? volume_of(services, request) : nullptr;
   const auto has_part = [volume](const Pool::Node& node) {

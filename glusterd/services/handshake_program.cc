@@ -9,6 +9,7 @@
 #include "glusterd/services/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
+#include "protocol/mount/getspec_keys.h"
 #include "volfiles/volfile_names.h"
 #include "volfiles/volume_options.h"
 
@@ -39,6 +40,19 @@ Spec find_s3_volfile(const ClusterState& state, const std::string& volume, bool 
   const S3Gateway gateway = state.settings.s3_gateway_of(volume);
   if (record == nullptr || !gateway.is_enabled()) return std::unexpected(ENOENT);
   return s3_gateway_volfile(record->volume, gateway);
+}
+
+// Disconnected peers are included, because they may be back when the client needs another server.
+void describe_pool(const ClusterState& state, const std::string& key, Dict& xdata) {
+  constexpr std::uint16_t port = 24007;
+  std::string servers;
+  for (const Peer& peer : state.peers)
+    if (!peer.hostnames.empty()) servers += fmt::format("{}:{} ", peer.hostnames.front(), port);
+  if (!servers.empty()) xdata.set_text(getspec_keys::other_servers, servers);
+  const Result<VolfileId> id = parse_volfile_id(key);
+  const VolumeRecord* record = id && id->snapshot.empty() ? state.find(id->volume) : nullptr;
+  if (record != nullptr && record->volume.status == VolumeStatus::started)
+    xdata.set_int(getspec_keys::is_started, 1);
 }
 
 }  // namespace
@@ -110,6 +124,7 @@ void HandshakeProgram::getspec(IncomingCall& call) {
   if (spec) {
     reply.op_ret = static_cast<std::int32_t>(spec->size());
     reply.spec = *std::move(spec);
+    describe_pool(cluster_.state(), request->key, reply.xdata.dict);
   } else {
     reply.op_ret = -1;
     reply.op_errno = spec.error();

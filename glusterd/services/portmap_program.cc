@@ -6,6 +6,9 @@
 namespace ashlar::glusterd {
 namespace {
 
+/// How long a query waits for a brick that is starting.
+constexpr Nanos start_wait = std::chrono::seconds(10);
+
 template <class M>
 Result<M> arguments_of(IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -44,7 +47,10 @@ void PortmapProgram::expect_new_bricks() {
 void PortmapProgram::port_by_brick(IncomingCall& call) {
   const auto request = arguments_of<msg::PortByBrickRequest>(call);
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
-  arrived_.wait_until([&] { return ever_signed_in_.contains(request->brick); }, expects_until_);
+  const auto has_signed_in = [&] { return ever_signed_in_.contains(request->brick); };
+  arrived_.wait_until(has_signed_in, expects_until_);
+  arrived_.wait_until([&] { return has_signed_in() || !is_starting_(request->brick); },
+                      Lane::current().now() + start_wait);
   msg::PortByBrickReply reply;
   if (const auto port = portmap_.port_of(request->brick)) {
     constexpr std::int32_t brick_server = 4;

@@ -11,7 +11,6 @@
 
 #include "client/libgfapi/instance/upcalls.h"
 #include "client/places.h"
-#include "xlators/mount/front/statedump.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -134,16 +133,18 @@ std::string Instance::default_log_file() const {
   return fmt::format("{}/{}-{}-{}.log", places::log_dir, server, volume, ::getpid());
 }
 
+void Instance::set_statedump_directory(std::string path) {
+  const std::lock_guard lock(statedump_mutex_);
+  statedump_directory_ = std::move(path);
+}
+
+std::string Instance::statedump_directory() {
+  const std::lock_guard lock(statedump_mutex_);
+  return statedump_directory_;
+}
+
 Result<Void> Instance::write_statedump() {
-  const std::string directory =
-      statedump_directory_.empty() ? places::statedump_dir : statedump_directory_;
-  return serve([&](Request& request) {
-    return front::write_statedump(directory, "glusterdump", request.graph(), [&](StateDump& out) {
-      out.section("gfapi");
-      out.value("volume", volume_name());
-      out.value("open-files", request.volume().files().size());
-    });
-  });
+  return serve([](Request& request) { return request.volume().write_statedump(request.graph()); });
 }
 
 // --- Init and fini ------------------------------------------------------------------------------
@@ -154,8 +155,9 @@ Result<std::unique_ptr<Session>> Instance::begin_session() {
     const auto listener = [this, callbacks = &session->callbacks](const Event& event) {
       upcalls_->handle_event(event, *callbacks);
     };
-    session->volume = std::make_unique<Volume>(session->thread.lane(), arguments_, servers_,
-                                               client_pid_, listener);
+    session->volume =
+        std::make_unique<Volume>(session->thread.lane(), arguments_, servers_, client_pid_,
+                                 listener, [this] { return statedump_directory(); });
     return session->volume->bring_up();
   });
   if (up) return session;

@@ -98,7 +98,8 @@ class Instance {
   const std::string& volume_name() const { return arguments_.volfile_id; }
   Upcalls& upcalls() { return *upcalls_; }
   void set_client_pid(std::int32_t pid) { client_pid_ = pid; }
-  void set_statedump_directory(std::string path) { statedump_directory_ = std::move(path); }
+  void set_statedump_directory(std::string path);
+  std::string statedump_directory();
   /// errors  as open(2)
   Result<Void> write_statedump();
 
@@ -120,6 +121,7 @@ class Instance {
   Arguments arguments_;
   std::vector<Endpoint> servers_;
   std::optional<std::int32_t> client_pid_;
+  std::mutex statedump_mutex_;  ///< Not `mutex_`, whose holders may wait for the lane.
   std::string statedump_directory_;
   std::unique_ptr<Session> session_;
   std::atomic<Session*> usable_ = nullptr;

@@ -2,12 +2,15 @@
 #include "client/libgfapi/instance/volume.h"
 
 #include <dlfcn.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/libgfapi/instance/open_file.h"
 #include "client/places.h"
 #include "protocol/caller_flags.h"
 #include "xlators/mount/front/handover.h"
+#include "xlators/mount/front/request_hold.h"
+#include "xlators/mount/front/statedump.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -29,14 +32,17 @@ std::string xlator_path() {
 }  // namespace
 
 Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
-               std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener)
+               std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener,
+               std::function<std::string()> statedump_directory)
     : lane_(lane),
       arguments_(std::move(arguments)),
       loader_(xlator_path()),
       source_(lane, arguments_, std::move(servers)),
       follower_(lane, arguments_, loader_, lru_max,
                 {.move_files = [this](Graph& next) { return switch_to(next); },
-                 .event = std::move(listener)}),
+                 .event = std::move(listener),
+                 .hold_requests = [this](Nanos until) { hold_requests(until); }}),
+      statedump_directory_(std::move(statedump_directory)),
       client_pid_(client_pid.value_or(::getpid())),
       lock_owner_(LkOwner::from_number(lane.random() | 1)) {
   source_.try_each_server_once();
@@ -55,7 +61,7 @@ Result<Void> Volume::bring_up() {
     return std::unexpected(text.error());
   }
   TRY_VOID(follower_.start(*std::move(text), source_.pinned_id()));
-  const Result<VolfileFollower::Bricks> bricks = follower_.wait_for_bricks();
+  const Result<VolfileFollower::Bricks> bricks = follower_.connect(source_);
   if (!bricks) return fail(Errno::io, "gfapi", bricks.error().detail);
   if (*bricks == VolfileFollower::Bricks::down)
     return fail(Errno::io, "gfapi",
@@ -66,8 +72,28 @@ Result<Void> Volume::bring_up() {
   use_ = std::make_unique<front::GraphUse>();
   use_->graph = follower_.graph();
   follower_.follow(source_);
+  source_.on_statedump([this] {
+    front::GraphUse& use = join();
+    if (const Result<Void> written = write_statedump(*use.graph); !written)
+      log_.error("{}", describe(written.error()));
+    use.left();
+  });
   log_.info("volume {} is usable", arguments_.volfile_id);
   return Void{};
+}
+
+Result<Void> Volume::write_statedump(Graph& graph) {
+  std::string directory = statedump_directory_();
+  if (directory.empty()) {
+    directory = places::statedump_dir;
+    // A host without glusterd does not have it. If this fails, writing the dump reports the error.
+    offload([] { ::mkdir(places::statedump_dir, 0755); });
+  }
+  return front::write_statedump(directory, "glusterdump", graph, [&](StateDump& out) {
+    out.section("gfapi");
+    out.value("volume", name());
+    out.value("open-files", files_.size());
+  });
 }
 
 Result<Gfid> Volume::id() {
@@ -78,8 +104,7 @@ Result<Gfid> Volume::id() {
 }
 
 front::GraphUse& Volume::join() {
-  Shield shield;  // a switch always completes
-  switched_.wait_until([this] { return !is_switching_; });
+  front::await_graph(lane_, switched_, is_switching_, held_until_);
   ++use_->in_flight;
   return *use_;
 }
@@ -89,6 +114,11 @@ front::GraphUse& Volume::join() {
 void Volume::set_option(XlatorOverride option) {
   arguments_.overrides.push_back(std::move(option));
   follower_.reapply();
+}
+
+void Volume::hold_requests(Nanos until) {
+  held_until_ = until;
+  switched_.notify_all();
 }
 
 Result<Void> Volume::switch_to(Graph& next) {
@@ -105,7 +135,7 @@ Result<Void> Volume::switch_to(Graph& next) {
       std::exchange(use_, std::make_unique<front::GraphUse>());
   use_->graph = &next;
   is_switching_ = false;
-  switched_.notify_all();
+  hold_requests(Nanos(0));
   old->wait_unused();
   return Void{};
 }
@@ -232,6 +262,7 @@ void Volume::release_locks() {
 void Volume::take_down() {
   Shield shield;
   source_.stop();
+  hold_requests(Nanos(0));
   if (use_) end_calls();
   release_locks();
   for (glfs_fd* file : files_) {

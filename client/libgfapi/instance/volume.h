@@ -40,8 +40,10 @@ struct WaitingLock {
 class Volume {
  public:
   /// listener  receives the events of the graph, such as upcalls
+  /// statedump_directory  returns the program's choice, or an empty string for the default
   Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
-         std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener);
+         std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener,
+         std::function<std::string()> statedump_directory);
   ~Volume();
   Volume(const Volume&) = delete;
   Volume& operator=(const Volume&) = delete;
@@ -73,6 +75,10 @@ class Volume {
   /// Sets an option in the current graph and in all later ones. Suspends.
   void set_option(XlatorOverride option);
 
+  /// Suspends.
+  /// errors  as open(2)
+  Result<Void> write_statedump(Graph& graph);
+
   RealLane& lane() const { return lane_; }
   /// Returns the current graph and counts one more request on it. Suspends during a graph switch.
   front::GraphUse& join();
@@ -100,6 +106,7 @@ class Volume {
   std::list<WaitingLock> waiting_locks;
 
  private:
+  void hold_requests(Nanos until);
   Result<Void> switch_to(Graph& next);
   void release_locks();
   void move_files(Graph& from, Graph& next);
@@ -114,7 +121,9 @@ class Volume {
   Gfid id_;
   std::unique_ptr<front::GraphUse> use_;
   bool is_switching_ = false;
+  Nanos held_until_{0};
   Condition switched_;
+  const std::function<std::string()> statedump_directory_;
   const std::int32_t client_pid_;
   const LkOwner lock_owner_;
   std::set<Fiber*> request_fibers_;

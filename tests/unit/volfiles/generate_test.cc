@@ -149,7 +149,8 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   ASSERT_TRUE(generated) << "no generator for " << GetParam().file;
   for (VolumeBlock& block : generated->volumes)
     std::erase_if(block.options, [](const auto& option) {
-      return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers";
+      return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
+             option.key == "ashlar.generation";
     });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);

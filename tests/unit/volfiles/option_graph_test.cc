@@ -196,8 +196,10 @@ TEST_P(OptionSample, IsWhatTheCommandLeadsTo) {
   } else {
     FAIL() << "no generator for " << part;
   }
-  std::erase_if(generated.volumes.back().options,
-                [](const auto& option) { return option.key == "ashlar.relay-peers"; });
+  for (VolumeBlock& block : generated.volumes)
+    std::erase_if(block.options, [](const auto& option) {
+      return option.key == "ashlar.relay-peers" || option.key == "ashlar.generation";
+    });
   const Result<Volfile> expected = parse_volfile(recorded::text(file), file.string());
   ASSERT_TRUE(expected);
   EXPECT_EQ(print_volfile(recorded::sorted(generated)), print_volfile(recorded::sorted(*expected)));

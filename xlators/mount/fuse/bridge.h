@@ -188,6 +188,7 @@ class Bridge {
   bool switching_ = false;
   Mutex graph_change_;               ///< Held during a graph switch and during a Pause.
   std::uint64_t request_count_ = 0;  ///< Of the requests that get a reply.
+  Nanos held_until_{0};              ///< See FuseBridge::hold_requests.
   Condition switched_;
   front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;

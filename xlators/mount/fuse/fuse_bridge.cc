@@ -10,6 +10,10 @@ FuseBridge::FuseBridge(RealLane& lane, MountOptions options)
     : impl_(std::make_unique<fuse::Bridge>(lane, std::move(options))) {}
 FuseBridge::~FuseBridge() = default;
 
+void FuseBridge::hold_requests(Nanos until) {
+  impl_->held_until_ = until;
+  impl_->switched_.notify_all();
+}
 void FuseBridge::reconfigured() {
   if (impl_->graph_) impl_->recorder_.follow_options(*impl_->graph_->graph);
   impl_->forget_attributes();

@@ -43,6 +43,8 @@ class FuseBridge {
   /// this returns, nothing refers to the old graph, and it may be stopped. Suspends.
   /// errors  as use(); the old graph then stays in use
   Result<Void> switch_to(Graph& next);
+  /// Makes new requests wait until this lane time, or until switch_to() admits them.
+  void hold_requests(Nanos until);
   /// Handles an event from the top of the graph by invalidating the kernel's caches.
   void notify(const Event& event);
   /// The graph's options have changed. Invalidates all attributes in the kernel.

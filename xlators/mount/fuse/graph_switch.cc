@@ -76,6 +76,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   graph_ = std::make_unique<GraphUse>();
   graph_->graph = &next;
   switching_ = false;
+  held_until_ = Nanos(0);
   switched_.notify_all();
   forget_attributes();
   old->wait_unused();

@@ -10,6 +10,7 @@
 #include "core/network_transfers.h"
 #include "core/transfer.h"
 #include "xlators/mount/front/posix_forms.h"
+#include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/setid.h"
 
 namespace ashlar::fuse {
@@ -63,8 +64,7 @@ Request::~Request() {
 }
 
 void Request::join_graph() {
-  Shield shield;  // a switch always completes, and the process is waiting
-  bridge_.switched_.wait_until([this] { return !bridge_.switching_; });
+  front::await_graph(bridge_.lane_, bridge_.switched_, bridge_.switching_, bridge_.held_until_);
   use_ = bridge_.graph_.get();
   ++use_->in_flight;
 }

@@ -42,6 +42,10 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
                                          .name = std::move(m->name),
                                          .domain = std::move(m->domain)});
       return;
+    case generation::notice_procedure:
+      if (const auto m = xdr::read<msg::SetvolumeRequest>(body))
+        learn_generation(m->dict.dict, false);
+      return;
     default:
       // The other callbacks are for management connections, or come from a newer brick. A callback
       // needs no reply.

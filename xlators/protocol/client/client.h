@@ -8,6 +8,7 @@
 #include "core/graph.h"
 #include "core/leaf_offset.h"
 #include "core/xlator.h"
+#include "protocol/cluster/generation.h"
 #include "rpc/client.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/tls/options.h"
@@ -119,6 +120,16 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::optional<Read::Reply> read_locally(const Call& call, const Read& op);
   void open_local_reader(const FdPtr& fd, RemoteFd& remote);
 
+  // generation.cc
+  generation::Generation own_generation() const {
+    return generation::Generation::parse(options_.generation);
+  }
+  void learn_generation(const Dict& notice, bool is_handshake);
+  /// Disconnects an outdated graph. With `allows_switch`, a graph switch in progress may finish.
+  void enforce_generation(bool allows_switch);
+  Result<Void> check_may_connect() const;
+  std::unexpected<Error> outdated() const;
+
   // connection.cc
   Result<ConnectionPtr> usable(const Call& call);
   std::unexpected<Error> not_connected() const;
@@ -172,6 +183,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "the first attempt is under way";
+  generation::Generation overdue_generation_;  ///< The latest that any brick has reported.
+  bool is_outdated_ = false;   ///< The graph has not followed `overdue_generation_` in time.
   bool is_redundant_ = false;  ///< An ancestor is replicate or disperse.
   bool was_ever_up_ = false;
   bool child_is_up_ = false;

@@ -109,6 +109,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
     if (elsewhere) connection->close(Error(Errno::notconn, name(), "the brick has moved"));
     if (has_tls_changed) connection->close(Error(Errno::notconn, name(), "client.ssl has changed"));
   }
+  enforce_generation(true);
   return Void{};
 }
 
@@ -168,6 +169,7 @@ std::unexpected<Error> ProtocolClient::too_many_attempts(std::string_view fop,
 // --- Finding the brick --------------------------------------------------------------------------
 
 Result<Endpoint> ProtocolClient::find_brick() {
+  TRY_VOID(check_may_connect());
   if (!options_.connect_path.empty()) return Endpoint::unix_socket(options_.connect_path);
   if (options_.transport_type == "sim") return Endpoint::sim(options_.remote_host);
   Endpoint brick = Endpoint::tcp(options_.remote_host, options_.remote_port);
@@ -248,12 +250,13 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   }
   connection.set_flavor(onc::Flavor::glusterfs_v3);
   TRY_VOID(set_volume(connection));
+  TRY_VOID(check_may_connect());
   TRY_VOID(check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
   reopen_all(session_);
-  return Void{};
+  return check_may_connect();
 }
 
 Dict ProtocolClient::handshake_dict() {
@@ -270,6 +273,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("clnt-lk-version"), 1);
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
+  dict.set_int(generation::accepts_notices, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
     dict.set_text(DictKey("volume-id"), volume_id_);
   return dict;
@@ -314,6 +318,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   is_same_host_ =
       options_.transport_type != "sim" && !boot_id.empty() && boot_id == ashlar::boot_id(lane());
   child_is_up_ = dict.get_int("child_up").value_or(1) != 0;
+  learn_generation(dict, true);
   return Void{};
 }
 

@@ -158,6 +158,9 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     [[maybe_unused]] std::uint64_t changes = 0;
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     Result<typename F::Reply> outcome = exchange(connection, call, op);
+    // The file may have migrated to a brick that this graph does not have.
+    if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
+      if (is_outdated_) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
       if (outcome) TRY_VOID(record_sync(*op.fd, std::same_as<F, Fsyncdir>, changes));
     if (outcome || connection->is_open()) {

@@ -35,6 +35,9 @@ struct Options {
   bool uses_local_reads = true;
   bool uses_local_links = true;
   bool uses_checksums = true;
+  std::string generation;
+  bool is_switching = false;
+  bool keeps_sets = false;
 
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
@@ -83,6 +86,11 @@ struct Options {
           "Use unix sockets and shared memory for bricks on this host"),
       key("ashlar.near-reads", &Options::uses_local_reads,
           "Read files of a brick on the same host without asking it for each read"),
+      key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
+      key("ashlar.is-switching", &Options::is_switching,
+          "Set by the client: a graph with the volume's new bricks is about to replace this one"),
+      key("ashlar.keeps-sets", &Options::keeps_sets,
+          "Set by the client: the new volfile leaves the members of each set as they are"),
   };
 };
 

@@ -122,6 +122,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->version = text(dict, "client-version");
   session->op_version = dict.get_int("opversion").value_or(0);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
+  session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
@@ -150,6 +151,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(relay::is_known, 1);
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
+  describe_generation(answer);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();

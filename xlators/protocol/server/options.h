@@ -38,6 +38,7 @@ struct Options {
   std::uint32_t inode_lru_limit = 16384;
   std::string qos_rules;
   std::string relay_peers;
+  std::string generation;
 
   static constexpr auto keys = std::tuple{
       key("transport-type", &Options::transport_type, "tcp, rdma, tcp,rdma or unix"),
@@ -87,6 +88,7 @@ struct Options {
       key("ashlar.qos-rules", &Options::qos_rules, "Limits for clients and users"),
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
+      key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
   };
 };
 

@@ -74,6 +74,7 @@ Result<Void> Server::init() {
     if (one.name == name()) raw_options_ = one.options;
   volume_id_ = find_volume_id(graph().spec());
   boot_id_ = boot_id(lane());
+  overdue_generation_ = options_.generation;
   inodes().set_lru_max(options_.inode_lru_limit);
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
   throttle_.configure(rules);
@@ -132,8 +133,9 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
   if (tls.is_enabled && !tls_.is_enabled) refuse_plain_connections();
   tls_ = tls;
-  options_ = std::move(changed);
+  const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
+  follow_generation(before.generation);
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
   configure_relay(std::move(peers));

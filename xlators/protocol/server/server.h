@@ -10,6 +10,7 @@
 #include "core/connected_client.h"
 #include "core/graph.h"
 #include "core/xlator.h"
+#include "protocol/cluster/generation.h"
 #include "rpc/server.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/options.h"
@@ -98,6 +99,9 @@ class Server final : public Xlator, public ClientSource {
   void configure_relay(PeerBricks peers);
   void post_client_event(const char* event, const Connection& connection,
                          const Session& session) const;
+  void describe_generation(Dict& notice) const;
+  void announce_generation();
+  void follow_generation(const std::string& before);
   void check_sessions_again();
   void refuse_plain_connections();
   template <class M>
@@ -117,6 +121,7 @@ class Server final : public Xlator, public ClientSource {
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
   std::string volume_id_;
   std::string boot_id_;
+  std::string overdue_generation_;  ///< See generation::overdue.
   /// The number of sessions for each Session::identity. A session counts until its last call ends.
   std::map<std::string, int> identities_;
   /// The same for each Session::mount_epoch.

@@ -75,6 +75,7 @@ struct Session final : Slot {
   std::int64_t op_version = 0;
   bool is_trusted = false;
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
+  bool accepts_generation = false;    ///< See generation::accepts_notices.
   bool is_lost = false;
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;

@@ -1,0 +1,55 @@
+// Keeps a graph whose volfile is outdated from using the bricks (docs/internals/generations.md).
+#include "xlators/protocol/client/client.h"
+
+namespace ashlar::client {
+
+/// One brick's word holds for all bricks of the graph, because a brick that has been replaced or
+/// has lost its glusterd never learns of the change.
+void ProtocolClient::learn_generation(const Dict& notice, bool is_handshake) {
+  using generation::Generation;
+  const Generation newer = Generation::parse(notice.get_text(generation::key).value_or(""));
+  const Generation overdue = Generation::parse(notice.get_text(generation::overdue).value_or(""));
+  if (!own_generation().is_superseded_by(newer)) return;
+  CacheInvalidation report;
+  report.xdata.set_text(generation::key, newer.text());
+  report.xdata.set_text(generation::host, options_.remote_host);
+  graph().notify_top(*this, report);
+  if (!own_generation().is_superseded_by(overdue)) return;
+  for (const std::unique_ptr<Xlator>& xlator : graph().xlators()) {
+    if (xlator->type() != type()) continue;
+    // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
+    auto& leaf = static_cast<ProtocolClient&>(*xlator);
+    leaf.overdue_generation_.advance_to(overdue);
+    // Requests that have waited for this connection began before the graph switch did.
+    leaf.enforce_generation(!is_handshake);
+  }
+}
+
+void ProtocolClient::enforce_generation(bool allows_switch) {
+  const bool was_outdated = is_outdated_;
+  if (!own_generation().is_superseded_by(overdue_generation_))
+    is_outdated_ = false;
+  else if (!allows_switch || !options_.is_switching)
+    is_outdated_ = true;
+  if (!rpc_) return;
+  if (const Result<Void> allowed = check_may_connect(); !allowed) {
+    if (const ConnectionPtr connection = rpc_->connection()) connection->close(allowed.error());
+  } else if (was_outdated) {
+    rpc_->retry_now();
+  }
+}
+
+/// An outdated graph may deliver its last writes and pass its locks on, provided that they reach
+/// every brick of their set.
+Result<Void> ProtocolClient::check_may_connect() const {
+  if (is_outdated_ && !options_.keeps_sets) return outdated();
+  return Void{};
+}
+
+std::unexpected<Error> ProtocolClient::outdated() const {
+  return raise(Errno::notconn,
+               "the volume's bricks have changed, and this client does not have the new volfile; "
+               "it must be able to reach glusterd on a node of the pool");
+}
+
+}  // namespace ashlar::client
