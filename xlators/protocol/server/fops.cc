@@ -4,6 +4,7 @@
 #include "protocol/all_groups.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/seal.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
@@ -151,6 +152,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
       return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
     if (!session.is_trusted && fsck::is_for_brick(op.op))
       return fail(Errno::perm, "server", "only root on a node of the pool may check a volume");
+    if (session.is_trusted && op.op == seal::set_ipc) return server.seal().set(server.lane());
   }
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))
@@ -159,6 +161,12 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
   all_groups::take_from(op.xdata, call);
   translate_pid(session, call, op);
+  std::optional<Seal::Creation> creation;
+  if (creates_file(call, op)) {
+    if (server.seal().is_set())
+      return fail(Errno::rofs, "server", "the brick is being removed; mount the volume again");
+    creation.emplace(server.seal());
+  }
   server.map_identity(session, call);
   call.client = session.client;
   call.id = trace::take_from(op.xdata, server.new_call_id());

@@ -24,6 +24,7 @@ void Server::announce_generation() {
 void Server::follow_generation(const std::string& before) {
   using generation::Generation;
   if (Generation::parse(before).digest == Generation::parse(options_.generation).digest) return;
+  seal_.clear();  // the removal may have been stopped
   announce_generation();
   nursery_.spawn([this, announced = options_.generation] {
     if (this_fiber::sleep_for(generation::grace) == Wake::canceled) return;

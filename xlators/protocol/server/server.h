@@ -18,6 +18,7 @@
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/options.h"
 #include "xlators/protocol/server/relay/relay.h"
+#include "xlators/protocol/server/seal.h"
 #include "xlators/protocol/server/session.h"
 #include "xlators/protocol/server/throttle.h"
 
@@ -83,6 +84,7 @@ class Server final : public Xlator, public ClientSource {
   void lost(Connection& connection);
   void ended(Connection& connection);
   Throttle& throttle() { return throttle_; }
+  Seal& seal() { return seal_; }
   Relay& relay() { return relay_; }
   std::uint64_t new_call_id() { return ++last_call_id_; }
 
@@ -119,6 +121,7 @@ class Server final : public Xlator, public ClientSource {
   GroupCache groups_;
   Throttle throttle_{*this};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
+  Seal seal_;
   std::string volume_id_;
   std::string boot_id_;
   std::string overdue_generation_;  ///< See generation::overdue.

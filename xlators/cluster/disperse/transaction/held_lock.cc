@@ -47,7 +47,7 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
   LockOutcome outcome = change ? change->lock(lock_) : wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   lacking_ = outcome.lacking;
-  last_use = group_.lane().now();
+  granted_at_ = last_use = group_.lane().now();
   if (!group_.is_enough(locked_)) {
     cluster::undo_lock(group_, lock_, outcome);
     locked_ = {};

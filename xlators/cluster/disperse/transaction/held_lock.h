@@ -77,7 +77,7 @@ class HeldLock : public SharedLock {
 
   /// Whether the lock is on a regular file, and no write has used it.
   bool is_for_reading() const { return !is_dir() && dirty_added_.data == 0 && !leaves_records_; }
-  Nanos requested_at() const { return requested_at_; }
+  Nanos granted_at() const { return granted_at_; }
 
   // --- State -------------------------------------------------------------------------------------
 
@@ -237,7 +237,7 @@ class HeldLock : public SharedLock {
   bool has_stale_tail_ = false;
   bool has_found_dirty_ = false;
   bool has_written_ = false;  // an atomic write has used the random step
-  const Nanos requested_at_ = group_.lane().now();
+  Nanos granted_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
 

@@ -105,7 +105,7 @@ Nanos EagerLocks::expiry(const HeldLock& held) const {
 /// A reader examines the fragments that it does not read only when it locks the file.
 bool EagerLocks::may_reuse(const HeldLock& held) const {
   constexpr Nanos reader_age_max = std::chrono::seconds(5);
-  return !held.is_for_reading() || group_.lane().now() < held.requested_at() + reader_age_max;
+  return !held.is_for_reading() || group_.lane().now() < held.granted_at() + reader_age_max;
 }
 
 void EagerLocks::on_released(HeldLock& held) {

@@ -200,6 +200,9 @@ bool Healer::resolve_stray(Call& call, std::size_t child, const Loc& place, cons
   const bool do_agree =
       most_alike(made, [&](std::size_t other) { return found.seen[other]->stat.gfid; }) == made;
   if (!right.is_dir() && (made - group_.arbiters()).empty()) return false;
+  // Only a majority can decide that the object has the wrong type.
+  if (right.type() != found.seen[child]->stat.type() && made.size() * 2 <= group_.size())
+    return false;
   if (!do_agree || !right.is_dir() || !found.seen[child]->stat.is_dir())
     return group_.wind(child, call, strays::set_aside(place, right.gfid)).has_value();
   if (blame_for_new(group_, call, right, made, ChildSet::of(child)) != made) return false;
