@@ -96,8 +96,15 @@ Result<Void> Consensus::begin(const raft::PersistentState& saved) {
   {
     const std::lock_guard applying(applying_);
     const std::lock_guard lock(busy_);
-    TRY_VOID(environment_.replace(saved));
-    TRY_VOID(open());
+    Result<Void> begun = environment_.replace(saved);
+    if (begun) begun = open();
+    if (!begun) {
+      // At the next start, a journal would undo what this node changes while it is standalone.
+      if (const auto removed = offload([this] { return environment_.journal.remove(); }); !removed)
+        log_.error("cannot remove the unused journal: {}", describe(removed.error()));
+      return begun;
+    }
+    has_configuration_ = !saved.snapshot.state.empty();
   }
   hooks_.changed();
   return Void{};
@@ -108,11 +115,14 @@ Result<Void> Consensus::bootstrap(const std::string& about) {
   saved.snapshot = {
       .index = 1, .term = 1, .state = StateMachine{.state = cluster_.state()}.snapshot()};
   saved.snapshot.members.list = {{.id = saved.self, .role = raft::Role::voter, .about = about}};
+  peers_before_bootstrap_ = cluster_.state().peers;
+  state_before_join_.reset();
   return begin(saved);
 }
 
 Result<Void> Consensus::join(const Gfid& self, raft::Members members) {
-  has_configuration_ = false;
+  state_before_join_ = cluster_.state();
+  peers_before_bootstrap_.reset();
   raft::PersistentState saved{.self = self};
   saved.snapshot.members = std::move(members);
   return begin(saved);
@@ -134,10 +144,24 @@ Result<Void> Consensus::leave(ClusterState rest) {
     reopen_at_ = never;
     cluster_.set_committer({});
   }
+  state_before_join_.reset();
+  peers_before_bootstrap_.reset();
+  Result<Void> set_aside = cluster_.set_aside_all_but(rest);
+  if (!set_aside) {
+    rest = cluster_.state();
+    rest.peers.clear();
+  }
   cluster_.adopt(std::move(rest));
   progressed_.notify_all();
   hooks_.changed();
-  return Void{};
+  return set_aside;
+}
+
+// The pool of a founder had no other member, so its configuration is still the founder's own.
+Result<Void> Consensus::roll_back() {
+  ClusterState rest = state_before_join_.value_or(cluster_.state());
+  if (peers_before_bootstrap_) rest.peers = *peers_before_bootstrap_;
+  return leave(std::move(rest));
 }
 
 Gfid Consensus::leader() const {
@@ -235,9 +259,11 @@ void Consensus::receive(raft::Message message) {
 }
 
 void Consensus::run() {
+  if (is_closing_) return;
   nursery_.spawn([this] { apply_loop(); });
   while (!is_closing_) {
-    const Nanos due = raft_ == nullptr ? never : std::min(raft_->due(), reopen_at_);
+    // The timer of a core that has failed stays in the past.
+    const Nanos due = raft_ == nullptr || reopen_at_ != never ? reopen_at_ : raft_->due();
     if (inbox_.empty()) woken_.wait(due);  // a wake-up may also mean that the due time has changed
     if (is_closing_) break;
     if (lane_.now() >= reopen_at_) {

@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/log.h"
 #include "core/sync.h"
@@ -43,8 +44,13 @@ class Consensus {
   Result<Void> bootstrap(const std::string& about);
   /// Creates a journal for the member `self`, which the pool is about to add. Suspends.
   Result<Void> join(const Gfid& self, raft::Members members);
-  /// Deletes the journal and continues standalone with the configuration `rest`. Suspends.
+  /// Deletes the journal and continues standalone with the configuration `rest`. The files of the
+  /// volumes that `rest` lacks are set aside; see Store::set_aside. Suspends.
+  /// errors  those of the disk; the node then still has all its volumes
   Result<Void> leave(ClusterState rest);
+  /// Undoes bootstrap() or join() after a probe has failed. The node keeps the volumes and the
+  /// GlusterFS peers that it had before. Suspends. errors  as leave
+  Result<Void> roll_back();
 
   bool is_member() const { return raft_ != nullptr; }
   /// False after join() until the pool's configuration has arrived.
@@ -126,6 +132,9 @@ class Consensus {
   Gfid leader_;
   Nanos leader_seen_{};
   bool has_configuration_ = false;
+  /// What roll_back() returns to. Neither survives a restart of glusterd.
+  std::optional<ClusterState> state_before_join_;
+  std::optional<std::vector<Peer>> peers_before_bootstrap_;
   bool is_stuck_ = false;                // an entry cannot be decoded by this release
   std::deque<StateMachine::Done> done_;  // with forgotten_, the StateMachine's data between batches
   std::uint64_t forgotten_ = 0;

@@ -9,8 +9,8 @@ struct Pool::InboundConnection {
   TlsTransport& transport;
   Frames& frames;
   bool was_accepted = false;  // on_invite() accepted the peer, which may now send a join
-  Gfid id = {};
-  Gfid replaces = {};  // the UUID that this node takes when it joins, or null
+  Gfid id = {};               // the member id with which this node has joined on this connection
+  Gfid replaces = {};         // the UUID that this node takes when it joins, or null
 
   const std::string& name() const { return transport.peer().text; }
 };

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "glusterd/raft/codec.h"
+#include "rpc/transport/source_address.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -171,7 +172,8 @@ Result<std::unique_ptr<TlsTransport>> Links::dial(const Contact& contact,
                                                   TransportOptions::LocalPort from) const {
   Error reason(Errno::hostunreach, "pool", "no host name is known for node " + contact.uuid.text());
   for (const std::string& host : contact.hostnames) {
-    auto below = connect_transport(lane_, Endpoint::tcp(host, contact.port), peer_options(from));
+    auto below = connect_socket_from(lane_, source_host_, Endpoint::tcp(host, contact.port),
+                                     peer_options(from));
     if (!below) {
       reason = below.error();
       continue;

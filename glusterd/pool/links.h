@@ -54,6 +54,8 @@ class Links {
   /// Sets this node's certificate. Call it before any other function.
   void set_identity(std::shared_ptr<const TlsContext> tls) { tls_ = std::move(tls); }
   const std::shared_ptr<const TlsContext>& identity() const { return tls_; }
+  /// Makes all connections come from this address, under which the peers then know this node.
+  void set_source_host(std::string host) { source_host_ = std::move(host); }
 
   /// Maintains links to all members except `self`, and closes all other links. Does not suspend.
   void follow(const raft::Members& members, const Gfid& self);
@@ -102,6 +104,7 @@ class Links {
   const Hooks hooks_;
   const Log log_{"management"};
   std::shared_ptr<const TlsContext> tls_;
+  std::string source_host_;  // empty if the kernel chooses
   Gfid self_;
   std::map<Gfid, std::shared_ptr<Link>> links_;
   /// A member that reconnects has several links for a while. Messages take the newest.

@@ -81,13 +81,14 @@ Result<Void> Pool::load() {
   const Gfid node = cluster_.state().node;
   TRY(auto tls, offload([&] { return load_identity(ops_, directory_, node); }));
   links_.set_identity(std::move(tls));
+  links_.set_source_host(settings_.bind_address);
   return consensus_.load();
 }
 
 void Pool::run(Answer answer) {
   answer_ = std::move(answer);
   // This node agreed to join a pool, but never received the configuration.
-  if (consensus_.is_member() && !consensus_.has_configuration()) dissolve();
+  if (consensus_.is_member() && !consensus_.has_configuration()) roll_back();
   if (!is_closing_) nursery_.spawn([this] { publish_version(); });
   consensus_.run();
 }
@@ -194,10 +195,9 @@ ClusterState Pool::state_alone(bool keeps_volumes) const {
   return state;
 }
 
-void Pool::dissolve() {
-  const bool is_last = consensus_.has_configuration();
-  if (const Result<Void> left = consensus_.leave(state_alone(is_last)); !left)
-    log_.error("{}", describe(left.error()));
+void Pool::roll_back() {
+  if (const Result<Void> left = consensus_.roll_back(); !left)
+    log_.error("cannot undo a failed probe: {}", describe(left.error()));
 }
 
 // A node that was detached while it was down learns of it here and leaves the pool. After a forced
@@ -229,6 +229,7 @@ void Pool::refused(const raft::Member& by, const cli_protocol::Reply& reply) {
 Outcome<Void> Pool::forget() {
   const std::lock_guard lock(changing_);
   if (!consensus_.is_member()) return refuse("this node is in no pool");
+  if (!consensus_.has_configuration()) return or_refuse(consensus_.roll_back());
   return or_refuse(consensus_.leave(state_alone(false)));
 }
 

@@ -81,7 +81,7 @@ class Pool {
 
   /// Removes the named members by force after the permanent loss of a majority. Suspends.
   Outcome<Void> recover(const std::vector<std::string>& lost);
-  /// Leaves the pool. The node becomes standalone and drops all volume definitions. Suspends.
+  /// Leaves the pool. The node becomes standalone and sets the pool's volumes aside. Suspends.
   Outcome<Void> forget();
 
   // --- Requests between nodes --------------------------------------------------------------------
@@ -111,13 +111,17 @@ class Pool {
   Outcome<nlohmann::json> invite(const Invitation& invitation, TlsTransport& transport,
                                  Frames& frames) const;
   Outcome<Void> check_consent(const nlohmann::json& args, const TlsTransport& transport) const;
+  Outcome<std::string> name_of_prober(const nlohmann::json& args,
+                                      const TlsTransport& transport) const;
+  Outcome<Void> admit(const Contact& contact, TlsTransport& transport, Frames& frames);
+  cli_protocol::Reply on_failed_probe();
   Outcome<Gfid> uuid_to_replace(const std::string& host) const;
   Outcome<Void> remove_replaced(Contact& successor);
   Outcome<Void> take_uuid(const Gfid& uuid);
   Outcome<Void> wait_for(const Contact& contact, const Gfid& id);
   Outcome<Void> check_joinable(const nlohmann::json& args) const;
   void refused(const raft::Member& by, const cli_protocol::Reply& reply);
-  void dissolve();
+  void roll_back();
   ClusterState state_alone(bool keeps_volumes) const;
 
   Lane& lane_;

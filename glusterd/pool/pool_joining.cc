@@ -3,7 +3,7 @@
 // A probe has two steps. In the invite step, both sides prove that they know the join token
 // (join_token.h) and learn each other's key. In the join step, the new node creates a journal as a
 // learner; the pool then commits the membership change, and the leader sends the configuration. If
-// anything fails in between, the new node becomes standalone again.
+// anything fails in between, each node that was standalone returns to what it had before.
 #include <fmt/format.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -32,6 +32,8 @@ using raft::Role;
 using std::chrono::seconds;
 
 constexpr Nanos answer_wait = seconds(10);
+// The new node syncs its journal before it answers a join.
+constexpr Nanos join_answer_wait = seconds(30);
 constexpr Nanos arrival_wait = seconds(30);
 // A node that agreed to join becomes standalone again if no configuration arrives in this time.
 constexpr Nanos join_wait = seconds(60);
@@ -93,7 +95,9 @@ Json as_json(const raft::Members& members) {
   return list;
 }
 
-Result<Reply> exchange(Frames& frames, std::string_view op, Json args) {
+Result<Reply> exchange(Transport& transport, Frames& frames, std::string_view op, Json args,
+                       Nanos wait = answer_wait) {
+  const Deadline deadline(transport, wait);
   const Request request{.op = std::string(op), .args = std::move(args), .command = ""};
   TRY_VOID(frames.send(cli_protocol::encode(request)));
   TRY(const std::string text, frames.receive());
@@ -165,7 +169,9 @@ Outcome<std::string> Pool::probe(const std::string& host, const std::string& tok
   const std::lock_guard lock(changing_);
   const bool was_alone = !consensus_.is_member();
   Outcome<Void> taken = add_member(host, token, Gfid::null());
-  if (!taken && was_alone && consensus_.is_member() && others().empty()) dissolve();
+  if (!taken && was_alone && consensus_.is_member() &&
+      (others().empty() || !consensus_.are_members_committed()))
+    roll_back();
   if (!taken) return std::unexpected(std::move(taken).error());
   return std::string("success");
 }
@@ -175,8 +181,10 @@ Outcome<Json> Pool::invite(const Invitation& invitation, TlsTransport& transport
                            Frames& frames) const {
   const std::string& host = invitation.host;
   TRY(const std::string proof, join_token_.prove(invitation.token, transport, "probe"));
-  const Result<Reply> reply = exchange(frames, pool_op::invite,
+  const Result<Reply> reply = exchange(transport, frames, pool_op::invite,
                                        {{"proof", proof},
+                                        {"hostnames", own_contact().hostnames},
+                                        {"port", settings_.listen_port},
                                         {"host", host},
                                         {"uuid", cluster_.state().node.text()},
                                         {"replaces", invitation.replaces.text()},
@@ -209,7 +217,6 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
       links_.dial(contact, invitation.trusts_address ? LocalPort::privileged : LocalPort::any);
   if (!dialed) return unreachable(dialed.error());
   TlsTransport& transport = **dialed;
-  const Deadline deadline(transport, answer_wait);
   Frames frames(transport);
   contact.key = transport.peer_key();
   if (const raft::Member* known = member_of(contact.key);
@@ -242,17 +249,23 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
     TRY_VOID(or_refuse(consensus_.bootstrap(encode(me))));
   }
   contact.pool = me.pool;
+  return admit(contact, transport, frames);
+}
+
+// Makes the invited node join, and commits it as a member.
+Outcome<Void> Pool::admit(const Contact& contact, TlsTransport& transport, Frames& frames) {
   const raft::Member member{
       .id = lane_.new_gfid(), .role = Role::learner, .about = encode(contact)};
   raft::Members members = consensus_.members();
   members.list.push_back(member);
   const Result<Reply> join_reply =
-      exchange(frames, pool_op::join, {{"id", member.id.text()}, {"members", as_json(members)}});
+      exchange(transport, frames, pool_op::join,
+               {{"id", member.id.text()}, {"members", as_json(members)}}, join_answer_wait);
   if (!join_reply) return unreachable(join_reply.error());
   if (join_reply->op_ret != 0) return refuse(join_reply->op_errstr, join_reply->op_errno);
   if (Outcome<Void> changed = consensus_.change(member); !changed) {
     // Best effort: the node gives up by itself after join_wait.
-    (void)exchange(frames, pool_op::leave, Json::object());
+    (void)exchange(transport, frames, pool_op::leave, Json::object());
     return changed;
   }
   return wait_for(contact, member.id);
@@ -326,17 +339,43 @@ Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transpor
                 EACCES);
 }
 
+// Returns the name under which this node reaches the prober. A prober that is in a pool sends its
+// names; a standalone one takes the name that this function finds for its address.
+Outcome<std::string> Pool::name_of_prober(const Json& args, const TlsTransport& transport) const {
+  const std::string address = transport.peer().host;
+  std::vector<std::string> names;
+  for (const Json& name : list_in(args, "hostnames"))
+    if (name.is_string()) names.push_back(name.get<std::string>());
+  if (names.empty()) names = {offload([&] { return name_of_address(address); }), address};
+  const auto port = static_cast<std::uint16_t>(number_in(args, "port"));
+  if (port == 0) return names.front();  // the prober runs an earlier release
+  names.erase(std::ranges::unique(names).begin(), names.end());
+  std::string reason;
+  for (const std::string& name : names) {
+    const auto dialed =
+        links_.dial({.hostnames = {name}, .port = port, .key = transport.peer_key()});
+    if (dialed) return name;
+    reason = describe(dialed.error());
+  }
+  return refuse(
+      fmt::format("{} cannot connect back to this node: {}. Check that it resolves {}, that no "
+                  "firewall blocks port {}, and that glusterd here listens on that address",
+                  text_in(args, "host"), reason, names.front(), port),
+      ENOTCONN);
+}
+
 Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
   TlsTransport& transport = inbound.transport;
   Outcome<Void> allowed = check_joinable(request.args);
   if (allowed) allowed = check_consent(request.args, transport);
   if (!allowed) return error_reply(allowed.error());
+  const Outcome<std::string> caller = name_of_prober(request.args, transport);
+  if (!caller) return error_reply(caller.error());
   inbound.was_accepted = true;
   inbound.replaces = replaced_in(request.args);
   const Gfid uuid = inbound.replaces.is_null() ? cluster_.state().node : inbound.replaces;
-  const std::string caller = offload([&] { return name_of_address(transport.peer().host); });
   return {.data = {{"uuid", uuid.text()},
-                   {"caller", caller},
+                   {"caller", *caller},
                    {"pool_version", pool_version_max},
                    {"proof", join_token_.answer(text_in(request.args, "proof"), transport)}}};
 }
@@ -345,6 +384,7 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
   if (!inbound.was_accepted)
     return error_reply(
         {.text = "join request without a preceding accepted invite", .op_errno = EACCES});
+  const Nanos prober_gives_up = lane_.now() + join_answer_wait;
   const std::lock_guard lock(changing_);
   if (consensus_.is_member())
     return error_reply(
@@ -364,6 +404,11 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
     return error_reply(taken.error());
   const Result<Void> begun = consensus_.join(*id, std::move(members));
   if (!begun) return error_reply({.text = describe(begun.error())});
+  if (lane_.now() >= prober_gives_up) {
+    roll_back();  // as a member, this node would refuse the next probe
+    return error_reply({.text = "the disk took too long to store the journal"});
+  }
+  inbound.id = *id;
   join_token_.drop_token();
   log_.info("this node joined the pool of {}", inbound.name());
   nursery_.spawn([this, id = *id] {
@@ -373,8 +418,15 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
     log_.error(
         "no configuration arrived within 60 s of joining the pool; this node is standalone again "
         "and must be probed again");
-    dissolve();
+    roll_back();
   });
+  return {};
+}
+
+// The prober could not commit this node as a member.
+Reply Pool::on_failed_probe() {
+  const std::lock_guard lock(changing_);
+  if (consensus_.is_member()) roll_back();
   return {};
 }
 
@@ -407,7 +459,9 @@ Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
   if (!notified)
     log_.warning("cannot notify {} that it was detached; it leaves the pool when it next connects",
                  node.name());
-  if (others().empty()) dissolve();
+  if (!others().empty()) return Void{};
+  if (const Result<Void> left = consensus_.leave(state_alone(true)); !left)
+    log_.error("cannot end the pool after its last peer was detached: {}", describe(left.error()));
   return Void{};
 }
 

@@ -72,6 +72,8 @@ void Pool::accept_link(const Request& request, InboundConnection& inbound,
 Reply Pool::answer(const Request& request, InboundConnection& inbound) {
   if (request.op == pool_op::invite) return on_invite(request, inbound);
   if (request.op == pool_op::join) return on_join(request, inbound);
+  if (request.op == pool_op::leave && !inbound.id.is_null() && inbound.id == consensus_.self())
+    return on_failed_probe();
   const raft::Member* member = member_of(inbound.transport.peer_key());
   if (member == nullptr || member->role == raft::Role::removed) {
     log_.warning("{} is not a member of the pool; rejected its request {}", inbound.name(),

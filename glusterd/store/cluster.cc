@@ -27,6 +27,16 @@ Result<Void> Cluster::sync_files() {
   return offload([this] { return store_.sync(); });
 }
 
+Result<Void> Cluster::set_aside_all_but(const ClusterState& rest) {
+  const std::lock_guard lock(changing_);
+  std::vector<std::string> volumes;
+  for (const auto& [name, record] : state_.volumes)
+    if (rest.find(name) == nullptr) volumes.push_back(name);
+  if (volumes.empty()) return Void{};
+  const std::int64_t now_s = Lane::current().wall_time().sec;
+  return offload([&] { return store_.set_aside(state_, volumes, now_s); });
+}
+
 Outcome<Change> Cluster::commit(const Command& command) {
   TRY_VOID(check_pool_version(state_, command));
   if (committer_) return committer_(command);

@@ -36,6 +36,8 @@ class Cluster {
   /// Syncs the files. Call it before the pool's journal is removed, when they become the only copy
   /// of the configuration. Suspends.
   Result<Void> sync_files();
+  /// Calls Store::set_aside for the volumes that `rest` lacks. Suspends.
+  Result<Void> set_aside_all_but(const ClusterState& rest);
   /// Installs a state that the pool has committed. It takes effect even if its files cannot be
   /// written; such a failure is logged and retried with the next change. Suspends.
   void adopt(ClusterState next);

@@ -1,9 +1,11 @@
 // Writes configuration changes to the working directory, in an order that survives a crash.
 #include "glusterd/store/store.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ctime>
 
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/checksum.h"
@@ -229,6 +231,34 @@ Result<Void> Store::delete_volume(const std::string& name) {
   if (const Result<Void> finished = finish(); !finished)
     log_.warning("volume {} is deleted, but its files remain in trash/ until glusterd restarts: {}",
                  name, describe(finished.error()));
+  return Void{};
+}
+
+Result<Void> Store::set_aside(const ClusterState& state, const std::vector<std::string>& volumes,
+                              std::int64_t time_s) {
+  std::string target;
+  do {
+    target = path(
+        fmt::format("pool/left/{:%Y%m%d-%H%M%S}", fmt::gmtime(static_cast<std::time_t>(time_s++))));
+  } while (is_directory(target));
+  for (const std::string& directory : {path("pool"), path("pool/left"), target, target + "/vols"})
+    TRY_VOID(disk_.make_directory(directory, 0700));
+  TRY_VOID(disk_.write_file(target + "/snapshots.json", encode(state.snapshot_catalog), 0600));
+  const auto aside = [&](const std::string& name) { return target + "/vols/" + name; };
+  const auto move_all = [&]() -> Result<Void> {
+    for (const std::string& name : volumes)
+      if (is_directory(volume_path(name))) TRY_VOID(disk_.rename(volume_path(name), aside(name)));
+    return disk_.sync_all(directory_);
+  };
+  if (Result<Void> moved = move_all(); !moved) {
+    for (const std::string& name : volumes)
+      if (is_directory(aside(name))) TRY_VOID(disk_.rename(aside(name), volume_path(name)));
+    return moved;
+  }
+  std::erase_if(
+      ports_, [&](const auto& port) { return std::ranges::count(volumes, port.first.first) > 0; });
+  log_.warning("this node has left its pool; the former definitions of its volumes are in {}",
+               target);
   return Void{};
 }
 

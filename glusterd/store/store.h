@@ -13,6 +13,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "core/log.h"
 #include "core/result.h"
@@ -50,6 +51,12 @@ class Store {
   /// files that mirror the journal. Blocks.
   /// errors  errno of the file system: nothing was changed
   Result<Void> save(const ClusterState& after, const Change& change);
+
+  /// Moves the directories of these volumes to a new directory in pool/left/ that is named after
+  /// `time_s`, and stores the records of the snapshots beside them. Blocks.
+  /// errors  errno of the file system; the directories are then back in vols/
+  Result<Void> set_aside(const ClusterState& state, const std::vector<std::string>& volumes,
+                         std::int64_t time_s);
 
   /// Records a brick's port, which is not part of the configuration. A failure is logged.
   void save_port(const ClusterState& state, const std::string& volume, const Brick& brick,

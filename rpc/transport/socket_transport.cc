@@ -15,6 +15,7 @@
 #include "rpc/transport/shared_port.h"
 #include "rpc/transport/socket_address.h"
 #include "rpc/transport/socket_stream.h"
+#include "rpc/transport/source_address.h"
 
 namespace ashlar {
 namespace {
@@ -54,9 +55,11 @@ class SocketListener final : public Listener {
         lane_(lane),
         options_(options),
         socket_(std::move(socket)),
-        watch_(lane, socket_.fd()) {}
+        watch_(lane, socket_.fd()),
+        file_inode_(inode_at_path()) {}
+  // Another process may have bound a socket of its own to the path.
   ~SocketListener() override {
-    if (endpoint_.kind == Endpoint::Kind::unix_socket) ::unlink(endpoint_.path.c_str());
+    if (file_inode_ != 0 && inode_at_path() == file_inode_) ::unlink(endpoint_.path.c_str());
   }
 
   Result<std::unique_ptr<Transport>> accept() override {
@@ -83,10 +86,19 @@ class SocketListener final : public Listener {
   }
 
  private:
+  /// Returns 0 if there is no file.
+  ino_t inode_at_path() const {
+    struct stat status{};
+    const bool has_file = endpoint_.kind == Endpoint::Kind::unix_socket &&
+                          ::lstat(endpoint_.path.c_str(), &status) == 0;
+    return has_file ? status.st_ino : 0;
+  }
+
   RealLane& lane_;
   const TransportOptions options_;
   Socket socket_;
   FdWatch watch_;
+  const ino_t file_inode_;
 };
 
 /// Ports that the administrator keeps from automatic use.
@@ -103,30 +115,50 @@ std::vector<std::pair<int, int>> reserved_ports() {
 }
 
 /// Binds to the highest free port below the limit; if none is free, the system picks one.
-void bind_local_port(const Socket& socket, int family, TransportOptions::LocalPort rule) {
-  if (family == AF_UNIX || rule == TransportOptions::LocalPort::any) return;
+/// Returns whether it has bound the socket.
+bool bind_local_port(const Socket& socket, SocketAddress address,
+                     TransportOptions::LocalPort rule) {
+  if (rule == TransportOptions::LocalPort::any) return false;
   const auto reserved = reserved_ports();
   const int limit = rule == TransportOptions::LocalPort::privileged ? 1024 : 49152;
-  SocketAddress address;
-  address.storage.ss_family = static_cast<sa_family_t>(family);
-  address.size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
   for (int port = limit - 1; port > 0; --port) {
     if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
       continue;
     address.set_port(static_cast<std::uint16_t>(port));
-    if (::bind(socket.fd(), address.get(), address.size) == 0) return;
-    if (errno != EADDRINUSE) return;
+    if (::bind(socket.fd(), address.get(), address.size) == 0) return true;
+    if (errno != EADDRINUSE) break;
   }
+  return false;
+}
+
+/// Binds an outgoing socket to the first of `sources` that has its family, if there is one.
+Errno bind_source(const Socket& socket, int family, const std::vector<SocketAddress>& sources,
+                  TransportOptions::LocalPort rule) {
+  if (family == AF_UNIX) return Errno::ok;
+  for (const SocketAddress& source : sources) {
+    if (source.storage.ss_family != family) continue;
+    if (bind_local_port(socket, source, rule)) return Errno::ok;
+    set_option(socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
+    return ::bind(socket.fd(), source.get(), source.size) == 0 ? Errno::ok : last_errno();
+  }
+  SocketAddress any;
+  any.storage.ss_family = static_cast<sa_family_t>(family);
+  any.size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+  bind_local_port(socket, any, rule);
+  return Errno::ok;
 }
 
 Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& endpoint,
                                                const SocketAddress& address,
+                                               const std::vector<SocketAddress>& sources,
                                                const TransportOptions& options) {
   const int family = address.storage.ss_family;
   Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
   tune(socket, family, options);
-  bind_local_port(socket, family, options.local_port);
+  if (const Errno code = bind_source(socket, family, sources, options.local_port);
+      code != Errno::ok)
+    return socket_failed(code, "bind the socket for", endpoint);
   if (::connect(socket.fd(), address.get(), address.size) != 0) {
     if (errno != EINPROGRESS) return socket_failed(last_errno(), "connect to", endpoint);
     FdWatch watch(lane, socket.fd());
@@ -196,12 +228,22 @@ Result<std::unique_ptr<Listener>> make_listener(Lane& lane, const Endpoint& endp
 
 Result<std::unique_ptr<Transport>> connect_socket(Lane& lane, const Endpoint& endpoint,
                                                   const TransportOptions& options) {
+  return connect_socket_from(lane, "", endpoint, options);
+}
+
+Result<std::unique_ptr<Transport>> connect_socket_from(Lane& lane, const std::string& source_host,
+                                                       const Endpoint& endpoint,
+                                                       const TransportOptions& options) {
   auto* real = dynamic_cast<RealLane*>(&lane);
   if (!real) return fail(Errno::opnotsupp, "transport", "sockets need a RealLane");
+  std::vector<SocketAddress> sources;
+  if (!source_host.empty()) {
+    TRY(sources, resolve(Endpoint::tcp(source_host, 0), AddressFamily::any, true));
+  }
   TRY(const std::vector<SocketAddress> addresses, resolve_peer(endpoint, options.family));
   Result<std::unique_ptr<Transport>> outcome = socket_failed(Errno::noent, "resolve", endpoint);
   for (const SocketAddress& address : addresses) {
-    outcome = connect_one(*real, endpoint, address, options);
+    outcome = connect_one(*real, endpoint, address, sources, options);
     if (outcome || outcome.error() == Errno::canceled) break;
   }
   return outcome;

@@ -52,6 +52,11 @@ void Disk::take_back(const Renamed& one) {
 
 Result<Void> Disk::step(const std::function<void()>& dying) {
   if (is_dead_) return fail(Errno::io, "pool-sim", "the process is dead");
+  if (steps_to_error_ && (*steps_to_error_)-- == 0) {
+    steps_to_error_.reset();
+    has_failed_ = true;
+    return fail(Errno::io, "pool-sim", "the disk has failed");
+  }
   if (!steps_left_ || (*steps_left_)-- > 0) return Void{};
   dying();
   die();

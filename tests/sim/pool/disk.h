@@ -21,6 +21,10 @@ class Disk final : public glusterd::FileOps {
 
   /// The process dies at the step after so many more.
   void die_after(std::uint64_t steps) { steps_left_ = steps; }
+  /// Only the step after so many more fails.
+  void fail_after(std::uint64_t steps) { steps_to_error_ = steps; }
+  bool has_met_fault() const { return is_dead_ || has_failed_; }
+  void cancel_faults() { steps_left_ = steps_to_error_ = std::nullopt; }
   /// It dies now. From then on nothing changes the files any more.
   void die();
   bool is_dead() const { return is_dead_; }
@@ -53,8 +57,8 @@ class Disk final : public glusterd::FileOps {
   Lane& lane_;
   const std::function<void()> on_death_;
   glusterd::DiskOps files_;
-  std::optional<std::uint64_t> steps_left_;
-  bool is_dead_ = false;
+  std::optional<std::uint64_t> steps_left_, steps_to_error_;
+  bool is_dead_ = false, has_failed_ = false;
   std::vector<Renamed> unsynced_;
   std::map<std::string, std::size_t> loose_;  // files, and the bytes that are certain
 };

@@ -85,6 +85,13 @@ void Hosts::close() {
 // --- Making the pool, as a probe does -------------------------------------------------------------
 
 Result<Void> Hosts::found() {
+  TRY_VOID(start_standalone());
+  for (std::size_t host = 1; host < hosts_.size(); ++host)
+    TRY_VOID(probe(host, [](std::uint64_t) { return true; }));
+  return Void{};
+}
+
+Result<Void> Hosts::start_standalone() {
   glusterd::DiskOps files;
   for (std::size_t host = 0; host < hosts_.size(); ++host) {
     TRY_VOID(files.make_directory(directory(host), 0755));
@@ -93,29 +100,37 @@ Result<Void> Hosts::found() {
                               fmt::format("UUID={}\n", host_uuid(host).text()), 0600));
     TRY_VOID(start(host));
   }
-  const auto about = [](std::size_t host) {
-    return encode(Contact{.uuid = host_uuid(host), .hostnames = {host_name(host)}});
-  };
-  glusterd::Consensus& first = hosts_[0].process->replication;
-  TRY_VOID(first.bootstrap(about(0)));
-  hosts_[0].member = first.self();
-  for (std::size_t host = 1; host < hosts_.size(); ++host) {
-    const raft::Member member{.id = lane_.new_gfid(), .about = about(host)};
-    hosts_[host].member = member.id;
-    raft::Members members = first.members();
-    members.list.push_back(member);
-    glusterd::Consensus& other = hosts_[host].process->replication;
-    TRY_VOID(other.join(member.id, members));
-    if (const auto taken = first.change(member); !taken)
-      return fail(Errno::inval, "pool-sim", taken.error().text);
-    const Nanos deadline = lane_.now() + seconds(30);
-    while (!other.has_configuration()) {
-      if (lane_.now() > deadline)
-        return fail(Errno::timedout, "pool-sim", host_name(host) + " gets no configuration");
-      this_fiber::sleep_for(milliseconds(10));
-    }
-  }
   return Void{};
+}
+
+Result<Void> Hosts::probe(std::size_t host, const std::function<bool(std::uint64_t)>& goes_on) {
+  const auto about = [](std::size_t one) {
+    return encode(Contact{.uuid = host_uuid(one), .hostnames = {host_name(one)}});
+  };
+  const auto after = [&](std::uint64_t step) {
+    return goes_on(step) ? Result<Void>() : fail(Errno::timedout, "pool-sim", "no answer");
+  };
+  const ProcessPtr prober = hosts_[0].process, probed = hosts_[host].process;
+  glusterd::Consensus& first = prober->replication;
+  if (!first.is_member()) TRY_VOID(first.bootstrap(about(0)));
+  hosts_[0].member = first.self();
+  TRY_VOID(after(0));
+  const raft::Member member{.id = lane_.new_gfid(), .about = about(host)};
+  hosts_[host].member = member.id;
+  raft::Members members = first.members();
+  members.list.push_back(member);
+  TRY_VOID(probed->replication.join(member.id, members));
+  TRY_VOID(after(1));
+  if (const auto taken = first.change(member); !taken)
+    return fail(Errno::inval, "pool-sim", taken.error().text);
+  TRY_VOID(after(2));
+  const Nanos deadline = lane_.now() + seconds(30);
+  while (!probed->replication.has_configuration()) {
+    if (lane_.now() > deadline)
+      return fail(Errno::timedout, "pool-sim", host_name(host) + " gets no configuration");
+    this_fiber::sleep_for(milliseconds(10));
+  }
+  return after(3);
 }
 
 // --- Wires ----------------------------------------------------------------------------------------

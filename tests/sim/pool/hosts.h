@@ -2,6 +2,7 @@
 // replication. Time, disks and the wires between them are simulated.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -45,6 +46,10 @@ class Hosts {
 
   /// Makes one pool of all. Suspends. errors  what hindered it
   Result<Void> found();
+  /// The two parts of found(). The first host probes the other; `goes_on` is called after each step,
+  /// from 0, and ends the probe if it returns false.
+  Result<Void> start_standalone();
+  Result<Void> probe(std::size_t host, const std::function<bool(std::uint64_t step)>& goes_on);
   /// Suspends. errors  as Store::load, Consensus::load; the host stays down
   Result<Void> start(std::size_t host);
   void kill(std::size_t host);

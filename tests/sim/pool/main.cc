@@ -1,5 +1,6 @@
 // Runs histories of pools, one for each seed:
-//   pool_sim [--seeds FIRST-LAST] [--commands N] [--hosts N] [--hashes]
+//   pool_sim [--seeds FIRST-LAST] [--commands N] [--hosts N] [--hashes] [--first-probe]
+// With --first-probe it disturbs each step of the probe that creates a pool instead.
 // ASHLAR_SEED=N in the environment asks for one seed only, so that a failure is looked at again; its
 // logs go to the standard error output.
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include <string>
 
 #include "core/log.h"
+#include "tests/sim/pool/first_probe.h"
 #include "tests/sim/pool/history.h"
 
 namespace {
@@ -19,7 +21,7 @@ using namespace ashlar;
 struct Arguments {
   unsigned long long first = 1, last = 1;
   pool_sim::Plan plan;
-  bool wants_hashes = false;
+  bool wants_hashes = false, is_first_probe = false;
 };
 
 bool parse(int count, char** words, Arguments& arguments) {
@@ -27,8 +29,8 @@ bool parse(int count, char** words, Arguments& arguments) {
     const std::string word = words[i];
     const char* value = i + 1 < count ? words[i + 1] : "";
     bool is_understood = false;
-    if (word == "--hashes") {
-      arguments.wants_hashes = true;
+    if (word == "--hashes" || word == "--first-probe") {
+      (word == "--hashes" ? arguments.wants_hashes : arguments.is_first_probe) = true;
       continue;
     }
     if (word == "--seeds")
@@ -79,7 +81,8 @@ bool report(const pool_sim::Plan& plan, const pool_sim::Outcome& outcome, bool w
   return outcome.problems.empty();
 }
 
-bool run_one(const pool_sim::Plan& plan, bool wants_hashes, const char* program) {
+bool run_one(const Arguments& arguments, const char* program) {
+  const pool_sim::Plan& plan = arguments.plan;
   const std::string directory = make_directory();
   if (directory.empty()) {
     std::perror("pool_sim: no place for the hosts' files");
@@ -87,8 +90,15 @@ bool run_one(const pool_sim::Plan& plan, bool wants_hashes, const char* program)
   }
   const auto finish = [&](const pool_sim::Outcome& outcome) {
     std::filesystem::remove_all(directory);
-    return report(plan, outcome, wants_hashes, program);
+    return report(plan, outcome, arguments.wants_hashes, program);
   };
+  if (arguments.is_first_probe) {
+    const std::vector<std::string> problems = pool_sim::disturb_first_probes(plan.seed, directory);
+    std::filesystem::remove_all(directory);
+    for (const std::string& problem : problems)
+      std::printf("seed %llu: %s\n", static_cast<unsigned long long>(plan.seed), problem.c_str());
+    return problems.empty();
+  }
   return finish(pool_sim::run(plan, directory, [&](const pool_sim::Outcome& so_far) {
     finish(so_far);
     std::_Exit(1);
@@ -104,7 +114,7 @@ int main(int count, char** words) {
   std::size_t failures = 0;
   for (unsigned long long seed = arguments.first; seed <= arguments.last; ++seed) {
     arguments.plan.seed = seed;
-    failures += !run_one(arguments.plan, arguments.wants_hashes, words[0]);
+    failures += !run_one(arguments, words[0]);
   }
   return failures == 0 ? 0 : 1;
 }

@@ -24,10 +24,10 @@ std::shared_ptr<const TlsContext> identity(const TempDir& directory) {
 }
 
 /// A peer that takes one question and does with the connection what `then` says.
-class Peer {
+class FakePeer {
  public:
   using Then = std::function<void(Transport&, Frames&)>;
-  Peer(Lane& lane, std::shared_ptr<const TlsContext> tls, Then then)
+  FakePeer(Lane& lane, std::shared_ptr<const TlsContext> tls, Then then)
       : lane_(lane), tls_(std::move(tls)), then_(std::move(then)) {}
 
   std::uint16_t listen() {
@@ -57,7 +57,7 @@ class Peer {
 class LinksTest : public testing::Test {
  public:
   /// What comes of a question to a peer that does `then`. `is_there`: it listens at all.
-  Result<cli_protocol::Reply> ask(const Peer::Then& then, bool is_there = true) {
+  Result<cli_protocol::Reply> ask(const FakePeer::Then& then, bool is_there = true) {
     Result<cli_protocol::Reply> reply;
     RealLane lane;
     lane.spawn([&] {
@@ -65,7 +65,7 @@ class LinksTest : public testing::Test {
                          .refused = [](const raft::Member&, const cli_protocol::Reply&) {},
                          .connection_changed = [] {}});
       links.set_identity(tls_);
-      Peer peer(lane, tls_, then);
+      FakePeer peer(lane, tls_, then);
       const std::uint16_t port = peer.listen();
       if (!is_there) peer.close();
       const Contact contact{.hostnames = {"127.0.0.1"}, .port = port};
