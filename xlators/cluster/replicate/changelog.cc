@@ -158,6 +158,15 @@ ChildSet despite_lost_changelogs(const Matrix& matrix, const Quorum& quorum, Chi
   return doubtful == rivals ? ChildSet() : sources - doubtful;
 }
 
+/// Whether heal had not finished any of these replicas, because the disk of their source is lost.
+/// Early releases of GlusterFS made all replicas blame all others and themselves during a write.
+bool are_all_unfinished(const Matrix& matrix, ChildSet replicas) {
+  if (!matrix.self_accused.contains(replicas)) return false;
+  for (const std::size_t i : replicas)
+    if (!matrix.all_accusers_of(i).contains(replicas)) return true;
+  return false;
+}
+
 }  // namespace
 
 std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType type,
@@ -184,13 +193,17 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
       count += matrix.blame[i][i];
     count += witnesses[i]->dirty[type];
   }
+  const ChildSet arbiters = type == ChangeType::data ? without_data : ChildSet();
+  if (type == ChangeType::data && are_all_unfinished(matrix, present_in(witnesses) - arbiters)) {
+    direction.sources = {};
+    direction.sinks = locked;
+    return direction;
+  }
   // A replica that lacks an acknowledged change is blamed by a quorum. One that fewer blame has
   // every such change; its blame may be left over from an interrupted heal. For entries a strict
   // majority is required, so that both sides' names are kept if each half blames the other: a new
   // brick may have been used before heal had filled it.
-  const auto useful = [&] {
-    return type == ChangeType::data ? direction.sources - without_data : direction.sources;
-  };
+  const auto useful = [&] { return direction.sources - arbiters; };
   if (useful().empty()) {
     const auto lacks_some = [&](ChildSet accusers) {
       return type == ChangeType::entry ? accusers.size() >= quorum.majority()
@@ -198,7 +211,11 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
     };
     for (const std::size_t i : locked)
       if (!lacks_some(matrix.all_accusers_of(i))) direction.sources.add(i);
-    if ((useful() - matrix.self_accused).empty())
+    // If the arbiter blames the recreated replica too, that one stands for a lost replica, which
+    // may have been the only one with the data.
+    const bool blames_all =
+        !arbiters.empty() && matrix.others_blamed_by(arbiters.front()) == matrix.size - 1;
+    if ((useful() - matrix.self_accused).empty() && !blames_all)
       for (const std::size_t i : locked)
         if (!lacks_some(matrix.accusers_of(i))) direction.sources.add(i);
     if (type != ChangeType::entry)

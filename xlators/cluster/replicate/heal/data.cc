@@ -124,10 +124,13 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
   plan.before = found.witnesses;
   plan.sources = direction->sources;
   if (plan.sources.empty()) {
-    const auto winner = plan.all_empty() ? std::optional<std::size_t>(0)
-                                         : pick_winner(group_.options().favorite_child, request,
-                                                       plan.seen, group_.all() - group_.arbiters(),
-                                                       self_accused(plan.before, ChangeType::data));
+    // A replica that heal has not finished is empty whatever the file has had.
+    const ChildSet unfinished = self_accused(plan.before, ChangeType::data);
+    const bool is_empty_file = plan.all_empty() && (unfinished - group_.arbiters()).empty();
+    const auto winner = is_empty_file
+                            ? std::optional<std::size_t>(0)
+                            : pick_winner(group_.options().favorite_child, request, plan.seen,
+                                          group_.all() - group_.arbiters(), unfinished);
     outcome = Healed::split_brain;
     if (!winner) post_split_brain(*inode, "data");
     if (!winner) return std::nullopt;

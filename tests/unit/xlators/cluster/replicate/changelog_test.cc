@@ -261,6 +261,19 @@ TEST(Direction, TwoThatBlameEachOtherBesideANewCopyAreASplitBrain) {
   }
 }
 
+/// The first replica had the only good data, and heal has recreated it on a new disk.
+TEST(Direction, DataThatNoReplicaHasIsASplitBrain) {
+  const auto sources = [](const Rows& rows, ChildSet arbiter) {
+    return text(find_direction(witnesses_of(rows, ChangeType::data), ChangeType::data,
+                               ChildSet::first_of(rows.size()), *Quorum::make("", 0, rows.size()),
+                               arbiter)
+                    ->sources);
+  };
+  EXPECT_EQ(sources({{1, 1, 0, 0}, {1, 0, 0, 0}, {1, 1, 0, 0}}, ChildSet::of(2)), "");
+  EXPECT_EQ(sources({{1, 0, 0}, {1, 1, 0}}, {}), "") << "the second was half healed";
+  EXPECT_EQ(sources({{1, 1, 0}, {1, 1, 0}}, {}), "01") << "a write of an early GlusterFS";
+}
+
 TEST(Direction, IsUnknownWhileSomebodyIsSilent) {
   Witnesses witnesses = witnesses_of({{0, 0, 0}, {0, 0, 0}}, ChangeType::data);
   witnesses[1].reset();
