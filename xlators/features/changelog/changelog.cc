@@ -1,8 +1,8 @@
 // features/changelog: keeps the change journal of a brick, and serves it to trusted clients.
 //
 // Place     brick graph, one child; below the translators that check or split requests.
-// Promise   each change is in a record, or in a gap that a reader learns of. No fop waits for the
-//           journal or fails because of it.
+// Promise   each change is in a record, or in a gap that a reader learns of. No fop fails because
+//           of the journal, and only an overwrite can wait for it.
 // source    docs/internals/change-journal.md
 #include <algorithm>
 #include <cstdint>
@@ -21,6 +21,7 @@
 #include "protocol/journal.h"
 #include "protocol/journal/codec.h"
 #include "xlators/features/changelog/changes.h"
+#include "xlators/features/changelog/ctime_guard.h"
 #include "xlators/features/changelog/writer.h"
 #include "xlators/features/common/changed_objects.h"
 
@@ -29,6 +30,7 @@ namespace {
 
 /// Covers small steps of the clock, and the time from a change to the end of its fop.
 constexpr std::int64_t scan_margin_s = 60;
+static_assert(2 * CtimeGuard::interval.count() <= scan_margin_s);
 
 /// What a client's id, "CTX_ID:…-PID:N-HOST:NAME-PC_NAME:…", says about its process.
 struct ClientProcess : Slot {
@@ -127,6 +129,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
       if (must_record(reply)) record_name(call, op, reply, removed);
       return reply;
     } else if constexpr (InodeWrite<F> || std::same_as<F, Open>) {
+      if (options_.is_on) guard_ctime(op);
       Result<typename F::Reply> reply = next(call, op);
       if (must_record(reply)) record_object(call, op, reply);
       return reply;
@@ -148,6 +151,24 @@ class Changelog final : public EveryFopXlator<Changelog> {
 
   void start_writer() {
     if (!std::exchange(is_writer_started_, true)) nursery_.spawn([this] { writer_->run(); });
+  }
+
+  /// Suspends.
+  template <class F>
+  void guard_ctime(const F& op) {
+    if constexpr (std::same_as<F, Write>)
+      guard_ctime(op.fd, write_ranges::has_list(op) ? 0 : op.offset);
+    else if constexpr (AnyOf<F, Discard, Zerofill>)
+      guard_ctime(op.fd, op.offset);
+    else if constexpr (std::same_as<F, CopyFileRange>)
+      guard_ctime(op.to, op.off_out);
+  }
+
+  void guard_ctime(const FdPtr& fd, std::uint64_t offset) {
+    if (!fd) return;
+    const InodePtr inode = fd->inode();
+    inode->slots().get_or_make<CtimeGuard>(index()).prepare_write(*writer_, options_.brick,
+                                                                  inode->gfid(), offset);
   }
 
   /// The option is read after the fop, so that a fop that runs while it is set is not missed.

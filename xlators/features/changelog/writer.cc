@@ -87,6 +87,11 @@ void Writer::run() {
   }
 }
 
+void Writer::sync() {
+  const std::lock_guard turn(mutex_);
+  if (buffer_bytes_ > 0 || !sealed_.empty()) static_cast<void>(flush());  // logs its error
+}
+
 std::string Writer::close() {
   const std::lock_guard turn(mutex_);
   return flush() && is_synced_ && !has_gap_ ? end_text() : std::string();

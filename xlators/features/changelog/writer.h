@@ -15,7 +15,7 @@
 
 namespace ashlar::journal {
 
-/// A failure of the journal never fails or delays a fop. Records that cannot be kept become a gap.
+/// A failure of the journal never fails a fop. Records that cannot be kept become a gap.
 class Writer {
  public:
   struct Limits {
@@ -38,6 +38,8 @@ class Writer {
   void add(const NameChange& change);
   /// An empty range stands for the attributes and xattrs.
   void add(const Gfid& gfid, std::uint64_t begin, std::uint64_t end, bool is_migration);
+  /// Writes and syncs the records so far. Concurrent callers share a sync. Suspends.
+  void sync();
   /// Changes have gone unrecorded, or recorded changes may have been undone.
   void add_gap() { has_gap_ = true; }
   /// The file system has been synced, beginning after the previous call.
