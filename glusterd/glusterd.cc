@@ -254,6 +254,8 @@ void Glusterd::end(const char* why) {
   if (is_ending_) return;
   log_.info("ending: {}", why);
   is_ending_ = true;
+  // Closing takes a while, and a process that ends meanwhile must not be restarted.
+  for (Component* component : components()) component->begin_closing();
   ended_.notify_all();
 }
 

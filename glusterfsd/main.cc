@@ -15,6 +15,7 @@
 #include "client/places.h"
 #include "core/daemon.h"
 #include "core/exit_cause.h"
+#include "core/files.h"
 #include "core/io_slabs.h"
 #include "core/log_writer.h"
 #include "glusterfsd/command_line.h"
@@ -122,6 +123,11 @@ bool replace_pid_file(const std::string& path) {
   return written.has_value();
 }
 
+/// If the file was removed while this process ran, the name may now belong to another process.
+void remove_own_pid_file(const std::string& path) {
+  if (read_file(path).value_or("") == std::to_string(::getpid()) + '\n') ::unlink(path.c_str());
+}
+
 int serve(const Arguments& arguments, Service::Origin& origin, StartReport& report) {
   bool has_pid_file = !arguments.pid_file.empty() && !origin.succession;
   if (has_pid_file) {
@@ -153,7 +159,7 @@ int serve(const Arguments& arguments, Service::Origin& origin, StartReport& repo
     lane.stop();
   });
   lane.run();
-  if (has_pid_file) ::unlink(arguments.pid_file.c_str());
+  if (has_pid_file) remove_own_pid_file(arguments.pid_file);
   return status;
 }
 

@@ -17,11 +17,13 @@ class Component {
     is_woken_ = true;
     woken_.notify_all();
   }
-  /// Ends supervise(). May suspend.
-  virtual void close() {
+  /// Ends supervise(), which starts no further work. Does not suspend.
+  void begin_closing() {
     is_closing_ = true;
     wake();
   }
+  /// Calls begin_closing(), and releases what the component holds. May suspend.
+  virtual void close() { begin_closing(); }
 
  protected:
   /// Waits until `deadline`, or until wake() has been called since the last wait. Suspends.

@@ -66,7 +66,11 @@ Nanos ProcessSupervisor::keep_running(const std::string& key, const ProcessSpec&
   if (entry.process->is_online() || !spec.launch || is_closing_) return never;
   if (lane_.now() < entry.backoff.next_start()) return entry.backoff.next_start();
   const std::string earlier_failure = entry.outage.failure;
-  if (!start_process(entry, spec) && entry.outage.failure != earlier_failure)
+  ProcessSpec unless_closing = spec;  // the attempt to adopt a process can take seconds
+  unless_closing.launch = [&](ServiceProcess& process) {
+    return is_closing_ ? Outcome<Void>() : spec.launch(process);
+  };
+  if (!start_process(entry, unless_closing) && entry.outage.failure != earlier_failure)
     log_.error("cannot start {}: {}; retrying with a backoff", spec.names.label,
                entry.outage.failure);
   return entry.process->is_online() ? never : entry.backoff.next_start();
