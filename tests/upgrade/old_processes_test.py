@@ -1,20 +1,11 @@
 """A new glusterd manages brick processes that still run the previous release."""
 
-import os
-
-from lib import product
-from lib.case import Skipped, timeout
+from lib.case import timeout
 from lib.pool_faults import health
 from lib.quota import quota, used
 from lib.shell import wait_for
 from lib.volume import Volume
-
-
-def previous_release():
-    image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
-    if not image:
-        raise Skipped("ASHLAR_PREVIOUS_IMAGE is not set; run tools/test --deep upgrade")
-    return product.make("ashlar", image)
+from upgrade.previous import previous_release
 
 
 def statedumps(node):

@@ -14,12 +14,31 @@ def previous_release():
 
 
 def previous_pool_version():
-    """The releases with the pool versions 1 and 2 are both called 0.1.0, but only the second has webhooks."""
-    return 2 if (previous_release().installed() / "sbin" / "gluster-eventsapi").exists() else 1
+    """The releases with the pool versions 1 and 2 are both called 0.1.0, but only the second has webhooks.
+
+    Release 0.2.0 has the pool version 4, and is the first with the S3 gateway.
+    """
+    installed = previous_release().installed()
+    if any(installed.glob("lib/**/protocol/s3.so")):
+        return 4
+    return 2 if (installed / "sbin" / "gluster-eventsapi").exists() else 1
+
+
+def previous_version():
+    return "0.2.0" if previous_pool_version() == 4 else "0.1.0"
+
+
+def only_before_0_2(feature):
+    """Skips a test of what happens while the previous release lacks the feature."""
+    if previous_pool_version() >= 4:
+        raise Skipped(f"release 0.2.0 has {feature}")
 
 
 def try_newer_command(node, volume_name):
     """Runs a command that needs the pool version after that of the previous release."""
     if previous_pool_version() == 1:
         return node.gluster("volume", "reset", volume_name, "storage.linux-aio", check=False)
+    if previous_pool_version() == 4:
+        stored = node.gluster("volume", "set", volume_name, "user.owner", "anna", check=False)
+        return stored if stored.returncode else node.gluster("volume", "reset", volume_name, "user.owner", check=False)
     return node.gluster("volume", "set", volume_name, "user.owner", os.fsdecode(b"Ren\xe9"), check=False)

@@ -10,7 +10,7 @@ from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_pool_version, previous_release, try_newer_command
+from upgrade.previous import previous_pool_version, previous_release, previous_version, try_newer_command
 
 # A client retries a lost connection only every few seconds; see docs/guide/installing.md.
 RECONNECT_S = 10
@@ -131,6 +131,6 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
     if previous_pool_version() == 1:
         assert "it runs an older release" in screen and "unknown on 2 nodes" in screen, screen
     else:
-        assert "0.1.0 on 2 nodes" in screen, screen
+        assert f"{previous_version()} on 2 nodes" in screen, screen
     Volume(nodes[1], volume.name, volume.bricks[1]).kill_brick()
     wait_for("the dead brick", lambda: states() == ["online", "offline", "online"], poll_s=0.5)

@@ -4,11 +4,12 @@ from lib import s3
 from lib.case import timeout
 from lib.pool import PoolVolume, connected, kill_host, probe
 from lib.shell import wait_for
-from upgrade.previous import previous_release
+from upgrade.previous import only_before_0_2, previous_release
 
 
 @timeout(180)
 def test_s3_is_refused_until_the_last_node_is_upgraded(box):
+    only_before_0_2("the S3 gateway")
     old, new = nodes = [box.node(previous_release()), box.node()]
     probe(old, new)
     wait_for("the pool", lambda: all(connected(node) == 1 for node in nodes))

@@ -9,7 +9,7 @@ from lib.rolling import healed, power_off
 from lib.shell import wait_for
 from lib.volume import Volume
 from lib.volume_check import assert_clean, check
-from upgrade.previous import previous_release
+from upgrade.previous import only_before_0_2, previous_release
 
 SHARD = 4 << 20
 
@@ -66,6 +66,7 @@ def test_volumes_of_the_previous_release_have_no_findings(box):
 
 
 def test_bricks_of_the_previous_release_are_named_and_nothing_is_repaired(box):
+    only_before_0_2("the volume check")
     node = box.node(previous_release())
     volume = kinds.create(node, "sharded-distribute")
     fill(volume)
