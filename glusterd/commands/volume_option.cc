@@ -124,6 +124,17 @@ Outcome<Json> set_option(Services& services, const Fields& fields) {
   return data;
 }
 
+/// `quota enable` turns this option on, so that is its default for as long as quota is enabled.
+Outcome<Void> restore_quota_statfs(Services& services, const ResetOptions& command) {
+  constexpr const char* key = "features.quota-deem-statfs";
+  const VolumeRecord* record = services.cluster.state().find(command.volume);
+  const bool was_reset = command.key.empty() || find_option(command.key) == find_option(key);
+  if (record != nullptr && was_reset && is_enabled(record->volume, "features.quota"))
+    TRY_VOID(
+        services.cluster.commit(SetOptions{.volume = command.volume, .options = {{key, "on"}}}));
+  return Void{};
+}
+
 Outcome<Json> reset_option(Services& services, const Fields& fields) {
   ResetOptions command;
   TRY(command.volume, fields.text("volname"));
@@ -133,6 +144,7 @@ Outcome<Json> reset_option(Services& services, const Fields& fields) {
       "--volname=" + command.volume, "--version=1", "--volume-op=reset",
       "--gd-workdir=" + services.settings.working_directory};
   TRY(Change change, change_options(services, command, "reset", arguments));
+  TRY_VOID(restore_quota_statfs(services, command));
   return Json{{"message", std::move(change.message)}};
 }
 

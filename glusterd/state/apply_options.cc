@@ -213,6 +213,8 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) 
   Change change{.volumes = {command.volume}, .message = std::string(reset_done)};
   if (command.key.empty()) {
     change.message = reset_every_option(*record, command.force);
+  } else if (is_user_key(command.key) && record->volume.options.contains(command.key)) {
+    drop_option(*record, command.key);
   } else {
     const VolumeOption* option = is_user_key(command.key) ? nullptr : find_option(command.key);
     if (option == nullptr) return unknown_key(command.key);

@@ -159,3 +159,17 @@ def test_the_guide(box):
     site = Site(box)
     site.follow("docs/guide/quick-start.md")
     site.follow("docs/guide/quota.md")
+
+
+def test_a_reset_of_options_keeps_the_limit_in_df(box):
+    volume, mount = box.mounted_volume()
+    (mount / "team").mkdir()
+    quota(volume, "enable")
+    quota(volume, "limit-usage", "/team", "100MB")
+    for words in ((), ("force",), ("features.quota-deem-statfs",)):
+        volume.node.gluster("volume", "reset", volume.name, *words)
+        assert volume.get("features.quota-deem-statfs") == "on", words
+    wait_for("the limit in df", lambda: (size := os.statvfs(mount / "team")).f_blocks * size.f_frsize == 100 * MIB)
+    quota(volume, "disable")
+    volume.node.gluster("volume", "reset", volume.name)
+    assert "features.quota-deem-statfs" not in volume.info()

@@ -129,3 +129,10 @@ def test_labels_that_differ_only_in_case_are_refused(box):
     assert "give rack=R1" in refusal(first, "peer", "label", second.address, "rack=r1")
     assert "give zone=a" in refusal(first, "peer", "label", second.address, "zone=A")
     first.gluster("peer", "label", second.address, "rack=R1", "zone=r1")
+
+
+def test_an_option_of_the_user_can_be_reset(box):
+    volume = Volume.create(box.node(), options=[("user.owner", "anna"), ("user.team", "storage")])
+    volume.reset("user.owner")
+    assert "user.owner" not in volume.info() and volume.info()["user.team"] == "storage"
+    assert "does not exist" in volume.node.gluster("volume", "reset", volume.name, "user.owner", check=False).stderr
