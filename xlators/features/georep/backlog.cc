@@ -136,7 +136,7 @@ void Backlog::record_failure(Item& item, const Error& error, const std::string& 
 Result<bool> Backlog::work(const Round& round) {
   const std::uint64_t before = finished_;
   round_ = round;
-  names_.begin_round();
+  names_.begin_round(round.keeps_vanished);
   contents_.begin_round(round.is_caught_up);
   attempt(directories_, due(directories_), [this](const Gfid& gfid, const Item& item) {
     return compare_listings(gfid, item.origin);
@@ -245,7 +245,7 @@ Result<Void> Backlog::make_name_equal(const Name& name, Item& item, Scope scope,
                                       std::size_t& displaced) {
   const Origin origin = item.origin;
   Names::Effects effects;
-  Result<Void> done = contents_.make_name_equal(name, scope, effects);
+  Result<Void> done = contents_.make_name_equal(name, scope, effects, origin.is_scanned);
   item.scope = effects.scope;
   for (const Gfid& gfid : effects.created) add_object(gfid, {}, origin);
   if (effects.scope > scope) return done;

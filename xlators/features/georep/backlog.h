@@ -44,6 +44,7 @@ class Backlog {
     /// The data of a scanned file is taken to be equal if size and mtime are, and both ctimes are
     /// earlier than this.
     std::int64_t unchanged_before_s = 0;
+    bool keeps_vanished = false;  ///< See Names::begin_round.
   };
   /// Works on all items that are due, and syncs what it changes. Returns whether it has finished
   /// any. Suspends.

@@ -1,15 +1,24 @@
 // Parks, creates, links and moves objects on the secondary.
 #include "xlators/features/georep/names.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <charconv>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "core/name_text.h"
+
 namespace ashlar::georep {
 namespace {
+
+constexpr std::int64_t vanished_keep_s = std::int64_t{7} * 24 * 3600;
+/// With the gfid and the time, a name must fit into 255 bytes.
+constexpr std::size_t former_name_bytes_max = 180;
 
 std::unexpected<Error> postponed(std::string reason) {
   return fail(Errno::inprogress, "georep", std::move(reason));
@@ -48,18 +57,27 @@ Result<Void> Names::load() {
   for (const auto& entry : listing) {
     const std::string_view name = entry.first;
     if (const std::optional<Gfid> gfid = Gfid::parse(name.substr(0, Gfid::text_length)))
-      parked_[*gfid] = {.is_incomplete = name.ends_with(incomplete_suffix)};
+      parked_[*gfid] = {.suffix = std::string(name.substr(Gfid::text_length))};
   }
   return Void{};
 }
 
 bool Names::is_incomplete(const Gfid& gfid) const {
   const auto found = parked_.find(gfid);
-  return found != parked_.end() && found->second.is_incomplete;
+  return found != parked_.end() && found->second.suffix == incomplete_suffix;
 }
 
 Name Names::parking_name(const Gfid& gfid) const {
-  return {parking_gfid, gfid.text().append(is_incomplete(gfid) ? incomplete_suffix : "")};
+  const auto found = parked_.find(gfid);
+  return {parking_gfid, gfid.text() + (found == parked_.end() ? "" : found->second.suffix)};
+}
+
+bool Names::is_kept(const Gfid& gfid) const {
+  const std::string& suffix = parked_.at(gfid).suffix;
+  std::int64_t until_s = 0;
+  if (suffix.starts_with(vanished_suffix))
+    std::from_chars(suffix.data() + vanished_suffix.size(), suffix.data() + suffix.size(), until_s);
+  return keeps_vanished_ && Lane::current().wall_time().sec < until_s;
 }
 
 Result<Site::Found> Names::find_parked(const Gfid& gfid) {
@@ -67,7 +85,8 @@ Result<Site::Found> Names::find_parked(const Gfid& gfid) {
   return secondary_.find(parking_name(gfid));
 }
 
-Result<Void> Names::make_equal(const Name& name, Scope scope, const Fill& fill, Effects& effects) {
+Result<Void> Names::make_equal(const Name& name, Scope scope, bool is_scanned, const Fill& fill,
+                               Effects& effects) {
   // The primary is asked last, so that its file is opened right after the lookup.
   TRY(effects.present, secondary_.find(name));
   TRY(effects.wanted, effects.present ? primary_.find_for_certain(name) : primary_.find(name));
@@ -84,7 +103,7 @@ Result<Void> Names::make_equal(const Name& name, Scope scope, const Fill& fill, 
   }
   const bool is_replaced = source && present && !present->is_dir();
   if (is_replaced) TRY_VOID(keep_if_needed(*present));
-  if (present && !is_replaced) TRY_VOID(take_away(name, present->gfid, effects));
+  if (present && !is_replaced) TRY_VOID(take_away(name, present->gfid, is_scanned, effects));
   if (source) return give_to_file(name, *source, is_replaced ? *present : Iatt(), fill, effects);
   return wanted ? give_to_directory(name, *wanted, scope, effects) : Void{};
 }
@@ -100,13 +119,16 @@ Result<Void> Names::confirm_absence(const Name& name) {
 }
 
 /// A file loses its last name only if a second lookup, by gfid, confirms that it is gone.
-Result<Void> Names::take_away(const Name& name, const Gfid& gfid, Effects& effects) {
+Result<Void> Names::take_away(const Name& name, const Gfid& gfid, bool is_scanned,
+                              Effects& effects) {
   const ObjectLock lock(*this, gfid);
   TRY(const Site::Found present, secondary_.find(name));  // again, for the link count
   if (!present) return Void{};
   if (present->gfid != gfid) return fail(Errno::again, "georep");
   TRY(const Site::Found source, primary_.find(gfid));
-  if (!present->is_dir() && (present->nlink > 1 || !source)) {
+  if (is_scanned && keeps_vanished_ && !source && !present->is_dir() && present->nlink == 1) {
+    TRY_VOID(keep_vanished(*present, name));
+  } else if (!present->is_dir() && (present->nlink > 1 || !source)) {
     TRY_VOID(secondary_.remove(*present, name));
   } else {
     parked_[gfid] = {};
@@ -114,6 +136,23 @@ Result<Void> Names::take_away(const Name& name, const Gfid& gfid, Effects& effec
                                : secondary_.rename(*present, name, parking_name(gfid)));
   }
   effects.has_displaced = source || present->is_dir();
+  return Void{};
+}
+
+Result<Void> Names::keep_vanished(const Iatt& file, const Name& name) {
+  const Getxattr get{.loc = secondary_.loc(file), .name_ = "glusterfs.gfidtopath"};
+  const Result<Getxattr::Reply> paths = secondary_.send(get);  // fails without storage.gfid2path
+  parked_[file.gfid] = {.suffix = fmt::format("{}{}-{}", vanished_suffix,
+                                              Lane::current().wall_time().sec + vanished_keep_s,
+                                              name.name.substr(0, former_name_bytes_max))};
+  const Name parked = parking_name(file.gfid);
+  TRY_VOID(secondary_.rename(file, name, parked));
+  log_.warning(
+      "the primary lacks {}, and has no record of its removal; it stays in /{}/parked/{} for a "
+      "week",
+      name_text::for_terminal(paths ? paths->dict.get_text(get.name_).value_or(name.name)
+                                    : name.name),
+      home_name, name_text::for_terminal(parked.name));
   return Void{};
 }
 
@@ -201,7 +240,7 @@ Result<Iatt> Names::provide(const Source& source, std::vector<Gfid>& created) {
 
 Result<Iatt> Names::create_parked(const Source& source, const Name* future_name) {
   const Gfid& gfid = source.stat.gfid;
-  parked_[gfid] = {.is_incomplete = !source.stat.is_dir()};
+  parked_[gfid] = {.suffix = std::string(source.stat.is_dir() ? "" : incomplete_suffix)};
   return secondary_.create(parking_name(gfid), source.stat, source.link_target, future_name);
 }
 
@@ -231,6 +270,7 @@ Result<std::vector<Name>> Names::discard_if_obsolete(const Gfid& gfid) {
   std::vector<Name> inside;
   TRY(const Site::Found parked, find_parked(gfid));
   if (parked && (parked->is_dir() || parked->nlink == 1)) {
+    if (is_kept(gfid)) return inside;
     TRY(const Site::Found source, primary_.find(gfid));
     if (source) return inside;
   }

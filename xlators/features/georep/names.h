@@ -3,12 +3,14 @@
 // A new file is filled in the parking directory, and gets its name with one rename, which also
 // replaces the previous file. An object that loses its last name on the secondary, but still exists
 // on the primary, is parked too. Its new name takes it from there, so a rename copies no data.
+// So is a file that only a scan finds missing, for a week: the primary may have lost it.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "xlators/features/georep/site.h"
@@ -44,10 +46,16 @@ class Names {
 
     bool was_equal() const { return wanted && present && wanted->gfid == present->gfid; }
   };
+  /// is_scanned  no record shows a change of the name
   /// errors  inprogress: the change needs a wider scope, or another name must be made equal first
-  Result<Void> make_equal(const Name& name, Scope scope, const Fill& fill, Effects& effects);
+  Result<Void> make_equal(const Name& name, Scope scope, bool is_scanned, const Fill& fill,
+                          Effects& effects);
   /// Forgets which directories have names that they must leave.
-  void begin_round() { leaving_.clear(); }
+  /// keeps_vanished  false while the administrator wants the secondary's contents replaced
+  void begin_round(bool keeps_vanished) {
+    leaving_.clear();
+    keeps_vanished_ = keeps_vanished;
+  }
 
   /// Creates the object as a parked one, unless the secondary has it already.
   Result<Iatt> provide(const Source& source, std::vector<Gfid>& created);
@@ -65,7 +73,7 @@ class Names {
  private:
   class ObjectLock;
   struct Parked {
-    bool is_incomplete = false;
+    std::string suffix = {};  ///< What follows the gfid in its name.
     Nanos due{}, interval{};  ///< Of its next examination.
   };
   Name parking_name(const Gfid& gfid) const;
@@ -73,7 +81,9 @@ class Names {
   Result<Iatt> create_parked(const Source& source, const Name* future_name);
   Result<Void> provide_directory(const Gfid& gfid, Effects& effects);
   Result<Void> confirm_absence(const Name& name);
-  Result<Void> take_away(const Name& name, const Gfid& gfid, Effects& effects);
+  Result<Void> take_away(const Name& name, const Gfid& gfid, bool is_scanned, Effects& effects);
+  Result<Void> keep_vanished(const Iatt& file, const Name& name);
+  bool is_kept(const Gfid& gfid) const;
   Result<Void> keep_if_needed(const Iatt& file);
   Result<Void> give_to_file(const Name& name, const Source& source, const Iatt& replaced,
                             const Fill& fill, Effects& effects);
@@ -86,6 +96,8 @@ class Names {
   /// Includes every parked object, and those whose move has failed with an unknown outcome.
   std::map<Gfid, Parked> parked_;
   std::map<Gfid, Name> leaving_;  ///< Directories that have these names only on the secondary.
+  bool keeps_vanished_ = false;
+  const Log log_{"georep"};
   std::set<Gfid> locked_;
   Condition unlocked_;
   Mutex moving_directory_;

@@ -23,13 +23,14 @@ void Objects::begin_round(bool is_caught_up) {
   if (is_caught_up) doubtful_.clear();
 }
 
-Result<Void> Objects::make_name_equal(const Name& name, Scope scope, Names::Effects& effects) {
+Result<Void> Objects::make_name_equal(const Name& name, Scope scope, Names::Effects& effects,
+                                      bool is_scanned) {
   if (scope == Scope::removals) TRY_VOID(prepare_shard_change(name, true));
   const auto fill = [&](const Source& source, const Iatt& target) -> Result<Void> {
     TRY_VOID(complete(source, target));  // the item of the object reports omitted xattrs
     return prepare_shard_change(name, false);
   };
-  return names_.make_equal(name, scope, fill, effects);
+  return names_.make_equal(name, scope, is_scanned, fill, effects);
 }
 
 /// A shard that appears or disappears changes its file in place. The shards of a file that is gone

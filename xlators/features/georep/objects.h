@@ -34,7 +34,8 @@ class Objects {
   void begin_round(bool is_caught_up);
 
   /// As Names::make_equal. It brings a file up to date before the file gets the name.
-  Result<Void> make_name_equal(const Name& name, Scope scope, Names::Effects& effects);
+  Result<Void> make_name_equal(const Name& name, Scope scope, Names::Effects& effects,
+                               bool is_scanned = false);
 
   struct Request {
     Gfid gfid;

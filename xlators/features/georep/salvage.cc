@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -91,7 +92,9 @@ Result<Salvaged> salvage(Site& site) {
       if (!object) continue;
       TRY(const Name destination, free_name(site, directory.gfid, name.name));
       TRY_VOID(site.rename(*object, name, destination));
-      ++(name.name.ends_with(incomplete_suffix) ? salvaged.incomplete : salvaged.nameless);
+      const bool is_incomplete =
+          name.name.substr(std::min(name.name.size(), Gfid::text_length)) == incomplete_suffix;
+      ++(is_incomplete ? salvaged.incomplete : salvaged.nameless);
     }
     if (!list.empty()) {
       TRY(const Name name, free_name(site, directory.gfid, "files-to-check"));

@@ -33,6 +33,9 @@ inline constexpr Gfid home_gfid = own_gfid(0x6765'6f72'6570'0001);
 inline constexpr Gfid parking_gfid = own_gfid(0x6765'6f72'6570'0002);
 /// Ends the name of a parked object that has never had another name, and may lack data.
 inline constexpr std::string_view incomplete_suffix = ".incomplete";
+/// Follows the gfid of a parked file that has vanished from the primary without a record. Then come
+/// the time until which the file is kept, in seconds since 1970, a hyphen, and its former name.
+inline constexpr std::string_view vanished_suffix = ".vanished-";
 
 /// Describes a new file for /.georep.
 Iatt new_own_file();

@@ -42,13 +42,14 @@ std::unexpected<Error> link_error(const Error& error) {
 class Worker final : public Xlator {
  public:
   struct Options {
-    std::string primary_id, generation = "0";
+    std::string primary_id, generation = "0", last_loss;
     bool is_sharded = false;
     std::int64_t checkpoint_s = 0;
     static constexpr auto keys = std::tuple{
         key("primary-id", &Options::primary_id, "Id of the primary volume"),
         key("sharded", &Options::is_sharded, "The primary's clients use features/shard"),
         key("generation", &Options::generation, "A new value makes the worker compare everything"),
+        key("last-loss", &Options::last_loss, "Changes when the primary loses files with a brick"),
         key("checkpoint", &Options::checkpoint_s, "Record when this time is passed"),
     };
   };
@@ -123,10 +124,10 @@ class Worker final : public Xlator {
       const Backlog::Summary summary = backlog_->summary();
       const bool may_read = summary.failures - summary.skipped < failures_max;
       const bool is_busy = may_read && read(reader, round);
-      TRY(const bool has_worked,
-          backlog_->work({.number = round,
-                          .is_caught_up = may_read && !is_busy,
-                          .unchanged_before_s = progress_.unchanged_before_s}));
+      TRY(const bool has_worked, backlog_->work({.number = round,
+                                                 .is_caught_up = may_read && !is_busy,
+                                                 .unchanged_before_s = progress_.unchanged_before_s,
+                                                 .keeps_vanished = !progress_.is_first_copy}));
       if (!scan_progress_) backlog_->clean_parking(round);
       if (!scan_progress_ && !is_busy) backlog_->count_caught_up_round();
       const std::set<std::uint64_t> open = backlog_->open_rounds();
@@ -171,11 +172,20 @@ class Worker final : public Xlator {
       return fail(Errno::perm, {}, std::string(*refusal));
     const std::optional<Progress> stored =
         Progress::decode(std::string(reply.xdata.get_bytes(keys::progress).value_or("")));
+    // The worker takes every name that the primary lacks for a deleted one.
+    if (stored && stored->last_loss != options_.last_loss)
+      return fail(Errno::perm, {},
+                  "the primary has lost files with a brick, and the secondary may have their only "
+                  "copy. Copy them back from a mount of the secondary. Then run 'gluster volume "
+                  "geo-replication VOLUME accept NAMES force' there, which continues the session "
+                  "and removes the files that the primary still lacks");
     if (stored && stored->generation == options_.generation) {
       progress_ = *stored;
       return Void{};
     }
-    progress_ = {.generation = options_.generation};
+    progress_ = {.generation = options_.generation,
+                 .is_first_copy = !stored || stored->is_first_copy,
+                 .last_loss = options_.last_loss};
     if (!stored && options_.generation == Options().generation) {
       TRY(const std::int64_t synced_s,
           inherited_sync_time(std::string(reply.xdata.get_text(keys::secondary).value_or(""))));
@@ -243,6 +253,7 @@ class Worker final : public Xlator {
     next.synced_s = done.complete_until_s;
     // A later scan may follow a restore from a snapshot, after which old times prove nothing.
     if (next.synced_s != 0) next.unchanged_before_s = 0;
+    if (next.synced_s != 0) next.is_first_copy = false;
     if (next.checkpoint_s != options_.checkpoint_s) next.checkpoint_reached_s = 0;
     next.checkpoint_s = options_.checkpoint_s;
     if (next.checkpoint_s != 0 && next.checkpoint_reached_s == 0 &&
