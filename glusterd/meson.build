@@ -87,6 +87,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/http_message.cc', 'health/load_history.cc', 'health/mute_commands.cc', 'health/silences.cc',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/listener.cc',
   'console/details.cc',
+  'heal/copy_reader.cc', 'heal/giving_up.cc', 'heal/set_survey.cc', 'georep/losses.cc',
+  'commands/checks/forced_removal.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

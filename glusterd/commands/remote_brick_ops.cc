@@ -77,6 +77,8 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
                 {"taken_names", offload([&] { return taken_names(remote_op.bricks); })}};
   if (remote_op.action == brick_action::examine_encryption)
     return offload([&] { return examine_encryption(remote_op.bricks); });
+  if (remote_op.action == brick_action::read_copy)
+    return services.bricks.read_copy(first, object_in(args, "read"));
   if (remote_op.action == brick_action::check) {
     TRY_VOID(services.bricks.check_start_local(volume, remote_op.force));
   } else if (remote_op.action == brick_action::start) {
@@ -91,6 +93,10 @@ Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& 
     Blame blame{.is_granular = flag_in(args, "is_granular")};
     TRY(blame.counters, Fields(args).texts("counters"));
     TRY_VOID(blame_local(services.bricks, volume, remote_op.bricks, blame));
+  } else if (remote_op.action == brick_action::reset_rebalance) {
+    const bool is_reset = number_in(args, "cause") == std::uint64_t(RebalanceReset::reset_brick);
+    services.rebalances.reset_result(
+        volume.name, is_reset ? RebalanceReset::reset_brick : RebalanceReset::replace_brick);
   } else if (remote_op.action == brick_action::keep) {
     offload([&] { services.journal.keep(volume.id, remote_op.bricks); });
   } else if (remote_op.action == brick_action::undo) {

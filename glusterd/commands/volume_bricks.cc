@@ -10,6 +10,8 @@
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/commands/peer.h"
 #include "glusterd/commands/spares/safety.h"
+#include "glusterd/georep/losses.h"
+#include "glusterd/heal/giving_up.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
@@ -148,12 +150,50 @@ Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
 }
 
+Json with_warning(Json done, const std::string& text) {
+  if (text.empty()) return done;
+  done["warning"] = done.contains("warning") ? text_in(done, "warning") + ". " + text : text;
+  return done;
+}
+
 // The administrator may erase the old brick next.
 Json warning_of_copies(const Services& services, Json done, const Brick& old) {
-  const std::string copies = stored_copies_warning(services.cluster.state(), {old});
-  if (copies.empty()) return done;
-  done["warning"] = done.contains("warning") ? text_in(done, "warning") + ". " + copies : copies;
-  return done;
+  return with_warning(std::move(done), stored_copies_warning(services.cluster.state(), {old}));
+}
+
+/// Returns a warning if changes are lost with the brick. A brick without redundancy that still has
+/// its files is only restarted.
+Outcome<std::string> check_may_be_emptied(Services& services, const Volume& volume,
+                                          const Brick& old) {
+  if (!geometry_of(volume, old).is_redundant()) {
+    const CopyState state = state_of_brick(services.bricks, old);
+    if (state == CopyState::present || (state == CopyState::unknown && is_claimed(services, old)))
+      return std::string();
+  }
+  const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
+  return check_may_give_up(services.bricks, volume, is_old, Occasion::command);
+}
+
+/// Calls put_in_place(), and returns all warnings about `loss`, that of check_may_be_emptied().
+Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, std::string loss) {
+  if (!loss.empty()) {
+    TRY(const std::string sessions, record_loss_of_files(services, command.volume));
+    if (!sessions.empty()) loss += "; " + sessions;
+  }
+  TRY_VOID(services.cluster.preview(command));  // the checks have suspended
+  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
+  return loss;
+}
+
+// The node that has coordinated the last rebalance stores its result.
+void reset_rebalance_result(Services& services, const Volume& volume, RebalanceReset cause) {
+  services.rebalances.reset_result(volume.name, cause);
+  const auto told = services.bricks.run_on_peers(brick_action::reset_rebalance, volume,
+                                                 volume.bricks, {{"cause", cause}});
+  if (!told)
+    Log("management")
+        .warning("cannot reset the rebalance status of volume {}: {}", volume.name,
+                 told.error().text);
 }
 
 // A brick that moves onto the root file system most likely lacks its disk.
@@ -183,7 +223,7 @@ Outcome<Void> check_connected(Services& services, const std::optional<Pool::Node
   return not_connected(node->name(), services.pool.is_reinstalled(*node));
 }
 
-// Replacing a brick loses its files unless another brick of its set is online to heal from.
+// The new brick can be healed only if another brick of its set is online.
 Outcome<Void> check_has_source(Services& services, const Volume& volume, const std::string& brick) {
   for (const std::span<const Brick> group : brick_sets(volume)) {
     const auto named = [&](const Brick& one) { return brick_name(one) == brick; };
@@ -239,9 +279,10 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
   TRY_VOID(check_can_be_stopped(services, before, old));
-  TRY_VOID(services.cluster.preview(command));  // the checks have suspended
-  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
-  return replaced_with(services, "replace-brick commit force", old, command.target);
+  TRY(const std::string loss, check_may_be_emptied(services, before, old));
+  TRY(const std::string warning, give_up_source(services, command, loss));
+  return with_warning(replaced_with(services, "replace-brick commit force", old, command.target),
+                      warning);
 }
 
 // A brick whose node has left the pool belongs to the node that has its host name now.
@@ -256,14 +297,16 @@ Outcome<Brick> on_current_node(Services& services, const Brick& brick) {
                             replace_advice(brick.host)));
 }
 
-Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Brick& old,
-                           bool force) {
+Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volume& volume,
+                           const Brick& old, bool force) {
   TRY(const Brick brick, on_current_node(services, old));
   if (services.bricks.is_online(command.volume, brick)) {
     return refuse(
         "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
         "<dst-brick> start.");
   }
+  // This comes first, because the next refusal recommends `force`.
+  TRY(const std::string loss, check_may_be_emptied(services, volume, old));
   if (!force && is_claimed(services, brick)) {
     return refuse(
         "Brick not available.It may be containing or be contained by an existing "
@@ -275,13 +318,12 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Bric
                     "append 'force' to the command",
                     command.source));
   command.target = brick;
-  const Volume volume = services.cluster.state().find(command.volume)->volume;
   TRY_VOID(check_has_source(services, volume, command.source));
   // A brick that has crashed must not be restarted on the new disk before it is marked for heal.
   services.bricks.stop(volume, {brick});
-  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
-  return replaced_with(services, force ? "reset-brick commit force" : "reset-brick commit", old,
-                       command.target);
+  TRY(const std::string warning, give_up_source(services, command, loss));
+  const char* operation = force ? "reset-brick commit force" : "reset-brick commit";
+  return with_warning(replaced_with(services, operation, old, command.target), warning);
 }
 
 Outcome<Json> reset_brick(Services& services, const Fields& fields) {
@@ -301,11 +343,13 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
   }
   if (action != "start") {
     if (target == command.source)
-      return reset_commit(services, command, *found, action == "commit force");
+      return reset_commit(services, command, volume, *found, action == "commit force");
     return refuse(
         "When destination brick is new, please use gluster volume replace-brick "
         "<volname> <src-brick> <dst-brick> commit force");
   }
+  // The administrator takes the disk out next, and `commit` could then only report the loss.
+  TRY_VOID(check_may_be_emptied(services, volume, *found));
   services.bricks.stop(volume, {*found});
   return warning_of_copies(services, done_with("reset-brick start"), *found);
 }
@@ -331,6 +375,8 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
     // Stop the old brick first. It has the same client name as the new one, so self-heal would
     // clear the blame as long as it can reach the old brick.
     services.bricks.stop(before, {source});
+    // Another brick may have missed a change since the caller has checked the set.
+    if (was_online) TRY_VOID(check_may_be_emptied(services, before, source));
     if (is_replicated) {
       TRY_VOID(set_dirty(services, before, target));
       TRY(const ClusterState next, services.cluster.preview(to_commit()));
@@ -353,6 +399,9 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
   }
   const Volume after = services.cluster.state().find(command.volume)->volume;
   const Brick fresh = *find_brick(after, brick_name(command.target));
+  reset_rebalance_result(services, after,
+                         brick_name(fresh) == command.source ? RebalanceReset::reset_brick
+                                                             : RebalanceReset::replace_brick);
   TRY_VOID(start_new_bricks(services, after, {fresh}));
   if (is_replicated) trigger_heal(services, after.name);
   return Void{};

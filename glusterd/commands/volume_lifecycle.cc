@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/operation.h"
+#include "glusterd/georep/losses.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -52,6 +53,7 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   TRY(command.force, fields.boolean("force"));
   TRY_VOID(services.cluster.preview(command));
   const Volume volume = services.cluster.state().find(command.volume)->volume;
+  if (command.force) TRY_VOID(record_loss_of_blank_bricks(services, volume));
   TRY_VOID(services.bricks.check_start(volume, command.force));
   if (!volume.thin_arbiters.empty())
     return refuse(

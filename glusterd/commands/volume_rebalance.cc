@@ -3,8 +3,10 @@
 
 #include <algorithm>
 
+#include "glusterd/commands/checks/forced_removal.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/operation.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
@@ -193,6 +195,7 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
 
 Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
   TRY_VOID(check_removal(services, command));
+  TRY(const std::string loss, prepare_forced_removal(services, command));
   services.rebalances.stop(command.volume);
   TRY_VOID(take_out(services, command));
   services.rebalances.forget(command.volume);
@@ -203,7 +206,7 @@ Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
   for (const Brick& brick : after.bricks)
     if (brick.is_decommissioned) staying.bricks.push_back(brick_name(brick));
   if (!staying.bricks.empty()) TRY_VOID(services.cluster.commit(staying));
-  return Json::object();
+  return loss.empty() ? Json::object() : Json{{"warning", loss}};
 }
 
 Outcome<Json> remove_thin_arbiter(Services& services, const Volume& volume,
@@ -234,7 +237,8 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
                                        : force_removal(services, command));
   const std::string copies =
       stored_copies_warning(services.cluster.state(), leaving_bricks(volume, command));
-  if (!copies.empty()) reply["warning"] = copies;
+  if (!copies.empty())
+    reply["warning"] = (reply.contains("warning") ? text_in(reply, "warning") + ". " : "") + copies;
   return reply;
 }
 

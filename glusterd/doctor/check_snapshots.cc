@@ -44,6 +44,16 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
                      "glusterd retries. If the disk is lost, replace the brick");
     return;
   }
+  if (snapshot.phase == SnapshotPhase::complete &&
+      snapshot.stale_bricks.contains(brick_name(brick)))
+    findings.warning(
+        coded("snapshot-degraded"),
+        fmt::format("snapshot {} was taken before the heal of brick {} had ended, so it has less "
+                    "redundancy than the volume",
+                    snapshot.name, brick_name(brick)),
+        fmt::format("Run 'gluster snapshot activate {}', and self-heal completes the brick's copy. "
+                    "Or take a new snapshot and delete this one",
+                    snapshot.name));
   const RestartFacts restarts = services.snapshots.processes.status(snapshot, brick).restarts;
   if (restarts.keeps_crashing()) {
     findings.warning(coded("snapshot-not-served"),

@@ -67,6 +67,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"snapshot-limit", "snapshots", "volumes have reached their limits of snapshots", of_volume},
     {"snapshot-stuck", "snapshots", "bricks cannot delete or restore snapshots", of_volume},
     {"snapshot-not-served", "snapshots", "bricks do not serve snapshots", of_volume},
+    {"snapshot-degraded", "snapshots", "snapshots have copies that await heal", of_volume},
     {"clone-in-old-brick", "snapshots", "former bricks contain bricks of clones", of_volume},
     {"recycle-down", "recycle", "recycle bins do not expire", of_volume, true},
     {"recycle-early", "recycle", "deleted files expire early", of_volume},

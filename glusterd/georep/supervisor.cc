@@ -56,6 +56,8 @@ ProcessSpecs GeorepSupervisor::wanted() {
           volume, session.secondary,
           generation == georep.generations.end() ? Gfid() : generation->second,
           session.checkpoint_s);
+      if (!georep.last_loss.is_null())
+        volfile.volumes.back().set("last-loss", georep.last_loss.text());
       add_georep_links(volfile, secondary_hosts(session));
       text += print_volfile(volfile);
       add(fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume),

@@ -90,8 +90,10 @@ Result<RebalanceTask> parse_node_state(const std::string& text, const std::strin
   task.command = command == 4   ? RebalanceCommand::fix_layout
                  : command == 5 ? RebalanceCommand::start_force
                                 : RebalanceCommand::start;
-  TRY(const std::uint64_t status, number_value(pairs, "status", file, 8, &none));
-  task.status = static_cast<RebalanceStatus>(status > 4 ? status - 4 : status);
+  TRY(const std::uint64_t status, number_value(pairs, "status", file, 10, &none));
+  if (status > 8) task.reset = static_cast<RebalanceReset>(status);
+  task.status = status > 8 ? RebalanceStatus::completed
+                           : static_cast<RebalanceStatus>(status > 4 ? status - 4 : status);
   if (const std::string* id = find_value(pairs, "rebalance-id"))
     task.id = Gfid::parse(*id).value_or(Gfid::null());
   TRY(const std::uint64_t bricks, number_value(pairs, "count", file, 65536, &none));

@@ -228,6 +228,18 @@ void Rebalances::forget(const std::string& volume) {
   if (cluster_.state().find(volume) != nullptr) save(volume, {});
 }
 
+void Rebalances::reset_result(const std::string& volume, RebalanceReset cause) {
+  const std::lock_guard lock(changing_);
+  const auto found = entries_.find(volume);
+  if (found == entries_.end()) return;
+  RebalanceTask& task = found->second.task;
+  if (task.op != RebalanceOp::rebalance || task.is_running()) return;
+  task.reset = cause;
+  task.counts = {};
+  task.jobs.clear();
+  save(volume, task);
+}
+
 /// Stops the job processes that a killed glusterd left running.
 void Rebalances::end_orphaned_jobs() {
   const std::lock_guard lock(changing_);

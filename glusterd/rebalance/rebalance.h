@@ -51,6 +51,8 @@ class Rebalances : public Component {
   /// Stops and deletes the task, when it is no longer of interest or its volume is deleted.
   /// Suspends.
   void forget(const std::string& volume);
+  /// Voids the result of a rebalance that has ended, because a brick was replaced. Suspends.
+  void reset_result(const std::string& volume, RebalanceReset cause);
 
   /// Serves a job_request() from another coordinator. Suspends.
   /// errors  as NodeJobs::serve_request

@@ -45,11 +45,14 @@ Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
 }
 
 int RebalanceTask::shown_status() const {
+  if (reset != RebalanceReset::none) return static_cast<int>(reset);
   const bool is_layout = command == RebalanceCommand::fix_layout;
   return static_cast<int>(status) + (is_layout && status != RebalanceStatus::not_started ? 4 : 0);
 }
 
 std::string RebalanceTask::shown_text() const {
+  if (reset == RebalanceReset::replace_brick) return "reset due to replace-brick";
+  if (reset == RebalanceReset::reset_brick) return "reset due to reset-brick";
   constexpr const char* words[] = {"not started", "in progress", "stopped", "completed", "failed"};
   const bool is_layout = shown_status() > 4;
   return std::string(is_layout ? "fix-layout " : "") + words[static_cast<int>(status)];

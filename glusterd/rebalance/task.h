@@ -25,6 +25,9 @@ enum class RebalanceCommand {
   class_directory = 18,
 };
 
+/// The command that has voided the result of a rebalance. The values are GlusterFS's status codes.
+enum class RebalanceReset { none = 0, replace_brick = 9, reset_brick = 10 };
+
 struct RebalanceCounts {
   std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
   double run_time_s = 0;
@@ -64,6 +67,7 @@ struct RebalanceTask {
   std::vector<std::string> bricks;  // being removed, as "HOST:/path"
   RebalanceCounts counts;           // of the crawl of the whole volume
   std::vector<NodeJob> jobs;
+  RebalanceReset reset = RebalanceReset::none;
 
   /// The status code and text that the CLI shows. fix-layout has its own codes, 5 to 8.
   int shown_status() const;

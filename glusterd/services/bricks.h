@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "glusterd/heal/copy_reader.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
 #include "glusterd/services/portmap.h"
@@ -38,6 +39,10 @@ inline constexpr const char* has_volume_id = "marked";
 inline constexpr const char* has_shards = "sharded";
 /// Reports for each brick whether its directory is on dm-crypt.
 inline constexpr const char* examine_encryption = "encrypted";
+/// Runs Bricks::read_copy for the first brick, with the argument `read`.
+inline constexpr const char* read_copy = "read-copy";
+/// Runs Rebalances::reset_result with the argument `cause`.
+inline constexpr const char* reset_rebalance = "reset-rebalance";
 }  // namespace brick_action
 
 /// Commands and follow() add and remove the bricks. supervise() restarts those that
@@ -99,6 +104,12 @@ class Bricks : public ProcessSupervisor {
   BrickProcess* find(const std::string& volume, const Brick& brick);
   RestartFacts restart_facts(const Volume& volume, const Brick& brick) const;
   bool is_local(const Brick& brick) const { return brick.node == cluster_.state().node; }
+  bool is_in_maintenance(const Brick& brick) const {
+    return cluster_.state().settings.of_node(brick.node).is_in_maintenance;
+  }
+  /// Runs CopyReader::read for the brick's directory, on its node. Suspends.
+  nlohmann::json read_copy(const Brick& brick, const nlohmann::json& args);
+  void close() override;
 
   /// Sends the remote brick operation `action` to each connected peer that hosts any of `bricks`,
   /// and returns the replies. Disconnected peers are skipped. See serve_remote_brick_op().
@@ -150,6 +161,7 @@ class Bricks : public ProcessSupervisor {
   Cluster& cluster_;
   Portmap& portmap_;
   Pool& pool_;
+  CopyReader copy_reader_;
   std::function<bool(const Volume&)> gate_;
   std::set<std::string> held_;  // deliberately not running although their volume is started
   std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet

@@ -61,6 +61,22 @@ Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume
   return data;
 }
 
+Json Bricks::read_copy(const Brick& brick, const Json& args) {
+  if (is_local(brick)) return copy_reader_.read(brick.path, args);
+  const std::optional<Pool::Node> node = pool_.find(brick.node);
+  if (node && node->is_connected && node->contact.version < heal_survey_version)
+    return answer_with(CopyState::unknown);
+  const auto answers = run_on_peers(brick_action::read_copy, Volume{}, {brick}, {{"read", args}});
+  if (!answers)
+    log_.warning("cannot read the heal state of {}: {}", brick_name(brick), answers.error().text);
+  return answers && !answers->empty() ? answers->front() : answer_with(CopyState::unreachable);
+}
+
+void Bricks::close() {
+  ProcessSupervisor::close();
+  copy_reader_.close();
+}
+
 void Bricks::follow(const std::vector<std::string>& volumes) {
   for (const std::string& name : volumes) follow_one(name);
 }

@@ -7,7 +7,9 @@
 
 #include <algorithm>
 #include <ctime>
+#include <iterator>
 
+#include "glusterd/heal/giving_up.h"
 #include "glusterd/snapshots/alignment.h"
 #include "glusterd/snapshots/capture_events.h"
 #include "glusterd/state/json_text.h"
@@ -23,6 +25,7 @@ namespace {
 // How long a capture survives without a connection to its coordinator.
 constexpr Nanos coordinator_grace = std::chrono::seconds(10);
 constexpr Nanos outcome_lifetime = std::chrono::minutes(10);
+constexpr Nanos heal_check_interval = std::chrono::seconds(3);
 constexpr std::int64_t schedule_retry_s = 60;
 
 }  // namespace
@@ -122,8 +125,29 @@ Outcome<Change> SnapshotCaptures::finish(const Snapshot& snapshot) {
                                        .options = std::move(settings.options),
                                        .quota_limits = std::move(settings.quota_limits)});
   }
-  return cluster_.commit(
-      FinishSnapshot{.id = snapshot.id, .expired = expired_snapshots(cluster_.state(), snapshot)});
+  // Only the other copies know that a copy is stale, and they can be lost with their disks.
+  std::set<std::string> stale = find_stale_copies(bricks_, snapshot);
+  if (!stale.empty())
+    jobs_[snapshot.id].progress.warnings.push_back(fmt::format(
+        "the snapshot has less redundancy than the volume, because these bricks awaited heal: {}. "
+        "Self-heal completes their copies while the snapshot is active",
+        fmt::join(stale, ", ")));
+  if (pool_version(cluster_.state()) < heal_survey_version) stale.clear();
+  return cluster_.commit(FinishSnapshot{.id = snapshot.id,
+                                        .expired = expired_snapshots(cluster_.state(), snapshot),
+                                        .stale_bricks = std::move(stale)});
+}
+
+void SnapshotCaptures::record_healed_copies(const Gfid& id) {
+  const Snapshot* found = cluster_.state().snapshot_catalog.find(id);
+  if (found == nullptr || found->stale_bricks.empty()) return;
+  const Snapshot snapshot = *found;
+  FinishSnapshotBricks healed{.id = id, .bricks = {}, .is_heal = true};
+  std::ranges::set_difference(snapshot.stale_bricks, find_stale_copies(bricks_, snapshot),
+                              std::back_inserter(healed.bricks));
+  if (healed.bricks.empty()) return;
+  if (const Outcome<Change> recorded = cluster_.commit(healed); !recorded)
+    log_.warning("cannot record the heal of snapshot {}: {}", snapshot.name, recorded.error().text);
 }
 
 Outcome<SnapshotCaptures::Progress> SnapshotCaptures::await(const Gfid& id) {
@@ -147,6 +171,10 @@ void SnapshotCaptures::reconcile() {
                 [&](const auto& one) { return !state.snapshot_catalog.find(one.first); });
   for (const Snapshot& snapshot : state.snapshot_catalog.list)
     if (snapshot.phase == SnapshotPhase::capturing) end_if_orphaned(snapshot);
+  std::erase_if(next_heal_check_,
+                [&](const auto& one) { return !state.snapshot_catalog.find(one.first); });
+  for (const Snapshot* snapshot : active_snapshots(state, ""))
+    if (!snapshot->stale_bricks.empty() && pool_.is_leader()) follow_heal(*snapshot);
   for (const auto& [name, schedule] : state.snapshot_catalog.schedules) {
     const VolumeRecord* record = state.find(name);
     if (record == nullptr || record->volume.status != VolumeStatus::started ||
@@ -160,6 +188,17 @@ void SnapshotCaptures::reconcile() {
       run_schedule(volume, interval_s);
     });
   }
+}
+
+// A check can read a long heal index, so the checks take at most a fifth of the time.
+void SnapshotCaptures::follow_heal(const Snapshot& snapshot) {
+  Nanos& next = next_heal_check_[snapshot.id];
+  if (lane_.now() < next) return;
+  next = never;
+  nursery_.spawn([this, id = snapshot.id, began = lane_.now()] {
+    record_healed_copies(id);
+    next_heal_check_[id] = lane_.now() + std::max(heal_check_interval, 4 * (lane_.now() - began));
+  });
 }
 
 void SnapshotCaptures::end_if_orphaned(const Snapshot& snapshot) {

@@ -35,8 +35,11 @@ class SnapshotCaptures {
   /// errors  the capture has failed, or is unknown
   Outcome<Progress> await(const Gfid& id);
 
-  /// Starts the scheduled snapshots that are due, and ends orphaned captures. Does not suspend.
+  /// Starts the scheduled snapshots that are due, ends orphaned captures, and follows the heal of
+  /// active snapshots. Does not suspend.
   void reconcile();
+  /// Removes the bricks whose copies are healed from the snapshot's `stale_bricks`. Suspends.
+  void record_healed_copies(const Gfid& id);
   /// Suspends.
   void close() { nursery_.close(); }
 
@@ -58,6 +61,7 @@ class SnapshotCaptures {
   Outcome<Void> copy(const Snapshot& snapshot);
   Outcome<Change> finish(const Snapshot& snapshot);
   void end_if_orphaned(const Snapshot& snapshot);
+  void follow_heal(const Snapshot& snapshot);
   void run_schedule(const std::string& volume, std::int64_t interval_s);
 
   Lane& lane_;
@@ -69,6 +73,7 @@ class SnapshotCaptures {
   std::map<Gfid, Job> jobs_;
   std::map<Gfid, Nanos> orphaned_at_;  // when a capture counts as orphaned, if nothing changes
   std::map<std::string, Attempt> attempts_;
+  std::map<Gfid, Nanos> next_heal_check_;
   Condition ended_;
   Nursery nursery_;
 };

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "glusterd/heal/giving_up.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/recycle_daemon.h"
 #include "glusterd/state/json_text.h"
@@ -39,6 +40,12 @@ std::string volume_xattr_names(const Volume& volume, const Brick& brick) {
       names.push_back(
           fmt::format("trusted.{}-stripe-{}.stripe-{}", volume.subvolume_prefix(), i, field));
   return fmt::format("{}", fmt::join(names, " "));
+}
+
+std::unexpected<CommandError> cannot_do_without(const Snapshot& capture, const std::string& cause) {
+  return refuse(fmt::format("the snapshot cannot do without {}, because {}",
+                            fmt::join(capture.missing_bricks, ", "), cause),
+                cli_protocol::op_errno::brick_down);
 }
 
 Gfid id_in(const Json& args, const std::string& key) {
@@ -106,14 +113,22 @@ Outcome<std::set<std::string>> SnapshotNodes::check_ready(const Snapshot& captur
 
 Outcome<Void> SnapshotNodes::check_complete(const Snapshot& capture) {
   if (capture.missing_bricks.empty()) return Void{};
+  const auto is_missing = [&](const Brick& brick) { return !has_captured(capture, brick); };
+  if (pool_version(cluster_.state()) < heal_survey_version) return ask_heal_daemons(capture);
+  const Outcome<std::string> checked =
+      check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
+  if (checked) return Void{};
+  return cannot_do_without(capture, checked.error().text);
+}
+
+// While a node is too old to read its bricks, a self-heal daemon compares the files instead.
+Outcome<Void> SnapshotNodes::ask_heal_daemons(const Snapshot& capture) {
   for (const Outcome<Json>& reply :
        ask_all(capturing_bricks(capture), {{"action", "inspect"}, {"id", capture.id}},
                heal_inspection_wait)) {
     TRY(const Json answer, reply);
     if (const std::string obstacle = text_in(answer, "obstacle"); !obstacle.empty())
-      return refuse(fmt::format("the snapshot cannot do without {}, because {}",
-                                fmt::join(capture.missing_bricks, ", "), obstacle),
-                    cli_protocol::op_errno::brick_down);
+      return cannot_do_without(capture, obstacle);
     if (const std::string failure = text_in(answer, "failure"); !failure.empty())
       return refuse(
           fmt::format(

@@ -43,7 +43,7 @@ class SnapshotNodes {
   /// bricks that are down. A clone needs all bricks.
   Outcome<std::set<std::string>> check_ready(const Snapshot& capture);
   /// Checks that the bricks of the capture have every change that its missing bricks have.
-  /// errors  also if the self-heal daemon cannot tell
+  /// errors  also if that cannot be determined
   Outcome<Void> check_complete(const Snapshot& capture);
   /// Sends one of capture::requests to the bricks of the capture, and returns their replies.
   /// changes  the field `changes` of the request, by brick
@@ -64,6 +64,7 @@ class SnapshotNodes {
   std::vector<Outcome<nlohmann::json>> ask_all(const std::vector<Brick>& bricks,
                                                const nlohmann::json& args,
                                                std::optional<Nanos> wait = {});
+  Outcome<Void> ask_heal_daemons(const Snapshot& capture);
   /// The record of a capture in progress. Waits for it if `may_lag` is set.
   Outcome<Snapshot> find_capture(const Gfid& id, bool may_lag);
   /// The highest features.recycle-min-free of the bins on the file system of this local brick.

@@ -164,6 +164,8 @@ Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command) 
   VolumeRecord next = *current;
   if (command.verb == "accept") {
     TRY_VOID(accept_primary(next, command));
+  } else if (command.verb == georep_loss_verb) {
+    next.georep.last_loss = command.token;
   } else if (command.verb == "promote") {
     if (!next.georep.is_secondary())
       return refuse(fmt::format("volume {} is not a geo-replication secondary", command.volume));

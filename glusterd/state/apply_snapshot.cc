@@ -184,6 +184,7 @@ Outcome<Change> apply_command(ClusterState& state, const FinishSnapshot& command
     if (const Outcome<Snapshot*> old = snapshot_in_phase(state, id, SnapshotPhase::complete))
       hand_to_bricks(**old, SnapshotPhase::deleting);
   snapshot->phase = SnapshotPhase::complete;
+  snapshot->stale_bricks = command.stale_bricks;
   snapshot->is_activated = SnapshotSettings(state.options).activate_on_create;
   auto& schedules = state.snapshot_catalog.schedules;
   if (snapshot->is_scheduled && schedules.contains(snapshot->origin.name))
@@ -296,6 +297,10 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
 Outcome<Change> apply_command(ClusterState& state, const FinishSnapshotBricks& command) {
   std::vector<Snapshot>& list = state.snapshot_catalog.list;
   const auto found = std::ranges::find(list, command.id, &Snapshot::id);
+  if (found != list.end() && command.is_heal) {
+    for (const std::string& brick : command.bricks) found->stale_bricks.erase(brick);
+    return Change{.snapshots = true};
+  }
   if (found == list.end() || found->phase <= SnapshotPhase::complete) return Change{};
   for (const std::string& brick : command.bricks) found->pending_bricks.erase(brick);
   if (found->pending_bricks.empty()) list.erase(found);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/gfid.h"
@@ -29,12 +30,18 @@ struct Georep {
   /// outlives the session, as the progress on the secondary does.
   std::map<std::string, Gfid> generations;
   GeorepAcceptance acceptance;
+  /// Changes whenever the volume loses files with a brick. A worker does not continue from
+  /// progress that was stored under another value.
+  Gfid last_loss;
 
   bool is_secondary() const { return !acceptance.names.empty(); }
   friend bool operator==(const Georep&, const Georep&) = default;
 };
 
-/// verb   a verb of `volume geo-replication`, other than status
+/// The verb of ChangeGeorep that sets Georep::last_loss to the token.
+inline constexpr std::string_view georep_loss_verb = "record-loss";
+
+/// verb   a verb of `volume geo-replication` other than status, or georep_loss_verb
 /// key    of config. An empty value removes it; that of "checkpoint" is in seconds since 1970.
 /// value  of config, or the names of accept
 /// token  a new generation or acceptance id, for the verbs that need one

@@ -61,6 +61,16 @@ constexpr std::string_view keys_of_version_4[] = {"cluster.class-interval",
                                                   "s3.tls-key",
                                                   "storage.require-encryption"};
 
+bool needs_version_5(const Command& command) {
+  if (const auto* reset = std::get_if<ResetOptions>(&command)) return is_user_key(reset->key);
+  if (const auto* finish = std::get_if<FinishSnapshot>(&command))
+    return !finish->stale_bricks.empty();
+  if (const auto* report = std::get_if<FinishSnapshotBricks>(&command)) return report->is_heal;
+  if (const auto* change = std::get_if<ChangeGeorep>(&command))
+    return change->verb == georep_loss_verb;
+  return false;
+}
+
 bool needs_version_4(const Command& command) {
   if (const auto* set = std::get_if<SetOptions>(&command))
     return std::ranges::any_of(set->options, [](const auto& setting) {
@@ -84,6 +94,7 @@ bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting)
 
 // A command that is not listed here needs the newest version, so a new command is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
+  if (needs_version_5(command)) return 5;
   if (needs_version_4(command)) return 4;
   // Earlier versions would store another name in place of one that is not UTF-8.
   if (json_bytes::has_escaped_bytes(encode(command))) return 3;

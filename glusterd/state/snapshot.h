@@ -58,6 +58,9 @@ struct Snapshot {
   bool has_options = false;
   std::map<std::string, std::string> options = {};
   std::vector<QuotaLimit> quota_limits = {};
+  /// The bricks whose copies lack changes, because the snapshot was taken before their heal had
+  /// ended. Self-heal completes these copies while the snapshot is active.
+  std::set<std::string> stale_bricks = {};
 
   bool is_clone() const { return !clone_of.is_null(); }
   friend bool operator==(const Snapshot&, const Snapshot&) = default;
@@ -160,6 +163,7 @@ struct BeginSnapshot {
 struct FinishSnapshot {
   Gfid id;
   std::vector<Gfid> expired = {};
+  std::set<std::string> stale_bricks = {};
 };
 
 /// Creates the volume of a clone that all bricks have captured. EndCapture must follow.
@@ -196,9 +200,11 @@ struct RestoreSnapshot {
 };
 
 /// Reports that bricks have deleted or restored the snapshot.
+/// is_heal  they report instead that their copies are no longer stale
 struct FinishSnapshotBricks {
   Gfid id;
   std::vector<std::string> bricks;
+  bool is_heal = false;
 };
 
 /// volume    empty for the settings of all volumes

@@ -90,6 +90,16 @@ std::string stored_copies_warning(const ClusterState& state, const std::vector<B
           fmt::format("If you erase {}, {} snapshot(s) lose their copy in .glusterfs/snaps, which "
                       "is not rebuilt elsewhere",
                       brick_name(brick), count));
+    for (const Snapshot* one : state.snapshot_catalog.of("")) {
+      const auto is_other_stale = [&](const Brick& other) {
+        return !is_same_directory(other, brick) && one->stale_bricks.contains(brick_name(other));
+      };
+      if (std::ranges::any_of(set_containing(one->origin, brick), is_other_stale))
+        sentences.push_back(fmt::format(
+            "Snapshot {} was taken before heal had ended, and may need its copy on {}; activate "
+            "it, so that self-heal completes its other copies",
+            one->name, brick_name(brick)));
+    }
   }
   return fmt::format("{}", fmt::join(sentences, ". "));
 }

@@ -7,6 +7,7 @@ import shutil
 import signal
 import stat
 
+from lib import rebalance
 from lib.case import expect_errno, timeout
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.rolling import healed
@@ -146,3 +147,20 @@ def test_an_open_file_survives_new_disks_in_a_replicated_volume(box):
 @timeout(180)
 def test_an_open_file_survives_new_disks_in_a_dispersed_volume(box):
     check_an_open_file_survives_new_disks(box, ("disperse", "3", "redundancy", "1"))
+
+
+@timeout(180)
+def test_a_new_brick_voids_the_result_of_a_rebalance(box):
+    nodes = make_pool(box, 2)
+    volume = PoolVolume.across(nodes * 2, "replica", "2")
+    old = f"{nodes[1].address}:{volume.bricks[1]}"
+    for verb, new, code in (("reset-brick", old, "10"), ("replace-brick", old + "-new", "9")):
+        nodes[0].gluster("volume", "rebalance", "vol", "start")
+        assert rebalance.wait_until_done(volume, "rebalance", "vol")["statusStr"] == "completed"
+        nodes[1].gluster("volume", "reset-brick", "vol", old, "start")
+        nodes[1].gluster("volume", verb, "vol", old, new, "commit", "force")
+        nodes[0].kill_glusterd()
+        nodes[0].start_glusterd()
+        wait_for("the pool", lambda: connected(nodes[0]) == connected(nodes[1]) == 1)
+        assert f"reset due to {verb}" in nodes[1].gluster("volume", "status", "vol", "tasks").stdout
+        assert rebalance.report(volume, "rebalance", "vol")["status"] == code

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "glusterd/commands/snapshot/selection.h"
+#include "glusterd/heal/giving_up.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"
@@ -82,12 +83,22 @@ Outcome<std::string> await_serving(Services& services, const Snapshot& snapshot)
   };
   if (const Brick* needed = indispensable_brick(snapshot.origin, is_running))
     return refuse(failure_of(*needed), cli_protocol::op_errno::brick_down);
+  // A stale replica that serves alone would return its old files without an error.
+  const auto is_current = [&](const Brick& brick) {
+    return is_running(brick) && !snapshot.stale_bricks.contains(brick_name(brick));
+  };
+  for (const std::span<const Brick> set : brick_sets(snapshot.origin))
+    if (std::ranges::none_of(set, is_current) && !std::ranges::all_of(set, is_running))
+      return refuse(failure_of(*std::ranges::find_if_not(set, is_running)) +
+                        ", and the snapshot was taken before the others of its set were healed",
+                    cli_protocol::op_errno::brick_down);
   std::vector<std::string> failures;
   for (const Brick& brick : bricks)
     if (!is_running(brick) && has_captured(snapshot, brick)) failures.push_back(failure_of(brick));
   // While a brick is down, the heal indices of its set may never become empty.
   poll_until(services, std::chrono::seconds(failures.empty() ? 20 : 3),
              [&] { return all([](const auto& one) { return !one.is_healing; }); });
+  services.snapshots.captures.record_healed_copies(snapshot.id);
   return fmt::format("{}", fmt::join(failures, "; "));
 }
 
@@ -161,6 +172,7 @@ Outcome<Json> activate_snapshot(Services& services, const Fields& fields) {
   if (!command.is_on) {
     const Snapshot* now = services.cluster.state().snapshot_catalog.find(snapshot.id);
     if (now != nullptr && is_active(services.cluster.state(), *now)) return reply;
+    services.snapshots.captures.record_healed_copies(snapshot.id);
     poll_until(services, std::chrono::seconds(20), [&] {
       return std::ranges::none_of(services.snapshots.nodes.status(snapshot),
                                   [](const auto& one) { return one.pid > 0; });
@@ -275,6 +287,12 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   const Volume& volume = next.find(snapshot.origin.name)->volume;
   const std::vector<SnapshotBrickStatus> status = services.snapshots.nodes.status(snapshot);
   TRY(const std::vector<std::string> refilled, bricks_to_refill(volume, snapshot, status));
+  const auto is_refilled = [&](const Brick& brick) {
+    const auto successor = std::ranges::find(volume.bricks, brick.id, &Brick::id);
+    return std::ranges::count(refilled, brick_name(*successor)) > 0;
+  };
+  TRY_VOID(check_may_give_up(services.bricks, snapshot.origin, is_refilled, Occasion::restore,
+                             &snapshot));
   // While a node is too old to refill a brick, the commit fails and names that node.
   if (!refilled.empty()) command.refills_bricks = true;
   TRY_VOID(services.cluster.commit(command));

@@ -16,6 +16,8 @@
 #include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/spares/node_questions.h"
+#include "glusterd/heal/giving_up.h"
+#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -178,8 +180,13 @@ Outcome<Brick> plan_replacement(Services& services, const Volume& volume, const 
   TRY_VOID(check_only_loss(services, volume, lost));
   TRY(Brick spare, choose_spare(services, volume, lost));
   const std::vector<Brick> survivors = other_bricks_of_set(volume, lost);
+  // While a node is too old to read its bricks, a self-heal daemon compares the files instead.
+  const bool can_survey = pool_version(services.cluster.state()) >= heal_survey_version;
+  const auto is_lost = [&](const Brick& brick) { return brick.id == lost.id; };
+  if (can_survey) TRY_VOID(check_may_give_up(services.bricks, volume, is_lost, Occasion::spare));
   for (const Brick& survivor : survivors)
-    TRY_VOID(confirm_loss(services, volume, lost, survivor, &survivor == &survivors.back()));
+    TRY_VOID(confirm_loss(services, volume, lost, survivor,
+                          !can_survey && &survivor == &survivors.back()));
   return spare;
 }
 

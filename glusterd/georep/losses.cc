@@ -1,0 +1,66 @@
+// Commits the record of a loss, which the workers compare with the progress on their secondaries.
+#include "glusterd/georep/losses.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "glusterd/heal/giving_up.h"
+#include "glusterd/state/pool_version.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+/// The secondary of a deleted session keeps its files and its progress for a new session.
+bool may_have_secondary(const VolumeRecord& record) {
+  return !record.georep.sessions.empty() || is_enabled(record.volume, "changelog.changelog");
+}
+
+}  // namespace
+
+Outcome<std::string> record_loss_of_files(Services& services, const std::string& volume) {
+  const ClusterState& state = services.cluster.state();
+  TRY(const VolumeRecord* record, state.get(volume));
+  if (!may_have_secondary(*record)) return std::string();
+  const std::vector<GeorepSession> sessions = record->georep.sessions;
+  const ChangeGeorep command{
+      .volume = volume, .verb = std::string(georep_loss_verb), .token = services.lane.new_gfid()};
+  const std::string older = peers_older_than(state, required_pool_version(command));
+  if (older.empty()) {
+    TRY_VOID(services.cluster.commit(command));
+    services.georep.reconcile();
+  } else if (std::ranges::count(sessions, "Started", &GeorepSession::state) > 0) {
+    return refuse(fmt::format(
+        "geo-replication would remove the lost files from the secondary. Stop the sessions of "
+        "volume {} first, or upgrade Ashlar on {}",
+        volume, older));
+  }
+  if (sessions.empty()) return std::string();
+  return std::string(older.empty()
+                         ? "geo-replication is suspended, because the secondary may have the only "
+                           "copy of the lost files; 'gluster volume geo-replication status' says "
+                           "how to continue"
+                         : "copy the lost files back from the secondary before you start "
+                           "geo-replication again, which would remove them there");
+}
+
+Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volume) {
+  TRY(const VolumeRecord* record, services.cluster.state().get(volume.name));
+  if (!may_have_secondary(*record)) return Void{};
+  std::set<std::string> blank;
+  parallel(volume.bricks, [&](const Brick& brick) {
+    if (state_of_brick(services.bricks, brick) == CopyState::blank) blank.insert(brick_name(brick));
+    return Void{};
+  });
+  const auto is_blank = [&](const Brick& brick) { return blank.contains(brick_name(brick)); };
+  TRY(const std::string loss,
+      check_may_give_up(services.bricks, volume, is_blank, Occasion::command));
+  if (loss.empty()) return Void{};
+  Log("management").warning("volume {} starts empty bricks: {}", volume.name, loss);
+  TRY_VOID(record_loss_of_files(services, volume.name));
+  return Void{};
+}
+
+}  // namespace ashlar::glusterd

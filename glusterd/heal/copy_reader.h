@@ -1,0 +1,58 @@
+// CopyReader: reads the heal state of a brick, or of its copy in a snapshot, from the disk. The
+// brick process need not run. See docs/internals/pool-commands.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+
+#include "core/sync.h"
+
+namespace ashlar::glusterd {
+
+/// The first pool version whose nodes answer these questions.
+inline constexpr std::uint32_t heal_survey_version = 5;
+
+/// The values are sent to peers and must not change.
+enum class CopyState : std::uint8_t {
+  unreachable = 0,  ///< Its node is not connected, or has not answered.
+  present = 1,
+  blank = 2,    ///< The directory exists but has no volume id, as on a new disk.
+  lost = 3,     ///< The directory is missing or has never been served, or its disk fails or hangs.
+  unknown = 4,  ///< Its node runs a release that cannot read it.
+};
+
+/// Every answer has a `state`. The other members exist only if that is `present`.
+namespace copy_question {
+/// Answers `is_unverified`.
+inline constexpr const char* state = "state";
+/// Answers `gfids`: the sorted entries of the heal index that follow `after`, up to a page.
+inline constexpr const char* index = "index";
+inline constexpr std::size_t index_page = 200'000;
+/// Answers `objects`, with null for each of `gfids` that the copy lacks. Each other element has,
+/// for each of the xattrs in `names`, the list of its counters.
+inline constexpr const char* counters = "counters";
+/// Answers `paths`, with an empty text for each of `gfids` whose path is not known.
+inline constexpr const char* paths = "paths";
+}  // namespace copy_question
+
+nlohmann::json answer_with(CopyState state);
+CopyState state_in(const nlohmann::json& answer);
+
+class CopyReader {
+ public:
+  /// Answers the `question` of `args` about a directory of this node. Suspends for 30 s at most.
+  nlohmann::json read(const std::string& directory, const nlohmann::json& args);
+  /// Suspends.
+  void close() { nursery_.close(); }
+
+ private:
+  /// Directories with an overdue read. A hung disk thus does not occupy more and more threads.
+  std::set<std::string> hung_;
+  Condition answered_;
+  Nursery nursery_;
+};
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,208 @@
+// Turns the survey of a set into a verdict, and explains a refusal.
+#include "glusterd/heal/giving_up.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include "glusterd/heal/set_survey.h"
+#include "glusterd/services/self_heal.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+/// The CLI waits for two minutes, and replace-brick asks before and after it stops the brick.
+constexpr Nanos command_survey_time = std::chrono::seconds(45);
+/// The indices of the other bricks can list millions of changes that a dead brick has missed.
+constexpr Nanos warning_survey_time = std::chrono::seconds(5);
+
+AskCopy asker_of(Bricks& bricks, const Snapshot* snapshot) {
+  return [&bricks, snapshot](const Brick& brick, const nlohmann::json& args) {
+    Brick copy = brick;
+    if (snapshot != nullptr) copy.path = snapshot_directory(*snapshot, brick);
+    return bricks.read_copy(copy, args);
+  };
+}
+
+/// The judgment of one set.
+class SetVerdict {
+ public:
+  SetVerdict(Bricks& bricks, const Volume& volume, Occasion occasion, const Snapshot* snapshot)
+      : bricks_(bricks), volume_(volume), occasion_(occasion), snapshot_(snapshot) {}
+
+  Outcome<std::string> judge(std::span<const Brick> set, const BrickFilter& is_leaving) {
+    const Nanos began = Lane::current().now();
+    const auto is_decided = [&](const SetSurvey& so_far) {
+      if (!so_far.at_risk.empty()) return true;
+      if (needs_all_current()) return !shortcomings(so_far).empty();
+      const Nanos limit = so_far.has_read_leaving ? warning_survey_time : command_survey_time;
+      return occasion_ == Occasion::command && Lane::current().now() - began > limit;
+    };
+    survey_ = survey_set(volume_, set, is_leaving, asker_of(bricks_, snapshot_), is_decided);
+    if (occasion_ == Occasion::command) return judge_command();
+    if (occasion_ == Occasion::restore) return judge_restore();
+    std::string obstacle = shortcomings(survey_);
+    if (obstacle.empty() && (!survey_.at_risk.empty() || survey_.has_fault_mark) &&
+        occasion_ == Occasion::spare)
+      obstacle = "a file has unreadable blocks and needs heal";
+    if (obstacle.empty()) return std::string();
+    return refuse(fmt::format("{}; see 'gluster volume heal {} info'", obstacle, volume_.name));
+  }
+
+ private:
+  bool needs_all_current() const {
+    return occasion_ == Occasion::spare || occasion_ == Occasion::capture;
+  }
+
+  std::string leaving_names() const {
+    std::vector<std::string> names;
+    for (const SurveyedCopy& copy : survey_.copies)
+      if (copy.is_leaving) names.push_back(brick_name(copy.brick));
+    return fmt::format("{}", fmt::join(names, ", "));
+  }
+
+  /// What is wrong with the copies that stay.
+  static std::string shortcomings(const SetSurvey& survey) {
+    std::vector<std::string> clauses;
+    for (const SurveyedCopy& copy : survey.copies) {
+      const char* text = copy.state == CopyState::unreachable ? "is on a node that is down"
+                         : copy.state == CopyState::unknown   ? "is on a node of an older release"
+                         : copy.state != CopyState::present   ? "cannot be read"
+                         : copy.is_unverified                 ? "has lost power recently"
+                         : copy.is_stale                      ? "needs heal"
+                                                              : nullptr;
+      if (!copy.is_leaving && text != nullptr)
+        clauses.push_back(
+            fmt::format("another brick of the set {} ({})", text, brick_name(copy.brick)));
+    }
+    return fmt::format("{}", fmt::join(clauses, ", and "));
+  }
+
+  std::string risk() const {
+    const std::string causes = shortcomings(survey_);
+    return fmt::format("the files and directories at risk include {}{}{}",
+                       fmt::join(survey_.at_risk, ", "), causes.empty() ? "" : ", because ",
+                       causes);
+  }
+
+  /// Whether heal can still use the copy. A node that is down may be gone for good, and the syntax
+  /// of replace-brick has no word with which the administrator could say so. Suspends.
+  bool is_available(const SurveyedCopy& copy) const {
+    if (copy.state == CopyState::unknown) return bricks_.is_online(volume_.name, copy.brick);
+    if (copy.state == CopyState::unreachable) return bricks_.is_in_maintenance(copy.brick);
+    return copy.state == CopyState::present;
+  }
+
+  Outcome<std::string> judge_command() const {
+    if (survey_.at_risk.empty() && survey_.has_read_leaving) return std::string();
+    bool has_lost_one = false, has_data_left = false;
+    for (const SurveyedCopy& copy : survey_.copies) {
+      if (!copy.is_leaving) continue;
+      const bool is_there = is_available(copy);
+      has_lost_one = has_lost_one || !is_there;
+      has_data_left = has_data_left || (is_there && !copy.is_arbiter);
+    }
+    if (has_lost_one && !has_data_left)
+      return survey_.copies.size() == 1
+                 ? fmt::format("the files of {} are lost", leaving_names())
+                 : fmt::format(
+                       "changes may be lost with {}: {}. Keep the old disk, and see 'gluster "
+                       "volume heal {} info'",
+                       leaving_names(), survey_.at_risk.empty() ? "heal was pending" : risk(),
+                       volume_.name);
+    return refuse(fmt::format(
+        "the other bricks cannot do without {} yet: {}. {}", leaving_names(),
+        survey_.at_risk.empty() ? "its heal index has too many entries to check" : risk(),
+        way_to_heal()));
+  }
+
+  /// Suspends.
+  std::string way_to_heal() const {
+    const bool are_all_online = std::ranges::all_of(survey_.copies, [&](const SurveyedCopy& copy) {
+      return bricks_.is_online(volume_.name, copy.brick);
+    });
+    return fmt::format(
+        "{1} 'gluster volume heal {0}{2}', and repeat this command when 'gluster volume heal {0} "
+        "info' no longer lists them. If the brick's disk is beyond repair, end the brick's process "
+        "and unmount the disk first; what only that disk has is then lost",
+        volume_.name, are_all_online ? "Run" : "Start the bricks of the set that are offline, run",
+        is_self_heal_enabled(volume_) ? "" : " enable");
+  }
+
+  /// The only record that a replica is stale can be on the copy that is gone.
+  Outcome<std::string> judge_restore() const {
+    bool is_any_gone = false, is_any_current = false;
+    for (const SurveyedCopy& copy : survey_.copies) {
+      const bool is_read = copy.state == CopyState::present;
+      is_any_gone = is_any_gone || (!is_read && has_captured(*snapshot_, copy.brick));
+      is_any_current =
+          is_any_current || (!copy.is_leaving && !copy.is_arbiter &&
+                             !snapshot_->stale_bricks.contains(brick_name(copy.brick)));
+    }
+    if (survey_.at_risk.empty() && (is_any_current || !is_any_gone)) return std::string();
+    return refuse(fmt::format(
+        "snapshot {0} is incomplete without its copy on {1}: {2}. The volume is unchanged. {3}",
+        snapshot_->name, leaving_names(),
+        survey_.at_risk.empty() ? fmt::format("it was taken before the heal of {} had ended",
+                                              fmt::join(snapshot_->stale_bricks, ", "))
+                                : risk(),
+        is_any_gone ? "Bring that copy back, or mount the snapshot and copy the files that it has"
+                    : "Activate the snapshot, so that self-heal completes its other copies, and "
+                      "repeat this command"));
+  }
+
+  Bricks& bricks_;
+  const Volume& volume_;
+  const Occasion occasion_;
+  const Snapshot* snapshot_;
+  SetSurvey survey_;
+};
+
+}  // namespace
+
+Outcome<std::string> check_may_give_up(Bricks& bricks, const Volume& volume,
+                                       const BrickFilter& is_leaving, Occasion occasion,
+                                       const Snapshot* snapshot) {
+  if (volume.status == VolumeStatus::created) return std::string();
+  std::vector<std::span<const Brick>> sets = brick_sets(volume);
+  std::erase_if(sets, [&](const auto& set) { return std::ranges::none_of(set, is_leaving); });
+  const auto judge = [&](std::span<const Brick> set) {
+    return SetVerdict(bricks, volume, occasion, snapshot).judge(set, is_leaving);
+  };
+  std::vector<std::string> warnings;
+  for (Outcome<std::string>& verdict : parallel(sets, judge)) {
+    TRY(std::string warning, std::move(verdict));
+    if (!warning.empty()) warnings.push_back(std::move(warning));
+  }
+  return fmt::format("{}", fmt::join(warnings, ". "));
+}
+
+CopyState state_of_brick(Bricks& bricks, const Brick& brick) {
+  return state_in(bricks.read_copy(brick, {{"question", copy_question::state}}));
+}
+
+std::set<std::string> find_stale_copies(Bricks& bricks, const Snapshot& snapshot) {
+  const auto is_missing = [&](const Brick& brick) { return !has_captured(snapshot, brick); };
+  std::set<std::string> stale;
+  parallel(brick_sets(snapshot.origin), [&](std::span<const Brick> set) {
+    if (set.size() == 1) return Void{};
+    const SetSurvey survey = survey_set(snapshot.origin, set, is_missing,
+                                        asker_of(bricks, &snapshot), [](auto&) { return false; });
+    const bool are_all_read = std::ranges::all_of(survey.copies, [](const SurveyedCopy& copy) {
+      return copy.is_leaving || copy.state == CopyState::present;
+    });
+    for (const SurveyedCopy& copy : survey.copies) {
+      const std::string name = brick_name(copy.brick);
+      const bool is_still_stale = !are_all_read && snapshot.stale_bricks.contains(name);
+      if (!copy.is_leaving && (copy.is_stale || copy.is_unverified || is_still_stale))
+        stale.insert(name);
+    }
+    return Void{};
+  });
+  return stale;
+}
+
+}  // namespace ashlar::glusterd

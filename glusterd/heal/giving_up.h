@@ -1,0 +1,42 @@
+// Decides from the state of heal whether copies may be given up. Every operation that removes,
+// replaces or empties a brick of a set asks here. See docs/internals/pool-commands.md.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "glusterd/services/bricks.h"
+#include "glusterd/state/snapshot_bricks.h"
+
+namespace ashlar::glusterd {
+
+/// Why copies are to be given up, which decides how much the other copies must have.
+enum class Occasion : std::uint8_t {
+  /// An administrator gives up bricks. Each file must keep enough good copies, unless the bricks
+  /// are already lost, so that keeping them would save nothing.
+  command,
+  /// A spare replaces a brick without anyone looking, so all others must be current and sound.
+  spare,
+  /// A snapshot is taken without the bricks, so all others must be current.
+  capture,
+  /// A snapshot is restored without its copies on the bricks. Each file must have good copies.
+  restore,
+};
+
+/// Checks each set of `volume` that has a leaving brick. Returns a warning that names what is lost
+/// with bricks that have failed, or an empty text. Suspends; for a command, up to 45 s for a set.
+/// snapshot  for a restore; `volume` is then its origin
+/// errors    the files and bricks at risk, and what the administrator can do
+Outcome<std::string> check_may_give_up(Bricks& bricks, const Volume& volume,
+                                       const BrickFilter& is_leaving, Occasion occasion,
+                                       const Snapshot* snapshot = nullptr);
+
+/// The state of the brick's directory. Suspends.
+CopyState state_of_brick(Bricks& bricks, const Brick& brick);
+
+/// Returns the bricks whose copies of the snapshot await heal. While a copy cannot be read, those
+/// of its set stay as `snapshot.stale_bricks` has them. Suspends.
+std::set<std::string> find_stale_copies(Bricks& bricks, const Snapshot& snapshot);
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,223 @@
+// Compares the changelogs of replicas, and the versions of fragments.
+#include "glusterd/heal/set_survey.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "core/name_text.h"
+#include "glusterd/state/json_text.h"
+#include "protocol/disperse_keys.h"
+#include "volfiles/graph_builder.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+class Surveyor {
+ public:
+  Surveyor(const Volume& volume, std::span<const Brick> set, const AskCopy& ask)
+      : geometry_(geometry_of(volume, set.front())), ask_(ask) {
+    for (const Brick& brick : set) {
+      survey.copies.push_back({.brick = brick, .is_arbiter = is_arbiter(volume, brick)});
+      names_.push_back("trusted.afr." + leaf_name(volume, brick));
+    }
+    names_.emplace_back(keys::afr_dirty.text);
+    if (is_dispersed()) names_ = {std::string(disperse_keys::version.text)};
+  }
+
+  void run(const std::function<bool(const SetSurvey&)>& is_decided) {
+    parallel(survey.copies, [&](SurveyedCopy& copy) {
+      const Json answer = ask_(copy.brick, {{"question", copy_question::state}});
+      copy.state = state_in(answer);
+      copy.is_unverified = flag_in(answer, "is_unverified");
+      return Void{};
+    });
+    // A new, empty copy of the root may not be in any index yet.
+    examine(std::array{Json(Gfid::root())});
+    for (const bool of_leaving : {true, false}) {
+      for (SurveyedCopy& copy : survey.copies)
+        if (copy.is_leaving == of_leaving && !examine_index(copy, is_decided)) return;
+      survey.has_read_leaving = true;
+    }
+  }
+
+  SetSurvey survey;
+
+ private:
+  /// The counters of each xattr in `names_`. Empty if the copy lacks the object, or was not read.
+  using Xattrs = std::vector<std::array<std::uint64_t, 3>>;
+  /// By copy.
+  using Sample = std::vector<Xattrs>;
+  /// By copy: whether it is known to lack a change of one kind.
+  using Behind = std::vector<bool>;
+
+  static constexpr std::size_t batch_size = 1000, named_max = 5;
+
+  bool is_dispersed() const { return geometry_.type == VolumeType::disperse; }
+  bool is_read(std::size_t copy) const { return survey.copies[copy].state == CopyState::present; }
+
+  /// A copy that fails is not asked again.
+  Json ask(SurveyedCopy& copy, const Json& args) const {
+    if (copy.state != CopyState::present) return Json::object();
+    Json answer = ask_(copy.brick, args);
+    copy.state = state_in(answer);
+    return answer;
+  }
+
+  /// Returns false if the survey is to end.
+  bool examine_index(SurveyedCopy& copy, const std::function<bool(const SetSurvey&)>& is_decided) {
+    for (Json after = "";;) {
+      const std::vector<Json> page =
+          list_in(ask(copy, {{"question", copy_question::index}, {"after", after}}), "gfids");
+      for (std::size_t at = 0; at < page.size(); at += batch_size) {
+        examine(std::span(page).subspan(at, std::min(batch_size, page.size() - at)));
+        if (is_decided(survey)) return false;
+      }
+      if (page.size() < copy_question::index_page) return true;
+      after = page.back();
+    }
+  }
+
+  /// Returns one sample for each of `gfids`.
+  std::vector<Sample> read(std::span<const Json> gfids) {
+    const Json args = {{"question", copy_question::counters},
+                       {"gfids", std::vector<Json>(gfids.begin(), gfids.end())},
+                       {"names", names_}};
+    const auto answers = parallel(
+        survey.copies, [&](SurveyedCopy& copy) { return list_in(ask(copy, args), "objects"); });
+    std::vector<Sample> samples(gfids.size(), Sample(answers.size()));
+    for (std::size_t copy = 0; copy < answers.size(); ++copy)
+      for (std::size_t i = 0; i < std::min(gfids.size(), answers[copy].size()); ++i) {
+        if (answers[copy][i].is_null()) continue;
+        Xattrs xattrs = value_of_json<Xattrs>(answers[copy][i], "counters").value_or(Xattrs());
+        if (xattrs.size() == names_.size()) samples[i][copy] = std::move(xattrs);
+      }
+    return samples;
+  }
+
+  // The copies are read without a lock, so the versions of fragments differ while a client writes.
+  // A fragment is stale only if it still has not reached, a moment later, what the others had.
+  void examine(std::span<const Json> gfids) {
+    const std::vector<Sample> first = read(gfids);
+    const auto differs = [&](const Sample& sample) {
+      return std::ranges::any_of(find_behind(sample, sample), [](const Behind& behind) {
+        return std::ranges::count(behind, true) > 0;
+      });
+    };
+    std::optional<std::vector<Sample>> second;
+    if (is_dispersed() && std::ranges::any_of(first, differs)) {
+      this_fiber::sleep_for(std::chrono::milliseconds(250));
+      second = read(gfids);
+    }
+    for (std::size_t i = 0; i < gfids.size(); ++i)
+      if (!suffices(first[i], second ? (*second)[i] : first[i], gfids[i])) name_object(gfids[i]);
+  }
+
+  /// Returns one result for each kind of change: data, metadata and entries.
+  std::vector<Behind> find_behind(const Sample& first, const Sample& latest) const {
+    std::vector<Behind> kinds;
+    for (std::size_t kind = 0; kind < (is_dispersed() ? 2U : 3U); ++kind)
+      kinds.push_back(is_dispersed() ? older_fragments(first, latest, kind)
+                                     : blamed_replicas(latest, kind));
+    return kinds;
+  }
+
+  static Behind blamed_replicas(const Sample& sample, std::size_t kind) {
+    Behind behind(sample.size());
+    for (const Xattrs& witness : sample)
+      for (std::size_t copy = 0; !witness.empty() && copy < sample.size(); ++copy)
+        if (witness[copy][kind] != 0) behind[copy] = true;
+    return behind;
+  }
+
+  /// The current version is the highest that enough fragments can have, counting those not read.
+  Behind older_fragments(const Sample& first, const Sample& latest, std::size_t kind) const {
+    constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
+    const auto version_of = [&](const Xattrs& xattrs) -> std::optional<std::uint64_t> {
+      if (xattrs.empty() || (xattrs.front()[0] & healing_bit) != 0) return std::nullopt;
+      return xattrs.front()[kind];
+    };
+    std::vector<std::optional<std::uint64_t>> versions;
+    for (std::size_t copy = 0; copy < first.size(); ++copy)
+      if (is_read(copy)) versions.push_back(version_of(first[copy]));
+    std::ranges::sort(versions, std::greater());
+    const std::size_t unread = first.size() - versions.size(), needed = geometry_.data_bricks();
+    Behind behind(first.size());
+    for (std::size_t copy = 0; copy < first.size(); ++copy)
+      behind[copy] = is_read(copy) &&
+                     version_of(latest[copy]) < versions[needed - std::min(needed, unread + 1)];
+    return behind;
+  }
+
+  /// Whether the copies that stay have every change of the object. Notes the stale copies.
+  bool suffices(const Sample& first, const Sample& latest, const Json& gfid) {
+    bool is_anywhere = gfid == Json(Gfid::root()), has_fault_mark = false;
+    for (std::size_t copy = 0; copy < latest.size(); ++copy) {
+      if (latest[copy].empty()) continue;
+      is_anywhere = is_anywhere || !survey.copies[copy].is_leaving;
+      // The top byte of a dirty counter counts the fault marks, unless the counter is negative.
+      for (const std::uint64_t dirty : latest[copy].back())
+        has_fault_mark =
+            has_fault_mark || (!is_dispersed() && dirty >> 24 != 0 && dirty >> 31 == 0);
+    }
+    // If the object was not deleted, its directory shows that the others lack it.
+    if (!is_anywhere) return true;
+    survey.has_fault_mark = survey.has_fault_mark || has_fault_mark;
+    // Two replicas can repair each other's unreadable sectors.
+    const std::size_t needed = is_dispersed() ? geometry_.data_bricks() : has_fault_mark ? 2 : 1;
+    bool are_enough = true;
+    for (const Behind& behind : find_behind(first, latest)) {
+      std::size_t good = 0;
+      for (std::size_t i = 0; i < behind.size(); ++i) {
+        SurveyedCopy& copy = survey.copies[i];
+        copy.is_stale = copy.is_stale || behind[i];
+        const bool has_it = copy.state == CopyState::unknown || !latest[i].empty() ||
+                            (is_dispersed() && is_read(i));
+        if (has_it && !behind[i] && !copy.is_leaving && !copy.is_arbiter && !copy.is_unverified)
+          ++good;
+      }
+      are_enough = are_enough && good >= needed;
+    }
+    return are_enough;
+  }
+
+  void name_object(const Json& gfid) {
+    if (named_.size() == named_max || std::ranges::count(named_, gfid) > 0) return;
+    named_.push_back(gfid);
+    std::string path = gfid == Json(Gfid::root()) ? "/" : "";
+    for (SurveyedCopy& copy : survey.copies) {
+      if (!path.empty()) break;
+      const Json args = {{"question", copy_question::paths}, {"gfids", Json::array({gfid})}};
+      for (const Json& found : list_in(ask(copy, args), "paths"))
+        if (found.is_string()) path = found.get<std::string>();
+    }
+    if (path.empty())
+      path = fmt::format("<gfid:{}>", value_of_json<std::string>(gfid, "gfid").value_or(""));
+    survey.at_risk.push_back(name_text::for_terminal(path));
+  }
+
+  const Geometry geometry_;
+  const AskCopy& ask_;
+  std::vector<std::string> names_;
+  std::vector<Json> named_;
+};
+
+}  // namespace
+
+SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
+                     const std::function<bool(const Brick&)>& is_leaving, const AskCopy& ask,
+                     const std::function<bool(const SetSurvey&)>& is_decided) {
+  Surveyor surveyor(volume, set, ask);
+  for (SurveyedCopy& copy : surveyor.survey.copies) copy.is_leaving = is_leaving(copy.brick);
+  surveyor.run(is_decided);
+  return std::move(surveyor.survey);
+}
+
+}  // namespace ashlar::glusterd

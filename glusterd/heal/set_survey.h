@@ -1,0 +1,46 @@
+// Finds out from the heal state of a replica set or disperse set which of its copies are stale, and
+// which files would have too few good copies without some of them.
+#pragma once
+
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "glusterd/heal/copy_reader.h"
+#include "volfiles/volume.h"
+
+namespace ashlar::glusterd {
+
+/// A brick, or its copy in a snapshot.
+struct SurveyedCopy {
+  Brick brick;
+  bool is_leaving = false;
+  CopyState state = CopyState::unreachable;
+  bool is_arbiter = false;
+  bool is_unverified = false;
+  bool is_stale = false;  ///< It lacks a change that another copy has.
+};
+
+struct SetSurvey {
+  std::vector<SurveyedCopy> copies;
+  /// The paths of the first few objects for which the copies that stay do not suffice.
+  std::vector<std::string> at_risk = {};
+  bool has_fault_mark = false;  ///< A replica could not read a part of some file.
+  /// The heal indices of the leaving copies have been read to their ends. They list every object
+  /// with a change that the other copies lack.
+  bool has_read_leaving = false;
+};
+
+/// Asks a copy one of the questions of copy_reader.h. Suspends.
+using AskCopy = std::function<nlohmann::json(const Brick&, const nlohmann::json& args)>;
+
+/// Examines the root and each object in the heal indices of the set. Suspends.
+/// is_decided  is called after each batch of objects, and can end the survey
+/// cost        1 request to each copy for 1,000 objects
+SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
+                     const std::function<bool(const Brick&)>& is_leaving, const AskCopy& ask,
+                     const std::function<bool(const SetSurvey&)>& is_decided);
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,203 @@
+"""No command gives up the last good copy of a file, and a lost copy never makes a stale one pass for good."""
+
+import errno
+import os
+import shutil
+
+from e2e.snapshot_commands_test import refusal
+from e2e.snapshot_redundancy_test import lose_brick, sync_tree
+from lib.case import expect_errno, timeout
+from lib.disks import FORMS
+from lib.kinds import for_kinds
+from lib.pool import PoolVolume, connected, kill_host, make_pool
+from lib.rolling import healed
+from lib.shell import wait_for
+from lib.snapshots import snapshot
+from lib.volume import Volume
+
+NEWER = b"newer" * 1000
+FILES = ("dir/created", "dir/overwritten", "dir/filled")
+
+
+def create(box, kind):
+    form, bricks = FORMS[kind]
+    return Volume.create(box.node(), form=form, bricks=bricks)
+
+
+def fall_behind(volume, lose=lose_brick):
+    """Brick 1 misses changes to FILES, and returns while the self-heal daemon is off."""
+    node = volume.node
+    mount = node.mount(node, volume.name)
+    (mount / "dir").mkdir()
+    (mount / "dir/overwritten").write_bytes(b"older" * 1000)
+    (mount / "dir/filled").touch()
+    sync_tree(mount.path)
+    node.gluster("volume", "heal", volume.name, "disable")
+    lose(volume, 1)
+    for name in FILES:
+        (mount / name).write_bytes(NEWER)
+    sync_tree(mount.path)
+    mount.unmount()
+    node.gluster("volume", "start", volume.name, "force")
+
+
+def heal(volume):
+    volume.node.gluster("volume", "heal", volume.name, "enable")
+    wait_for("the heal", lambda: healed(volume), timeout_s=90, poll_s=0.5)
+
+
+def replace_words(volume, index=0):
+    old = volume.brick_name(index)
+    return ("volume", "replace-brick", volume.name, old, old + "-new", "commit", "force")
+
+
+def destroy(volume, index=0):
+    lose_brick(volume, index)
+    shutil.rmtree(volume.bricks[index])
+
+
+def assert_complete(volume):
+    mount = volume.node.mount(volume.node, volume.name)
+    assert [(mount / name).read_bytes() for name in FILES] == [NEWER] * len(FILES)
+    mount.unmount()
+
+
+def assert_explains(text, volume):
+    assert "/dir/overwritten" in text and volume.brick_name(1) in text, text
+    assert "force" not in text.partition("failed")[2], text
+
+
+@for_kinds("replica2", "arbiter", "disperse")
+def the_only_good_copy_stays_until_heal_has_ended(box, kind):
+    volume = create(box, kind)
+    node, first = volume.node, volume.brick_name(0)
+    fall_behind(volume)
+    assert_explains(refusal(node, *replace_words(volume)), volume)
+    assert_explains(refusal(node, "volume", "reset-brick", volume.name, first, "start"), volume)
+    assert volume.is_brick_up(0)
+    lose_brick(volume, 0)  # its disk still has the files
+    assert_explains(refusal(node, *replace_words(volume)), volume)
+    for force in ((), ("force",)):
+        assert_explains(refusal(node, "volume", "reset-brick", volume.name, first, first, "commit", *force), volume)
+    volume.start("force")
+    heal(volume)
+    assert "lost" not in node.gluster(*replace_words(volume)).stderr
+    heal(volume)
+    assert_complete(volume)
+
+
+@for_kinds("replica2", "arbiter", "disperse")
+def the_stale_brick_can_be_replaced_at_once(box, kind):
+    volume = create(box, kind)
+    fall_behind(volume)
+    assert "lost" not in volume.node.gluster(*replace_words(volume, 1)).stderr
+    # The new brick is empty now, so the first one is still needed.
+    assert "cannot do without" in refusal(volume.node, *replace_words(volume))
+    heal(volume)
+    assert_complete(volume)
+
+
+def test_one_of_two_good_replicas_can_be_replaced(box):
+    volume = create(box, "replica3")
+    fall_behind(volume)
+    volume.node.gluster(*replace_words(volume))
+    heal(volume)
+    assert_complete(volume)
+
+
+def test_a_lower_replica_count_keeps_a_good_copy(box):
+    volume = create(box, "replica3")
+    fall_behind(volume)
+    words = ("volume", "remove-brick", volume.name, "replica", "1", volume.brick_name(0), volume.brick_name(2), "force")
+    assert_explains(refusal(volume.node, *words), volume)
+    volume.stop()
+    assert_explains(refusal(volume.node, *words), volume)
+    volume.start()
+    heal(volume)
+    volume.node.gluster(*words)
+    assert_complete(volume)
+
+
+def test_a_dead_disk_can_be_replaced_and_its_files_give_errors(box):
+    volume = create(box, "arbiter")
+    node = volume.node
+    fall_behind(volume)
+    destroy(volume)
+    assert "/dir/overwritten" in node.gluster(*replace_words(volume)).stderr
+    node.gluster("volume", "heal", volume.name, "enable")
+
+    def are_all_listed():
+        node.gluster("volume", "heal", volume.name, check=False)
+        listed = node.gluster("volume", "heal", volume.name, "info", "split-brain").stdout
+        return all(f"/{name}\n" in listed for name in FILES)
+
+    wait_for("the list of the lost files", are_all_listed, timeout_s=40, poll_s=1)
+    mount = node.mount(node, volume.name)
+    for name in FILES:
+        expect_errno(errno.EIO, (mount / name).read_bytes)
+    # The administrator accepts what the stale brick has, or removes the file.
+    for name in FILES[1:]:
+        node.gluster("volume", "heal", volume.name, "split-brain", "source-brick", volume.brick_name(1), f"/{name}")
+    os.unlink(mount / FILES[0])
+    heal(volume)
+    assert (node.mount(node, volume.name) / "dir/overwritten").read_bytes() == b"older" * 1000
+
+
+@timeout(240)
+def test_bricks_on_other_nodes_are_examined(box):
+    nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes[1:] + nodes[:1], "disperse", "3")
+    volume.node = node = nodes[0]
+    old = f"{nodes[1].address}:{volume.bricks[0]}"
+    fall_behind(volume, lambda *_: Volume(nodes[2], volume.name, volume.bricks[1]).kill_brick())
+    words = ("volume", "replace-brick", volume.name, old, f"{node.address}:{volume.bricks[2]}-new", "commit", "force")
+    assert "/dir/overwritten" in refusal(node, *words)
+    node.gluster("peer", "maintenance", nodes[1].address, "on")
+    kill_host(nodes[1])
+    wait_for("the loss of the node", lambda: connected(node) == 1)
+    assert "cannot do without" in refusal(node, *words)
+    wait_for("the end of maintenance",
+             lambda: node.gluster("peer", "maintenance", nodes[1].address, "off", check=False).returncode == 0)
+    assert "Keep the old disk" in node.gluster(*words).stderr
+
+
+def take_early_snapshot(box, kind):
+    """The snapshot is taken before the heal of brick 1, and the volume is healed afterwards."""
+    volume = create(box, kind)
+    fall_behind(volume)
+    warning = snapshot(volume.node, "create", "s", volume.name, "no-timestamp").stderr
+    assert "awaited heal" in warning and volume.brick_name(1) in warning, warning
+    heal(volume)
+    assert "taken before the heal" in volume.node.gluster("doctor", check=False).stdout
+    return volume
+
+
+@for_kinds("replica2", "arbiter", "disperse")
+def an_unhealed_snapshot_is_not_restored_without_its_good_copy(box, kind):
+    volume = take_early_snapshot(box, kind)
+    destroy(volume)
+    volume.node.gluster(*replace_words(volume))
+    heal(volume)
+    if kind == "replica2":  # the other types know from their remaining bricks which files are stale
+        assert "before the others" in refusal(volume.node, "snapshot", "activate", "s")
+    volume.stop()
+    assert "is incomplete" in refusal(volume.node, "snapshot", "restore", "s")
+    volume.node.gluster("volume", "start", volume.name)
+    assert_complete(volume)
+
+
+@for_kinds("replica2", "arbiter", "disperse")
+def an_active_snapshot_is_healed_and_then_survives_a_disk(box, kind):
+    volume = take_early_snapshot(box, kind)
+    node = volume.node
+    snapshot(node, "activate", "s")
+    wait_for("the heal of the snapshot", lambda: "taken before" not in node.gluster("doctor", check=False).stdout,
+             poll_s=1)
+    snapshot(node, "deactivate", "s")
+    destroy(volume)
+    node.gluster(*replace_words(volume))
+    volume.stop()
+    snapshot(node, "restore", "s")
+    node.gluster("volume", "start", volume.name)
+    heal(volume)
+    assert_complete(volume)
