@@ -1,6 +1,8 @@
 // Ashlar's extensions of the LK fop. See docs/internals/protocol-extensions.md.
 #pragma once
 
+#include <string_view>
+
 #include "core/fops.h"
 #include "core/keys.h"
 
@@ -14,6 +16,21 @@ inline constexpr KeyName tests_io{"ashlar.lk.test-io"};
 /// In a GETLK request, within the client: protocol/client answers without asking its brick. The
 /// request fails with EBADFD if a lock of the fd was lost with a connection.
 inline constexpr KeyName probe{"ashlar.lk.probe"};
+
+/// In a request for a lock, with the value 1: if the connection ends, the brick keeps the lock for
+/// some time, because another process will resume the mount and reclaim it.
+inline constexpr KeyName keep{"ashlar.lk.keep"};
+
+/// In an unlock, with the value 1: other bricks have refused the lock, so no program has held it.
+inline constexpr KeyName rollback{"ashlar.lk.rollback"};
+
+/// In an LK request, within the brick: a text that identifies the sender across reconnects and,
+/// for a mount, across graphs and processes. protocol/server sets it.
+inline constexpr KeyName claimant{"ashlar.lk.claimant"};
+
+/// What EAGAIN means in the reply to a request with keys::lock_reclaim.
+inline constexpr std::string_view reclaim_refusal =
+    "another program has the lock, or may have had it meanwhile";
 
 /// The virtual xattr through which a brick moves POSIX locks from one fd to another.
 inline constexpr KeyName lockinfo{"trusted.glusterfs.lockinfo"};

@@ -107,14 +107,35 @@ def programs_wait_during_a_suspension(box, kind):
     expect_errno(errno.EBADFD, os.write, nameless, b"x")
 
 
+@for_kinds("single", "replica3", "disperse")
+def the_bricks_keep_the_locks_of_a_mount_without_a_client(box, kind):
+    held = Held(box, kind)
+    locks = HeldLocks(held.mount, held.rival)
+    logs = list(held.volume.node.logs.glob("bricks/*.log"))
+    assert len(logs) == len(held.volume.bricks)
+    for end in held.kill, held.suspend, held.kill:
+        before = [log.read_text().count("disconnecting client") for log in logs]
+        end()
+        for log, count in zip(logs, before):
+            wait_for("the end of the session", lambda: log.read_text().count("disconnecting client") > count)
+        locks.assert_refused()
+        held.resume()
+        locks.assert_held()
+    locks.release()
+
+
+@timeout(180)
 def test_a_lock_that_another_client_took_meanwhile_fails_its_descriptor(box):
     held = Held(box, "replica3")
     locks = HeldLocks(held.mount, held.rival)
     held.suspend()
     assert held.operator.await_end() == "ok"
-    wait_for("the release of the lock", lambda: not is_refused(LOCKS["flock"], locks.rivals["flock"]))
+    for name in "flock", "fcntl":
+        wait_for("the release of the lock", lambda: not is_refused(LOCKS[name], locks.rivals[name]), timeout_s=120)
+    os.close(locks.rivals["fcntl"])
     held.resume()
-    expect_errno(errno.EBADFD, os.write, locks.own["flock"], b"x")
+    for name in "flock", "fcntl":
+        expect_errno(errno.EBADFD, os.write, locks.own[name], b"x")
     assert os.write(locks.own["ofd"], b"x") == 1 and is_refused(LOCKS["ofd"], locks.rivals["ofd"])
 
 

@@ -148,6 +148,30 @@ def a_lost_lock_fails_its_descriptor_for_good(box, kind):
     holders.assert_failing()
 
 
+@for_kinds("single", "replica3", "disperse")
+def a_lock_that_another_client_has_held_and_released_is_not_reclaimed(box, kind):
+    holders = Holders(box, kind)
+    (holders.mount / "read-only").touch()
+    read_only = os.open(holders.mount / "read-only", os.O_RDONLY)
+    WAYS["flock"](read_only)
+    stopped = (holders.mount.client_pid(), holders.program.pid)
+    for pid in stopped:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        holders.restart_bricks()
+        for fd, lock in (*holders.rival_locks(), (os.open(holders.rival / "read-only", os.O_RDWR), WAYS["fcntl"])):
+            lock(fd)
+            fcntl.flock(fd, fcntl.LOCK_UN)
+            fcntl.fcntl(fd, fcntl.F_OFD_SETLK, struct.pack("hhqqi4x", fcntl.F_UNLCK, 0, 0, 0, 0))
+            os.close(fd)
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+    holders.volume.wait_for_bricks(holders.mount, len(holders.volume.bricks))
+    holders.assert_failing()
+    expect_errno(errno.EBADFD, os.close, read_only)
+
+
 @timeout(180)
 def test_a_waiting_client_does_not_take_a_lock_through_a_new_brick(box):
     holders = Holders(box, "replica3")

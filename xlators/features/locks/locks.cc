@@ -11,6 +11,7 @@ InodeLocks& Locks::locks_of(Inode& inode) {
 }
 
 void Locks::list(InodeLocks& locks) {
+  record_ended_locks(locks);
   const bool has_locks = !locks.drop_empty_domains();
   if (has_locks == locks.is_listed) return;
   locks.is_listed = has_locks;
@@ -56,8 +57,9 @@ void Locks::client_gone(Client& client) {
     add_abandoned(locks, gone, xattrops);
     drop_of_client<RangeExtent>(locks, gone);
     drop_of_client<NameExtent>(locks, gone);
+    keep_posix_locks(locks, gone);
     const auto is_its_own = [&](const PosixLock& lock) {
-      return is_same_client(lock.holder.client, gone);
+      return !lock.is_kept() && is_same_client(lock.holder.client, gone);
     };
     locks.posix.drop_waiting(Errno::notconn,
                              [&](const auto& request) { return is_its_own(request.lock); });

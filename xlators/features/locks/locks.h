@@ -7,6 +7,7 @@
 #include "core/xlator.h"
 #include "xlators/features/locks/counts.h"
 #include "xlators/features/locks/inode_locks.h"
+#include "xlators/features/locks/lock_history.h"
 #include "xlators/features/locks/options.h"
 
 namespace ashlar::locks {
@@ -28,10 +29,11 @@ enum class OnFileLock : std::uint8_t { wait, fail, proceed };
 ///
 /// Place     brick graph, below the xlators that do not know locks; one child.
 /// Promise   lock fops end here. No lock outlives its holder's connection, and no POSIX lock
-///           outlives its fd. After a restart, former holders get POSIX locks first. Waiting
-///           requests are served in order of arrival. The removal of an inode waits for the inode
-///           locks of other clients. Other fops pass; their replies carry the requested lock
-///           counts.
+///           outlives its fd, unless the client has asked the brick to keep it for a successor.
+///           After a restart, former holders get POSIX locks first. A POSIX lock cannot be
+///           reclaimed if another owner has held it meanwhile. Waiting requests are served in order
+///           of arrival. The removal of an inode waits for the inode locks of other clients. Other
+///           fops pass; their replies carry the requested lock counts.
 /// Cost      fops on inodes without locks: one look at the inode's slot, no allocation
 class Locks final : public EveryFopXlator<Locks> {
  public:
@@ -41,6 +43,9 @@ class Locks final : public EveryFopXlator<Locks> {
   static constexpr Nanos removal_timeout = std::chrono::seconds(60);
   /// The longest time that clients need to reconnect to a restarted brick.
   static constexpr Nanos grace = std::chrono::seconds(5);
+  /// How long a lock with lock_keys::keep outlives its connection. Clients wait equally long for a
+  /// silent brick by default.
+  static constexpr Nanos keep_time = std::chrono::seconds(42);
 
   Locks(Setup setup, Options options)
       : EveryFopXlator<Locks>(std::move(setup)), options_(std::move(options)) {}
@@ -84,6 +89,9 @@ class Locks final : public EveryFopXlator<Locks> {
     if constexpr (AnyOf<F, Rename>) record_name_change(call, op.from);
     if constexpr (AnyOf<F, Create, Put, Mknod, Mkdir, Symlink, Unlink, Rmdir>)
       record_name_change(call, op.loc);
+    // A file that migrates to this brick does not bring the history of its locks along.
+    if constexpr (AnyOf<F, Open>)
+      if (call.pid == pids::rebalance && op.loc.inode) history_.add_gap(op.loc.gfid());
     if (op.xdata.empty()) return next(call, op);
     const CountRequest asked = CountRequest::in(op.xdata);
     if (!asked.any()) return next(call, op);
@@ -177,7 +185,7 @@ class Locks final : public EveryFopXlator<Locks> {
   /// ok or again
   Errno try_acquire(InodeLocks& locks, const PosixLock& wanted);
   Errno wait(InodeLocks& locks, const PosixLock& wanted);
-  Result<Lk::Reply> unlock(const Call& call, const Lk& op, const ByteRange& range);
+  Result<Lk::Reply> unlock(const Lk& op, const PosixLock& request);
   bool is_mandatory(const Lk& op) const;
   /// Returns the number that locks through this fd carry, and assigns one if necessary.
   std::uint64_t assign_fd_number(Fd& fd);
@@ -193,6 +201,19 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno wait_for_reclaims(const Lk& op);
   /// Records for the next process that POSIX locks were held. Suspends the first time.
   void set_grace_xattr();
+
+  // Keeping and reclaiming POSIX locks, reclaim.cc
+
+  void record_ended_locks(InodeLocks& locks);
+  /// Detaches the locks that outlive the connection of `gone` from that client and from its fds.
+  void keep_posix_locks(InodeLocks& locks, const ClientPtr& gone);
+  /// Releases each kept lock when its time is up, beginning at `next`. Suspends until none is left.
+  void expire_kept_locks(Nanos next);
+  /// Removes what is kept for the owner of `request` in its range. The caller serves the queue.
+  void clear_kept_locks(InodeLocks& locks, const PosixLock& request);
+  void drop_unreclaimed_locks(InodeLocks& locks, std::uint64_t claimant);
+  /// Returns ok, or again if another owner has the lock or may have had it since it was lost.
+  Errno reclaim(InodeLocks& locks, const PosixLock& wanted);
 
   // Moving POSIX locks to another fd or another brick, migration.cc
 
@@ -266,6 +287,8 @@ class Locks final : public EveryFopXlator<Locks> {
   Nanos grace_ends_{0};
   bool has_grace_xattr_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
+  LockHistory history_;
+  bool expires_kept_locks_ = false;  ///< expire_kept_locks() is running.
 };
 
 template <class F>

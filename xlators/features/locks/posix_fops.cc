@@ -4,6 +4,15 @@
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
+namespace {
+
+std::uint64_t claimant_of(const Call& call, const Lk& op) {
+  std::string_view name = op.xdata.get_text(lock_keys::claimant).value_or("");
+  if (name.empty() && call.client) name = call.client->uid();
+  return std::hash<std::string_view>()(name);
+}
+
+}  // namespace
 
 std::uint64_t Locks::assign_fd_number(Fd& fd) {
   if (fd.is_anonymous()) return 0;
@@ -79,20 +88,20 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
     TRY(is_fencing, is_enforced(*op.fd->inode()));
   }
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
-  if (op.flock.type == Flock::unlock) return unlock(call, op, *range);
+  PosixLock wanted{.holder = Holder::of(call),
+                   .range = *range,
+                   .is_write = op.flock.type == Flock::write,
+                   .is_mandatory = is_mandatory(op),
+                   .claimant = claimant_of(call, op),
+                   .outlives_connection = op.xdata.contains(lock_keys::keep)};
+  if (op.flock.type == Flock::unlock) return unlock(op, wanted);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
   set_grace_xattr();
-  const Nanos now = lane().now();
-  const PosixLock wanted{.holder = Holder::of(call),
-                         .range = *range,
-                         .is_write = op.flock.type == Flock::write,
-                         .is_mandatory = is_mandatory(op),
-                         .fd_number = assign_fd_number(*op.fd),
-                         .asked_at = now,
-                         .granted_at = now};
+  wanted.fd_number = assign_fd_number(*op.fd);
+  wanted.asked_at = wanted.granted_at = lane().now();
   if (is_fencing) preempt(locks, wanted);
-  Errno outcome = try_acquire(locks, wanted);
-  if (outcome == Errno::again && op.cmd == LockCmd::setlkw) {
+  Errno outcome = is_reclaim ? reclaim(locks, wanted) : try_acquire(locks, wanted);
+  if (outcome == Errno::again && op.cmd == LockCmd::setlkw && !is_reclaim) {
     trace("BLOCKED", call, op);
     outcome = wait(locks, wanted);
   }
@@ -111,6 +120,7 @@ bool Locks::is_mandatory(const Lk& op) const {
 }
 
 Errno Locks::try_acquire(InodeLocks& locks, const PosixLock& wanted) {
+  drop_unreclaimed_locks(locks, wanted.claimant);
   if (locks.posix.conflict(wanted)) return Errno::again;
   locks.posix.set(wanted);
   serve_waiting_posix(locks);  // a downgraded lock may unblock other requests
@@ -131,9 +141,12 @@ Errno Locks::wait(InodeLocks& locks, const PosixLock& wanted) {
   return Errno::intr;
 }
 
-Result<Lk::Reply> Locks::unlock(const Call& call, const Lk& op, const ByteRange& range) {
+Result<Lk::Reply> Locks::unlock(const Lk& op, const PosixLock& request) {
   InodeLocks& locks = locks_of(*op.fd->inode());
-  locks.posix.clear(Holder::of(call), range);
+  clear_kept_locks(locks, request);
+  record_ended_locks(locks);
+  locks.posix.clear(request.holder, request.range);
+  if (op.xdata.contains(lock_keys::rollback)) locks.posix.take_ended();  // no program has held it
   Lk::Reply reply{.flock = op.flock};
   const std::uint64_t number = fd_number(*op.fd);
   if (number != 0 && locks.posix.has_lock_of_fd(number)) reply.flock.type = Flock::read;

@@ -70,6 +70,8 @@ void PosixLocks::clear(const Holder& holder, const ByteRange& range) {
   std::vector<PosixLock> right_parts;
   std::erase_if(granted_, [&](PosixLock& held) {
     if (!held.range.overlaps(range) || !is_same_holder(held.holder, holder)) return false;
+    ended_.emplace_back(held.summary()).range = {std::max(held.range.start, range.start),
+                                                 std::min(held.range.end, range.end)};
     if (held.range.end > range.end) {
       right_parts.push_back(held);
       right_parts.back().range.start = range.end + 1;

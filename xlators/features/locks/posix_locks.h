@@ -2,12 +2,20 @@
 #pragma once
 
 #include <list>
+#include <utility>
 #include <vector>
 
 #include "xlators/features/locks/byte_range.h"
 #include "xlators/features/locks/ticket.h"
 
 namespace ashlar::locks {
+
+/// What LockHistory needs to know about a lock.
+struct LockSummary {
+  std::uint64_t owner = 0;  ///< A hash of the lock's claimant and lk-owner.
+  ByteRange range;
+  bool is_write = false;
+};
 
 /// A byte-range lock as in fcntl(2).
 struct PosixLock {
@@ -17,7 +25,14 @@ struct PosixLock {
   bool is_mandatory = false;
   std::uint64_t fd_number = 0;       ///< Of the fd that took it; 0 if no close releases it.
   Nanos asked_at{0}, granted_at{0};  ///< Lane time.
+  std::uint64_t claimant = 0;        ///< A hash of lock_keys::claimant.
+  bool outlives_connection = false;  ///< The request had lock_keys::keep.
+  Nanos kept_until = never;          ///< Set when the connection of such a lock has ended.
 
+  bool is_kept() const { return kept_until != never; }
+  LockSummary summary() const {
+    return {claimant ^ std::hash<std::string_view>()(holder.owner.view()), range, is_write};
+  }
   /// Returns the lock in its wire form.
   Flock flock() const {
     return {.type = is_write ? Flock::write : Flock::read,
@@ -64,8 +79,14 @@ class PosixLocks {
   /// Removes the granted locks for which `matches(lock)` holds, and returns their number.
   template <class Predicate>
   std::size_t drop_granted(Predicate matches) {
-    return std::erase_if(granted_, matches);
+    return std::erase_if(granted_, [&](const PosixLock& lock) {
+      if (!matches(lock)) return false;
+      ended_.push_back(lock.summary());
+      return true;
+    });
   }
+  /// Returns the locks and parts of locks that were removed or replaced since the last call.
+  std::vector<LockSummary> take_ended() { return std::exchange(ended_, {}); }
   template <class Change>
   void for_each_granted(Change change) {
     for (PosixLock& lock : granted_) change(lock);
@@ -91,6 +112,7 @@ class PosixLocks {
  private:
   std::vector<PosixLock> granted_;
   Queue waiting_;
+  std::vector<LockSummary> ended_;
 };
 
 }  // namespace ashlar::locks

@@ -28,6 +28,7 @@ Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::
   Lk lk{.fd = fd, .cmd = LockCmd::setlk, .flock = flock_of(record, type)};
   if (type != Flock::unlock) {
     lk.xdata.set_int(keys::lock_reclaim, 1);
+    if (record.is_kept) lk.xdata.set_int(lock_keys::keep, 1);
     if (record.is_mandatory) lk.xdata.set_uint(keys::lock_mode, 1);
   }
   TRY_VOID(graph.top().fop(call, lk));
@@ -91,7 +92,9 @@ void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, c
 }
 
 Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record) {
-  return lock(graph, fd, record, record.type);
+  Result<Void> taken = lock(graph, fd, record, record.type);
+  if (!taken && taken.error() == Errno::again) taken.error().detail = lock_keys::reclaim_refusal;
+  return taken;
 }
 
 Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks) {

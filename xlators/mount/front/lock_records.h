@@ -17,6 +17,7 @@ struct LockRecord {
   std::int64_t end = 0;
   std::uint32_t pid = 0;
   bool is_mandatory = false;
+  bool is_kept = false;  ///< It is to be reclaimed with lock_keys::keep.
   friend bool operator==(const LockRecord&, const LockRecord&) = default;
 
   /// Returns the record for `lock`, granted through the open file `handle`.

@@ -362,7 +362,9 @@ void Bridge::restore_handles(std::vector<Handle> handles) {
 std::vector<front::LockRecord> Bridge::locks_of(const Handle& handle) const {
   const Node* node = nodes_.find(handle.node);
   if (!node || !node->locks) return {};
-  return node->locks->of_handle(handle.id);
+  std::vector<front::LockRecord> locks = node->locks->of_handle(handle.id);
+  for (front::LockRecord& lock : locks) lock.is_kept = recorder_.can_reclaim_locks();
+  return locks;
 }
 
 void Bridge::drop_locks_of(const Handle& handle) {

@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
+#include "protocol/lock_keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -172,13 +173,16 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
     FdPtr nameless(new Fd(inodes().intern(fd.gfid), fd.flags));
     Lk request{.fd = nameless, .cmd = LockCmd::setlk, .flock = lock.range};
     request.xdata.set_int(keys::lock_reclaim, 1);
+    if (fd.has_kept_locks) request.xdata.set_int(lock_keys::keep, 1);
     if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
     std::int64_t ignored = 0;
     auto taken = ask_brick(*connection, caller, request, number, ignored);
     if (taken || !connection->is_open()) continue;
     log_.warning(
         "cannot reclaim a lock on gfid {} after a reconnect, its fd now fails with EBADFD: {}",
-        fd.gfid.text(), describe(taken.error()));
+        fd.gfid.text(),
+        taken.error() == Errno::again ? std::string(lock_keys::reclaim_refusal)
+                                      : describe(taken.error()));
     fd.is_bad = true;
     return raise(Errno::badfd);
   }

@@ -289,6 +289,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     for (DirEntry& entry : reply.entries) entry.d_off = offsets_.pack(entry.d_off);
   } else if constexpr (std::same_as<F, Lk>) {
     RemoteFd* known = remote(*op.fd);
+    if (known && op.xdata.contains(lock_keys::keep)) known->has_kept_locks = true;
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
       known->locks.record(call.lk_owner, call.pid, op.flock,
                           op.xdata.get_int(keys::lock_mode) == 1);

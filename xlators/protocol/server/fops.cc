@@ -9,6 +9,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/journal.h"
 #include "protocol/local_file.h"
+#include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
@@ -157,6 +158,10 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
       return fail(Errno::opnotsupp, "server");
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
+  if constexpr (std::same_as<F, Lk>) {
+    const std::string& token = session.mount_epoch.first;
+    op.xdata.set_text(lock_keys::claimant, token.empty() ? session.identity : token);
+  }
   all_groups::take_from(op.xdata, call);
   translate_pid(session, call, op);
   server.map_identity(session, call);

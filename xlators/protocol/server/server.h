@@ -52,7 +52,8 @@ class HandshakeProgram final : public Program {
 /// protocol/server: serves the brick below it to clients.
 ///
 /// Place    top of a brick graph; one child, the brick.
-/// Promise  a client's fds, locks and leases are released when its connection ends.
+/// Promise  a client's fds and leases are released when its connection ends, and so are its locks,
+///          except for those with lock_keys::keep.
 class Server final : public Xlator, public ClientSource {
  public:
   using Options = server::Options;

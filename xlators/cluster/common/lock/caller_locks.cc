@@ -27,6 +27,7 @@ F unlocking(F op) {
     op.cmd = LockCmd::setlk;
     op.flock.type = Flock::unlock;
   }
+  if constexpr (std::same_as<F, Lk>) op.xdata.set_int(lock_keys::rollback, 1);
   return op;
 }
 

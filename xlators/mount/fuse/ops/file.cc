@@ -1,6 +1,7 @@
 // Operations on open files: read, write, flush, release, fsync.
 #include <fcntl.h>
 
+#include "protocol/lock_keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -148,6 +149,11 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
   // A flush reports write errors and releases locks. An unlocked read-only file has neither.
   if ((fd->flags() & O_ACCMODE) == O_RDONLY && !has_locks) {
+    // The close may be the only call through which the holder of an flock learns of its loss.
+    if (!request.bridge().locks_of(handle).empty()) {
+      Lk probe = lock_probe(std::move(fd));
+      TRY_VOID(request.send(probe));
+    }
     request.done();
     return Void{};
   }

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "protocol/lock_keys.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/fuse/request.h"
 
@@ -15,6 +16,7 @@ struct BlockedLock {
   Call call;
   FdPtr fd;
   Flock flock;
+  Dict xdata;
   Result<Lk::Reply> reply = fail(Errno::intr);
   bool is_done = false;
   bool is_abandoned = false;
@@ -23,6 +25,13 @@ struct BlockedLock {
 
 Result<Flock> to_protocol(const struct flock& lock, const Request& request) {
   return front::to_flock(lock, static_cast<std::uint32_t>(fuse_req_ctx(request.raw())->pid));
+}
+
+/// The xdata of a request for a lock.
+Dict lock_xdata(const Bridge& bridge) {
+  Dict xdata;
+  if (bridge.recorder_.can_reclaim_locks()) xdata.set_int(lock_keys::keep, 1);
+  return xdata;
 }
 
 void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flock& lock) {
@@ -42,7 +51,7 @@ void release_lock(BlockedLock& blocked) {
 }
 
 void run_blocked(BlockedLock& blocked) {
-  Lk op{.fd = blocked.fd, .cmd = LockCmd::setlkw, .flock = blocked.flock};
+  Lk op{.fd = blocked.fd, .cmd = LockCmd::setlkw, .flock = blocked.flock, .xdata = blocked.xdata};
   blocked.reply = blocked.graph.top().fop(blocked.call, op);
   blocked.is_done = true;
   if (blocked.is_abandoned && blocked.reply) release_lock(blocked);
@@ -85,8 +94,11 @@ Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info
   for (;;) {
     TRY_VOID(request.bridge().pause_.hold_back(request));
     TRY(FdPtr fd, request.fd(&info));
-    std::shared_ptr<BlockedLock> blocked(new BlockedLock{
-        .graph = request.graph(), .call = request.call(), .fd = std::move(fd), .flock = lock});
+    std::shared_ptr<BlockedLock> blocked(new BlockedLock{.graph = request.graph(),
+                                                         .call = request.call(),
+                                                         .fd = std::move(fd),
+                                                         .flock = lock,
+                                                         .xdata = lock_xdata(request.bridge())});
     std::list<WaitingLock>& waiting = request.bridge().waiting_locks_;
     const auto place = waiting.emplace(waiting.end());
     place->fiber = &request.spawn_background([blocked] { run_blocked(*blocked); });
@@ -151,7 +163,10 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
     TRY(FdPtr fd, request.fd(&info));
     // A released lock must not be reclaimed, even if the bricks never receive this request.
     if (lock.type == Flock::unlock) record_lock(request, id, info, lock);
-    Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = lock};
+    Lk op{.fd = std::move(fd),
+          .cmd = LockCmd::setlk,
+          .flock = lock,
+          .xdata = lock_xdata(request.bridge())};
     TRY_VOID(request.send(op));
   }
   if (lock.type != Flock::unlock) {

@@ -33,6 +33,10 @@ class Recorder final : public NodeTable::Observer {
   bool is_recording() const { return table_ != nullptr; }
   /// Sets or clears one of the flags of TableHeader. They outlast a new start().
   void set_flag(std::uint32_t flag, bool is_set);
+  /// Whether a successor would reclaim the locks of this client, so that bricks should keep them.
+  bool can_reclaim_locks() const {
+    return (flags_ & TableHeader::is_held) != 0 && !has_strict_locks_;
+  }
   /// Stops recording, and leaves the table as it is.
   void close();
 
@@ -75,6 +79,7 @@ class Recorder final : public NodeTable::Observer {
   std::unordered_set<std::uint64_t> dirty_;
   bool has_timer_ = false;
   bool has_warned_ = false;
+  bool has_strict_locks_ = false;
   Nursery nursery_;
 };
 

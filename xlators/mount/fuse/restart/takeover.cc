@@ -22,6 +22,7 @@ Result<Void> Takeover::prepare(const Inheritance& inheritance) {
   const int directory = inheritance.directory;
   TRY(const TableContents table, offload([&] { return read_table(directory); }));
   is_held_ = (table.header.flags & TableHeader::is_held) != 0;
+  bridge_.recorder_.set_flag(TableHeader::is_held, is_held_);
   if ((table.header.flags & TableHeader::is_stopped) != 0) {
     TRY(StopState stop, offload([&] { return read_stop_state(directory); }));
     std::ranges::sort(stop.lockinfo);
@@ -195,7 +196,6 @@ Result<Void> Takeover::acquire_locks(Handle& handle) {
 Result<Void> Takeover::complete() {
   // The predecessor's table must be gone before the first request changes what it describes.
   const int directory = inheritance_.directory;
-  bridge_.recorder_.set_flag(TableHeader::is_held, is_held_);
   if (is_held_)
     if (const Result<Void> started = bridge_.recorder_.start(directory); !started)
       bridge_.log_.error("the mount cannot be resumed after a crash: {}",

@@ -1,5 +1,6 @@
 locks_tests = files('chaos_test.cc', 'clear_test.cc', 'counts_test.cc', 'domain_locks_test.cc', 'grace_test.cc',
-  'mandatory_test.cc', 'migration_test.cc', 'options_test.cc', 'posix_locks_test.cc', 'removal_test.cc')
+  'mandatory_test.cc', 'migration_test.cc', 'options_test.cc', 'posix_locks_test.cc', 'removal_test.cc',
+  'reclaim_test.cc')
 test('locks', executable('locks_test', locks_tests,
   link_whole: locks_lib,
   override_options: jumbo, dependencies: [rpc_dep, gtest_main_dep]))
