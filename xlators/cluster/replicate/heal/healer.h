@@ -205,6 +205,8 @@ class Healer final : public HealWork {
                           ChildSet authorities);
   ChildSet removed_deciding_replica(Call& call, const Inspection& found,
                                     const Inspection& directory, ChildSet sources);
+  ChildSet without_file_of_arbiter(Call& call, const Inspection& found, const Inspection& directory,
+                                   ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,

@@ -102,6 +102,19 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
 }
 
+/// Returns the children with data if only the arbiter has a file and they are not blamed for the
+/// directory. They have every acknowledged change, so its creation or removal was interrupted.
+/// cost  0, or 1 round trip. Suspends.
+ChildSet Healer::without_file_of_arbiter(Call& call, const Inspection& found,
+                                         const Inspection& directory, ChildSet sources) {
+  const ChildSet having = succeeded(found.answers), others = group_.all() - having;
+  if (directory.present != group_.all() || having.empty() || having != group_.arbiters()) return {};
+  const Iatt& stat = found.seen[having.front()]->stat;
+  if (!stat.is_regular() || stat.gfid.is_null() || !sources.contains(others)) return {};
+  const Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
+  return without_object(group_.wind_all(others, call, look)) == others ? others : ChildSet();
+}
+
 /// Returns children that agree and that every quorum needs, such as the first of two. If no child
 /// is blamed, they have every acknowledged change, and decide both names of a rename the same way.
 /// Empty if there are none.

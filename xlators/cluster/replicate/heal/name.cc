@@ -67,7 +67,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
     authorities = keepers;
   }
-  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources);
+  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources) |
+                            without_file_of_arbiter(call, found, directory, direction->sources);
   if (!removers.empty()) authorities = removers;
   ChildSet rivals;
   if (authorities == direction->sources && present == group_.all())

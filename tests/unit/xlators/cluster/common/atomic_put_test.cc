@@ -170,11 +170,12 @@ TEST_P(AtomicPutTest, APutWhoseClientDiesEndsTheSameOnAllBricks) {
         group.network.cut(SimGroup::host(brick));
       settle();
       heal_all(group);
+      // The arbiter alone has the name but not the data.
+      if (GetParam() == SetKind::arbiter && reached == 4) {
+        EXPECT_EQ(copies(group), 0U);
+      }
       if (copies(group) == 0) return expect_clean(group);
-      // The arbiter alone has the name but not the data, which is then lost with the client.
-      if (GetParam() != SetKind::arbiter || reached != 4) return expect_redundant(group);
-      expect_clean(group);
-      EXPECT_EQ(copies(group), 3U);
+      expect_redundant(group);
     });
 }
 
