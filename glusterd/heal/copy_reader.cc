@@ -13,16 +13,16 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <ranges>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/files.h"
 #include "core/log.h"
+#include "glusterd/monitor/disk_watch.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
-#include "protocol/recovery/record.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -44,9 +44,7 @@ class StoredCopy {
     const std::string question = text_in(args, "question");
     Json answer = answer_with(CopyState::present);
     if (question == copy_question::state) {
-      const std::string file = root_ + "/.glusterfs/indices/" + RecoveryRecord::file_name;
-      const std::optional<RecoveryRecord> record = read_recovery_record(AT_FDCWD, file.c_str());
-      answer["is_unverified"] = record && record->is_unverified;
+      answer["is_unverified"] = is_unverified_brick(root_);
     } else if (question == copy_question::index) {
       TRY(answer["gfids"], index_after(text_in(args, "after")));
     }
@@ -201,7 +199,7 @@ Json CopyReader::read(const std::string& directory, const Json& args) {
   const Wake wake = answered_.wait_until([&] { return result->has_value(); },
                                          Lane::current().now() + copy_read_timeout);
   if (wake == Wake::canceled) return answer_with(CopyState::unreachable);
-  if (*result && **result) return ***std::move(result);
+  if (*result && **result) return std::move(***result);
   if (!*result) hung_.insert(directory);
   Log("management")
       .warning("cannot read the heal state of {}: {}", directory,

@@ -5,8 +5,15 @@
 
 #include "core/files.h"
 #include "core/gfid.h"
+#include "protocol/recovery/record.h"
 
 namespace ashlar::glusterd {
+
+bool is_unverified_brick(const std::string& brick_path) {
+  const std::string file = brick_path + "/.glusterfs/indices/" + RecoveryRecord::file_name;
+  const std::optional<RecoveryRecord> record = read_recovery_record(AT_FDCWD, file.c_str());
+  return record && record->is_unverified;
+}
 
 std::uint64_t count_pending_heals(const std::string& brick_path) {
   // The index contains links named by gfid and a base file (docs/internals/on-disk-format.md).
@@ -39,8 +46,9 @@ std::vector<std::optional<DiskFacts>> DiskWatch::collect(const std::vector<Query
       const std::string& path = query.path;
       if (query.probe())
         disk->facts = offload([&] {
+          const std::uint64_t least = query.is_redundant && is_unverified_brick(path) ? 1 : 0;
           return DiskFacts{.space = file_system_of(path),
-                           .heals_pending = count_pending_heals(path)};
+                           .heals_pending = std::max(count_pending_heals(path), least)};
         });
       disk->is_asked = false;
       answered_.notify_all();

@@ -15,7 +15,8 @@ namespace ashlar::glusterd {
 
 struct DiskFacts {
   FileSystemFacts space;
-  /// Entries in the brick's heal index: files that need heal or are being modified.
+  /// Entries in the brick's heal index: files that need heal or are being modified. As in
+  /// `heal info`, an unverified brick has at least one.
   std::uint64_t heals_pending = 0;
 };
 
@@ -24,6 +25,8 @@ inline constexpr std::uint64_t heals_counted_max = 100'000;
 
 /// Blocks.
 std::uint64_t count_pending_heals(const std::string& brick_path);
+/// Blocks.
+bool is_unverified_brick(const std::string& brick_path);
 
 class DiskWatch {
  public:
@@ -31,6 +34,7 @@ class DiskWatch {
     std::string path;
     /// Returns whether the disk itself works; the kernel answers the rest from memory. Suspends.
     std::function<bool()> probe;
+    bool is_redundant = false;  ///< Only a brick of a set is ever verified.
   };
 
   explicit DiskWatch(Lane& lane) : lane_(lane) {}

@@ -225,7 +225,10 @@ void Monitor::collect_disks(NodeFacts& facts) {
           brick, msg::xlator_info, {{"action", "monitor"}, {"what", "disk"}}, probe_timeout);
       return probed || (probed.error() != Errno::io && probed.error() != Errno::timedout);
     };
-    queries.push_back({brick.path, probe});
+    const VolumeRecord* record = cluster_.state().find(brick.volume);
+    const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, brick.name);
+    queries.push_back({brick.path, probe,
+                       found != nullptr && geometry_of(record->volume, *found).is_redundant()});
   }
   const std::vector<std::optional<DiskFacts>> disks = disks_.collect(queries, disk_timeout);
   for (std::size_t i = 0; i < disks.size(); ++i) {

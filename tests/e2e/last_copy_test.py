@@ -5,11 +5,13 @@ import os
 import shutil
 
 from e2e.snapshot_commands_test import refusal
+from e2e.snapshot_crash_test import Writer
 from e2e.snapshot_redundancy_test import lose_brick, sync_tree
 from lib.case import expect_errno, timeout
 from lib.disks import FORMS
 from lib.kinds import for_kinds
 from lib.pool import PoolVolume, connected, kill_host, make_pool
+from lib.pool_faults import health
 from lib.rolling import healed
 from lib.shell import wait_for
 from lib.snapshots import snapshot
@@ -159,6 +161,43 @@ def test_bricks_on_other_nodes_are_examined(box):
     wait_for("the end of maintenance",
              lambda: node.gluster("peer", "maintenance", nodes[1].address, "off", check=False).returncode == 0)
     assert "Keep the old disk" in node.gluster(*words).stderr
+
+
+@for_kinds("replica2", "disperse")
+def writes_in_progress_make_no_copy_look_stale(box, kind):
+    volume = create(box, kind)
+    node = volume.node
+    mount = node.mount(node, volume.name)
+    writers = [Writer(mount / name, pause_s=0) for name in "abc"]
+    try:
+        wait_for("some files", lambda: all(one.error or one.count > 3 for one in writers))
+        for number in range(8):
+            assert snapshot(node, "create", f"s{number}", volume.name, "no-timestamp").stderr == ""
+        node.gluster(*replace_words(volume))
+    finally:
+        for one in writers:
+            one.is_stopping = True
+            one.join()
+    assert [one.error for one in writers] == [None] * 3
+    mount.unmount()
+    for number in range(8):
+        volume.stop()
+        snapshot(node, "restore", f"s{number}")
+        node.gluster("volume", "start", volume.name)
+
+
+def test_an_unverified_brick_is_reported_and_is_no_good_copy(box):
+    volume = create(box, "replica2")
+    node = volume.node
+    node.gluster("volume", "heal", volume.name, "disable")
+    destroy(volume, 1)
+    volume.bricks[1].mkdir()
+    volume.start("force")
+    wait_for("the report", lambda: health(node)[1]["volumes"][0]["heal_files"] == 1, timeout_s=10, poll_s=0.5)
+    assert "cannot do without" in refusal(node, *replace_words(volume))
+    heal(volume)
+    wait_for("a healthy pool", lambda: health(node)[1]["volumes"][0]["heal_files"] == 0, poll_s=0.5)
+    node.gluster(*replace_words(volume))
 
 
 def take_early_snapshot(box, kind):
