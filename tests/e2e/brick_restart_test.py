@@ -6,6 +6,7 @@ import signal
 
 from e2e.events_test import await_event, eventsapi
 from e2e.spares_test import add_spare, has_brick
+from lib import kinds
 from lib.case import quick, timeout
 from lib.pool_faults import health
 from lib.receiver import Receiver
@@ -172,3 +173,33 @@ def test_the_brick_of_a_snapshot_is_restarted(box):
     wait_for("the report", lambda: "has crashed with SIGABRT" in (node.logs / "glusterd.log").read_text())
     wait_for("the brick's restart", lambda: len(node.pids("glusterfsd")) == 2)
     assert (mount_snapshot(volume, "snap") / "file").read_text() == "data"
+
+
+@kinds.for_kinds("single", "distribute", "stripe", "sharded-distribute")
+def a_killed_brick_does_not_keep_the_old_mtime_of_an_overwritten_file(box, kind):
+    volume = kinds.create(box.node(), kind)
+    mount = volume.node.mount(volume.node, volume.name, "attribute-timeout=0")
+    names, pids = [f"file{number}" for number in range(10)], list(map(volume.brick_pid, range(len(volume.bricks))))
+    for name in names:
+        (mount / name).write_bytes(bytes(1000))
+        os.utime(mount / name, (1, 1))
+
+    def overwrite(name, data):
+        with open(mount / name, "r+b") as file:
+            file.write(data)
+
+    seen = {}
+    for number, name in enumerate(names):
+        if number % 2:  # a reader comes between two writes of one series
+            overwrite(name, b"other")
+        seen[name] = (mount / name).stat().st_mtime_ns
+        overwrite(name, b"final")
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+    wait_for("the end of the bricks", lambda: not any(map(is_alive, pids)))
+    volume.start("force")
+    fresh = volume.node.mount(volume.node, volume.name)
+    volume.wait_for_bricks(fresh, len(pids))
+    for name in names:
+        assert (fresh / name).read_bytes().startswith(b"final")
+        assert (fresh / name).stat().st_mtime_ns not in (10**9, seen[name]), name

@@ -210,11 +210,17 @@ Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op, bool is_
   return ranges.back().end();
 }
 
+/// A failure does not stop the write. Posix::flush_times() meets the same error, and reports it.
+void announce_write(const Target& target, const Settings& settings, const Call& call, bool grows) {
+  if (settings.options.ctime && (call.time_flags & time_flags::mtime) != 0)
+    target.object().times.announce_write(target.node(), call.time, grows);
+}
+
 }  // namespace
 
 /// cost  3 syscalls (fstat, pwritev, fstat; see also write_versioned). They run on the lane's
 ///       thread unless the write is large, or direct on a slow disk. The data is copied only if
-///       O_DIRECT needs it aligned. mdata is written later; see MdataCache.
+///       O_DIRECT needs it aligned. mdata is written once for a series; see MdataCache.
 Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
@@ -253,6 +259,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       if (is_direct) return write_direct(*brick_, target, op, std::move(parts), op.offset);
       return target.data().write(std::move(parts), op.offset);
     };
+    const bool grows = end > reply.prestat.size || (open_flags & O_APPEND) != 0;
+    announce_write(target, settings, call, grows);
     if (counted) {
       TRY_VOID(write_fragment(*brick_, target, op, *counted, is_direct));
       reply.written = static_cast<std::uint32_t>(op.data.size());
@@ -261,6 +269,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       if (put < 0) return fail(static_cast<Errno>(-put), name());
       reply.written = static_cast<std::uint32_t>(put);
     }
+    announce_write(target, settings, call, grows);  // a flush may have undone the first one
     TRY(reply.poststat, target.iatt_after_io(call, call.time_flags));
     if (wants_append) {
       const bool is_append =

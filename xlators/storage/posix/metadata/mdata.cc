@@ -1,6 +1,8 @@
 // Encodes and caches trusted.glusterfs.mdata, which keeps an object's times equal on all bricks.
 #include "xlators/storage/posix/metadata/mdata.h"
 
+#include <utility>
+
 #include "core/call.h"
 
 namespace ashlar::posix {
@@ -129,6 +131,7 @@ Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime&
     }
   }
   const Mdata before = *value_;
+  if (!dirty_) stored_s_ = before.mtime.sec;
   value_->advance(flags, time);
   dirty_ = dirty_ || *value_ != before;
   return Errno::ok;
@@ -137,6 +140,40 @@ Errno MdataCache::advance(const Node& node, std::uint32_t flags, const FileTime&
 Errno MdataCache::advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time) {
   const Errno advanced = advance(node, flags, time);
   return advanced == Errno::ok ? flush(node) : advanced;
+}
+
+/// A program that syncs after each write begins a series each time, hence the limit.
+bool MdataCache::needs_announcement(const FileTime& time, bool grows) const {
+  constexpr std::uint8_t announcements_max = 4;
+  if (!value_) return false;  // clients see the times of the backend
+  if (time.sec == announced_s_ && announcements_ == announcements_max) return false;
+  if (time.sec < value_->mtime.sec && value_->mtime <= value_->ctime) return false;  // overtaken
+  if (time.sec != (dirty_ ? stored_s_ : value_->mtime.sec)) return true;
+  return !grows && !(dirty_ && is_announced_);
+}
+
+Errno MdataCache::announce_write(const Node& node, const FileTime& time, bool grows) {
+  std::unique_lock lock(mutex_);
+  if (const Errno loaded = load_locked(node, lock); loaded != Errno::ok) return loaded;
+  if (!needs_announcement(time, grows)) return Errno::ok;
+  lock.unlock();
+  const std::lock_guard writing(writing_);
+  lock.lock();
+  if (!needs_announcement(time, grows)) return Errno::ok;
+  // A reader may see the time of this write before later writes of the series. The stored time
+  // differs by a nanosecond, so that such a reader also finds the file changed after a crash.
+  Mdata announced = *value_;
+  announced.advance(time_flags::ctime | time_flags::mtime, time);
+  announced.mtime.nsec = announced.mtime.nsec == 0 ? 1 : announced.mtime.nsec - 1;
+  lock.unlock();
+  const Errno outcome = node.set_xattr(names::mdata, announced.encode(), 0);
+  lock.lock();
+  if (std::exchange(announced_s_, time.sec) != time.sec) announcements_ = 0;
+  ++announcements_;
+  if (outcome != Errno::ok) return outcome;
+  stored_s_ = announced.mtime.sec;
+  dirty_ = is_announced_ = value_.has_value();
+  return Errno::ok;
 }
 
 Errno MdataCache::set_exactly(const Node& node, const std::optional<FileTime>& atime,
@@ -167,7 +204,7 @@ void MdataCache::set_cached(const std::optional<Mdata>& value) {
   std::lock_guard lock(mutex_);
   value_ = value;
   known_ = true;
-  dirty_ = false;
+  dirty_ = is_announced_ = false;
 }
 
 void MdataCache::set_cached_if_unknown(const std::optional<Mdata>& value) {
@@ -179,7 +216,7 @@ void MdataCache::set_cached_if_unknown(const std::optional<Mdata>& value) {
 
 void MdataCache::forget() {
   std::lock_guard lock(mutex_);
-  known_ = dirty_ = false;
+  known_ = dirty_ = is_announced_ = false;
   ++forgotten_;
   value_.reset();
 }
@@ -191,6 +228,10 @@ Errno MdataCache::flush(const Node& node) {
   if (!written) return Errno::ok;
   const Errno outcome = node.set_xattr(names::mdata, written->encode(), 0);
   std::lock_guard lock(mutex_);
+  if (outcome == Errno::ok) {
+    is_announced_ = false;
+    stored_s_ = written->mtime.sec;
+  }
   if ((outcome == Errno::ok || outcome == Errno::noent) && value_ == written) dirty_ = false;
   return outcome;
 }

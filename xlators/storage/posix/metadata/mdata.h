@@ -36,8 +36,8 @@ struct Mdata {
 ///
 /// Most changes write the xattr at once. The times of reads and writes follow at the object's next
 /// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
-/// as much as the write does. A killed brick can lose those, but on a redundant volume the file is
-/// then still marked dirty.
+/// as much as the write does. A killed brick can lose those, so announce_write() stores a time
+/// before the first write of a series.
 class MdataCache {
  public:
   static constexpr int flush_interval_s = 1;
@@ -51,6 +51,11 @@ class MdataCache {
   Errno advance(const Node& node, std::uint32_t flags, const FileTime& time);
   /// As advance(), and writes the xattr at once. If that fails, the times stay due to be written.
   Errno advance_and_flush(const Node& node, std::uint32_t flags, const FileTime& time);
+  /// Makes sure that the xattr does not keep the old times if the process is killed after a write
+  /// at `time`. The cached times do not change.
+  /// grows  the write changes the size, which reveals it to programs that compare attributes
+  /// cost   as load(); 1 syscall more for the first write of a series, a few times a second at most
+  Errno announce_write(const Node& node, const FileTime& time, bool grows);
   /// For utimes: sets the given times exactly and advances ctime. Skips an object without mdata.
   Errno set_exactly(const Node& node, const std::optional<FileTime>& atime,
                     const std::optional<FileTime>& mtime, const FileTime& now);
@@ -79,11 +84,17 @@ class MdataCache {
   /// Releases the lock while it reads.
   Errno load_locked(const Node& node, std::unique_lock<std::mutex>& lock);
 
+  bool needs_announcement(const FileTime& time, bool grows) const;
+
   std::mutex writing_;           ///< Orders writes of the xattr. Taken before mutex_.
   std::mutex mutex_;             ///< Guards the members below. Never held during a system call.
   std::uint32_t forgotten_ = 0;  ///< Counts forget(), which invalidates a read in progress.
   bool known_ = false;
   bool dirty_ = false;
+  bool is_announced_ = false;       ///< The xattr has times that no client has been shown.
+  std::uint8_t announcements_ = 0;  ///< How many were written for announced_s_.
+  std::int64_t announced_s_ = 0;    ///< The second of the write that was announced last.
+  std::int64_t stored_s_ = 0;       ///< The second of the xattr's mtime, while dirty_ is set.
   std::optional<Mdata> value_;
 };
 
