@@ -2,8 +2,9 @@
 
 import os
 
-from lib import georep, quota, recycle, s3, snapshots
+from lib import georep, kinds, quota, recycle, s3, snapshots
 from lib.case import timeout
+from lib.disks import SHARDS, DiskVolume
 from lib.s3 import MIB
 from lib.shell import wait_for
 
@@ -187,3 +188,32 @@ def test_a_large_listing_of_a_distributed_dispersed_volume_with_a_brick_down(box
 @timeout(300)
 def test_a_large_listing_of_a_distributed_striped_volume(box):
     check_large_listing(box, ("stripe", "2"), 4)
+
+
+def check_deletions_survive_a_power_loss(box, kind, options):
+    options = (*options, *(SHARDS if kind.startswith("sharded-") else ()))
+    volume = DiskVolume.on_disks(box.node(), kind.removeprefix("sharded-"), options=options)
+    _, client = s3.with_bucket(volume)
+    for number in range(8):
+        client.put(f"/bucket/{number}", b"data")
+    for number in range(4):
+        client.delete(f"/bucket/{number}")
+    bricks = range(len(volume.bricks))
+    volume.lose_power(*bricks)
+    volume.restore_power(*bricks)
+    mount = volume.node.mount(volume.node, volume.name)
+    volume.wait_for_bricks(mount, len(bricks))
+    assert sorted(os.listdir(mount / "bucket")) == list("4567")
+    return mount
+
+
+@kinds.for_kinds("single", "distribute", "sharded-distribute", "stripe", "disperse")
+def a_deletion_into_the_recycle_bin_survives_a_power_loss(box, kind):
+    mount = check_deletions_survive_a_power_loss(box, kind, recycle.ON)
+    assert {f"/bucket/{number}" for number in range(4)} <= set(recycle.listed(mount, "--all", uid=1000))
+
+
+@timeout(180)
+def test_a_deletion_into_the_trash_survives_a_power_loss(box):
+    mount = check_deletions_survive_a_power_loss(box, "distribute", [("features.trash", "on")])
+    assert len(os.listdir(mount / ".trashcan/bucket")) == 4

@@ -33,6 +33,7 @@
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/recycle/restore.h"
+#include "protocol/s3/keys.h"
 #include "subvolumes.h"
 
 namespace ashlar::recycle {
@@ -273,6 +274,7 @@ Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& en
   Loc kept = Loc::of(*directory, entry.text());
   Rename move{.from = op.loc, .to = kept, .xdata = op.xdata};
   move.xdata.set_int(keep_key, 1);
+  if (move.xdata.erase(unlink_keys::durable_unlink)) move.xdata.set_int(s3_keys::durable_name, 1);
   const Result<Rename::Reply> moved = next(call, move);
   if (!moved && is_uncertain(moved.error())) return std::unexpected(moved.error());
   if (!moved) return link_and_unlink(call, op, entry);

@@ -8,8 +8,10 @@
 #include "protocol/recycle.h"
 
 #include "protocol/entry_keys.h"
+#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/namespace/create.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
@@ -36,6 +38,7 @@ Result<Rename::Reply> CreateFops::rename_into_bin(Call& call, Rename& op) {
     return raise(Errno::busy);
   const Loc kept = own.to;
   own.xdata.set_int(unlink_keys::no_linkto, 1);
+  const bool is_durable = own.xdata.erase(s3_keys::durable_name);
   Result<Rename::Reply> reply = at_checked(*hashed, call, own, kept, (**bin)[*hashed].range);
   hints_.forget(op.from);
   if (!reply) return is_stale_layout(reply.error()) ? raise(Errno::busy) : std::move(reply);
@@ -46,6 +49,7 @@ Result<Rename::Reply> CreateFops::rename_into_bin(Call& call, Rename& op) {
     TRY_VOID(at(*hashed, root, back));
     return raise(Errno::busy);
   }
+  if (is_durable) TRY_VOID(durability_.sync_new_name(call, kept, reply->stat.gfid, *hashed));
   hints_.record(kept, NameHints::Kind::at_hashed);
   normalise(reply->preoldparent);
   normalise(reply->postoldparent);
