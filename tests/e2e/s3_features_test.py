@@ -6,7 +6,7 @@ from lib import georep, kinds, quota, recycle, s3, snapshots
 from lib.case import timeout
 from lib.disks import SHARDS, DiskVolume
 from lib.s3 import MIB
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 
 REPLICA = {"form": ("replica", "3"), "bricks": 3}
 
@@ -217,3 +217,40 @@ def a_deletion_into_the_recycle_bin_survives_a_power_loss(box, kind):
 def test_a_deletion_into_the_trash_survives_a_power_loss(box):
     mount = check_deletions_survive_a_power_loss(box, "distribute", [("features.trash", "on")])
     assert len(os.listdir(mount / ".trashcan/bucket")) == 4
+
+
+def upload_in_parts(client, path):
+    upload = client.create_upload(path)
+    client.complete_upload(path, upload, [client.put_part(path, upload, number, bytes(5 * MIB)) for number in (1, 2)])
+
+
+@kinds.for_kinds("single", "2x3", "sharded-disperse")
+def an_object_keeps_the_rights_of_the_one_that_it_replaces(box, kind):
+    volume = kinds.create(box.node(), kind)
+    mount = volume.node.mount(volume.node, volume.name, "acl,attribute-timeout=0,entry-timeout=0")
+    gateway, client = s3.with_bucket(volume)
+    other, root = (gateway.client(gateway.add_key(name, uid)) for name, uid in (("bert", 1001), ("root", 0)))
+    (mount / "bucket").chmod(0o777)
+    client.put("/bucket/source", b"secret")
+    client.put("/bucket/file", b"old")
+    file = mount / "bucket/file"
+
+    def rights():
+        return run(["getfacl", "-n", file]).stdout
+
+    writers = (lambda: client.put("/bucket/file", b"new"), lambda: upload_in_parts(client, "/bucket/file"),
+               lambda: client.put("/bucket/file", headers={"x-amz-copy-source": "/bucket/source"}),
+               lambda: root.put("/bucket/file", b"from root"))
+    run(["setfacl", "-d", "-m", "u:1001:rw", mount / "bucket"])
+    for acl in ("u::rw,g::-,o::-", "u::r,g::r,o::-", "u::rwx,u:1002:r,g::-,o::-"):
+        run(["setfacl", "--set", acl, file])
+        before = rights()
+        for write in writers:
+            old = file.stat().st_ino
+            write()
+            assert file.stat().st_ino != old and rights() == before, (acl, rights())
+            other.expect(403, "GET", "/bucket/file")
+
+    run(["setfacl", "--set", "u::rw,g::rw,o::-", file])
+    other.put("/bucket/file", b"from another group")
+    assert (file.stat().st_uid, file.stat().st_gid, file.stat().st_mode & 0o777) == (1001, 1001, 0o600)

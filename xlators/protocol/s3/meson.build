@@ -14,7 +14,7 @@ s3_formats_dep = declare_dependency(link_with: s3_formats_lib, dependencies: s3_
 s3_store_lib = static_library('s3-store',
   'listing/continuation.cc', 'listing/directory_reader.cc', 'listing/sorted_names.cc', 'listing/walk.cc',
   'store/bucket.cc', 'store/completion.cc', 'store/files.cc', 'store/new_object.cc', 'store/part_writer.cc',
-  'store/removal.cc', 'store/transfer.cc', 'store/upload.cc',
+  'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc',
   dependencies: s3_formats_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_store_dep = declare_dependency(link_with: s3_store_lib, dependencies: s3_formats_dep)
 

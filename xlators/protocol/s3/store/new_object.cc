@@ -5,6 +5,7 @@
 #include "protocol/names/replace_condition.h"
 #include "protocol/s3/keys.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/replaced_rights.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -91,6 +92,31 @@ Result<Void> replace_matching(const Files& files, const Key& key, const Temporar
   return refuse(codes::slow_down, "Other clients keep replacing the object. Try again.");
 }
 
+Result<Void> take_name(const Files& files, const Key& key, const TemporaryFile& file,
+                       const WriteCondition& condition) {
+  if (!condition.is_set()) return rename_into_place(files, key, file, std::nullopt);
+  if (condition.needs_free_name()) return take_free_name(files, key, file);
+  // The lock keeps a conditional deletion, which has checked the old object, from removing the new.
+  return files.with_lock(file.directory, key.name(), [&](const Files& locked) {
+    return replace_matching(locked, key, file, condition);
+  });
+}
+
+/// Returns the mode that the object must have in the end, or nothing if it replaces no file.
+Result<std::optional<std::uint32_t>> keep_rights(const Files& files, const Key& key,
+                                                 const TemporaryFile& file) {
+  constexpr Nanos lookup_age_max = std::chrono::milliseconds(100);
+  std::optional<Node> replaced = file.replaced;
+  if (!file.looked_at || files.lane().now() - *file.looked_at > lookup_age_max) {
+    TRY(replaced, find_replaced(files, file.directory, key.name()));
+  }
+  if (!replaced) return std::nullopt;
+  TRY(const std::optional<Node> fresh, files.find(file.directory, file.name, {keys::acl_access}));
+  if (!fresh || fresh->inode != file.fd->inode()) return fail(Errno::noent, "s3");
+  TRY(const std::uint32_t mode, inherit_rights(files, *fresh, *replaced));
+  return mode;
+}
+
 Result<Void> write_directory_object(const Bucket& bucket, const Key& key, NewObject& object) {
   object.metadata.mtime = bucket.files().lane().wall_time();
   Result<Void> outcome = bucket.in_directory(key.parents(), [&](const InodePtr& parent) {
@@ -114,7 +140,9 @@ Result<TemporaryFile> TemporaryFile::create(const Bucket& bucket, const Key& key
   const Result<Void> created =
       bucket.in_directory(key.parents(), [&](const InodePtr& directory) -> Result<Void> {
         file.directory = directory;
-        TRY(file.fd, bucket.files().create(directory, file.name, 0666));
+        file.looked_at = bucket.files().lane().now();
+        TRY(file.replaced, find_replaced(bucket.files(), directory, key.name()));
+        TRY(file.fd, bucket.files().create(directory, file.name, temporary_mode(file.replaced)));
         return Void{};
       });
   if (created) return file;
@@ -142,13 +170,14 @@ Result<Void> check_destination(const Bucket& bucket, const Key& key,
 Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
                      NewObject& object) {
   const Files& files = bucket.files();
+  TRY(const std::optional<std::uint32_t> mode, keep_rights(files, key, file));
   TRY_VOID(store_attributes(files, file.fd, object));
-  if (!object.condition.is_set()) return rename_into_place(files, key, file, std::nullopt);
-  if (object.condition.needs_free_name()) return take_free_name(files, key, file);
-  // The lock keeps a conditional deletion, which has checked the old object, from removing the new.
-  return files.with_lock(file.directory, key.name(), [&](const Files& locked) {
-    return replace_matching(locked, key, file, object.condition);
-  });
+  TRY_VOID(take_name(files, key, file, object.condition));
+  if (!mode || (*mode & (S_IRUSR | S_IWUSR)) == (S_IRUSR | S_IWUSR)) return Void{};
+  // This comes last, because a volume with WORM would retain a read-only temporary file.
+  TRY_VOID(
+      files.send(Fsetattr{.fd = file.fd, .stbuf = {.mode = *mode}, .valid = setattr_valid::mode}));
+  return files.sync(file.fd);
 }
 
 Result<Void> write_object(const Bucket& bucket, const Key& key, NewObject& object,

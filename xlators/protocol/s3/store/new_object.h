@@ -12,6 +12,9 @@ struct TemporaryFile {
   InodePtr directory;
   std::string name;
   FdPtr fd;
+  /// The file that had the object's name at the lane time `looked_at`, which is empty if unknown.
+  std::optional<Node> replaced;
+  std::optional<Nanos> looked_at;
 
   /// Creates the file and the directories above it. A failure leaves neither. Suspends.
   static Result<TemporaryFile> create(const Bucket& bucket, const Key& key, std::string name);
@@ -31,8 +34,9 @@ struct NewObject {
 Result<Void> check_destination(const Bucket& bucket, const Key& key,
                                const WriteCondition& condition);
 
-/// Stores the metadata and gives the file its final name. When it succeeds, the object survives a
-/// power loss. Suspends. errors  as check_destination
+/// Stores the metadata and gives the file its final name, and the rights of the object that it
+/// replaces. When it succeeds, the object survives a power loss. Suspends.
+/// errors  as check_destination
 Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
                      NewObject& object);
 

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/replaced_rights.h"
 
 namespace ashlar::s3 {
 
@@ -111,7 +112,8 @@ class PartAttempt {
     if (data_file_) return Void{};
     // The lock is still held, so an abort cannot miss this file.
     own_name_ = upload.file_name(part_.number, attempt_);
-    TRY(own_file_, files_.create(directory_, own_name_, 0666));
+    TRY(const std::optional<Node> replaced, find_replaced(files_, directory_, upload.key().name()));
+    TRY(own_file_, files_.create(directory_, own_name_, temporary_mode(replaced)));
     return Void{};
   }
 
