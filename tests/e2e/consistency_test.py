@@ -391,6 +391,54 @@ def a_lock_invalidates_every_cache(box, kind):
 
 
 @quick
+@_for_kinds(("single", "2x3", "stripe", "sharded-disperse"))
+def a_lock_makes_the_kernel_adopt_the_new_size(box, kind):
+    """Statement 9, for the calls that use the kernel's size without asking for it."""
+    volume = _volume(box, kind)
+    here, there = _mount(volume, LONG), _mount(volume)
+    libc_mmap = ctypes.CDLL(None).mmap
+    libc_mmap.restype = ctypes.c_void_p
+
+    def by_copy(call):
+        def read(fd, _):
+            with _opened(here / "copy", os.O_WRONLY | os.O_CREAT | os.O_TRUNC) as copy:
+                done = 0
+                while count := call(fd, copy, done):
+                    done += count
+            return (there / "copy").read_bytes()
+        return read
+
+    def by_splice(fd, _):
+        (out, into), data = os.pipe(), b""
+        while count := os.splice(fd, into, 4096, offset_src=len(data)):
+            data += os.read(out, count)
+        os.close(out)
+        os.close(into)
+        return data
+
+    def by_mapping(fd, size):
+        """Python's mmap would ask for the size. A write from a page beyond the end fails with EFAULT."""
+        address = libc_mmap(None, ctypes.c_size_t(size), mmap.PROT_READ, mmap.MAP_SHARED, fd, ctypes.c_long(0))
+        with open(box.scratch / "mapped", "wb", buffering=0) as file:
+            file.write((ctypes.c_char * size).from_address(address))
+        LIBC.munmap(ctypes.c_void_p(address), ctypes.c_size_t(size))
+        return (box.scratch / "mapped").read_bytes()
+
+    readers = (by_copy(lambda fd, copy, at: os.copy_file_range(fd, copy, 1 << 30, at)),
+               by_copy(lambda fd, copy, at: os.sendfile(copy, fd, at, 1 << 30)), by_splice, by_mapping)
+    for number, read in enumerate(readers):
+        content, lock = b"", (fcntl.flock, fcntl.lockf)[number % 2]
+        _write(there / f"log{number}", content)
+        with _opened(here / f"log{number}", os.O_RDONLY) as fd:
+            for more in map(os.urandom, (4097, 10, 300_000)):
+                with open(there / f"log{number}", "ab") as file:
+                    file.write(more)
+                content += more
+                lock(fd, fcntl.LOCK_SH)
+                assert read(fd, len(content)) == content, (number, len(content))
+                lock(fd, fcntl.LOCK_UN)
+
+
 def test_a_lock_leaves_working_directories_and_mounts_alone(box):
     """Statement 9: names expire, but the kernel does not drop them."""
     mount = _mount(_volume(box, "single"))

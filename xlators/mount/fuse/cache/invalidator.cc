@@ -56,6 +56,12 @@ void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
       return notify_entry(device, item, can_expire);
     case What::entry:
       return notify_entry(device, item, false);
+    case What::last_byte:
+      return send_notification(
+          device, FUSE_NOTIFY_STORE,
+          fuse_notify_store_out{
+              .nodeid = item.node, .offset = item.offset, .size = 1, .padding = 0},
+          item.name);
   }
 }
 

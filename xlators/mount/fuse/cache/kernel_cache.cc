@@ -40,6 +40,7 @@ double KernelCache::grant_absence(EntryName name, Nanos asked) {
 double KernelCache::grant_attributes(Node& node, const Iatt& stat, Nanos asked) {
   const double timeout_s = options_.attribute_timeout_s;
   node.has_new_size |= node.stat.is_regular() && node.stat.size != stat.size;
+  node.may_seem_shorter |= node.has_new_size;
   if (timeout_s <= 0 || asked <= locked_at_) return 0;
   // The kernel discards a reply if the inode is invalidated before it applies the reply, and the
   // caller then continues with the old size. A reply that is not cached needs no invalidation.

@@ -17,6 +17,9 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
           .size = static_cast<std::uint32_t>(size),
           .flag = static_cast<std::uint32_t>(info->flags)};
   TRY(Read::Reply reply, request.send(op));
+  // The kernel takes a short read for the end of the file.
+  if (Node* node = request.bridge().nodes_.find(id); node && reply.data.size() < size)
+    node->may_seem_shorter |= op.offset + reply.data.size() < node->stat.size;
   if (request.lacks_handle(info)) {
     ImplicitOpens& opens = request.bridge().implicit_opens_;
     const bool is_at_end = reply.at_end || reply.data.size() < size;

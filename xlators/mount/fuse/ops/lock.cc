@@ -134,22 +134,57 @@ Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info
   }
 }
 
-/// Drops the kernel's pages of a file that was just locked, unless the file is provably unchanged.
-/// Suspends; cost 1 round trip if its pages were current until now.
-void revalidate_pages(Request& request, fuse_ino_t id, const fuse_file_info& info) {
+/// Makes the kernel adopt the size of a file that has grown. copy_file_range(2), sendfile(2),
+/// splice(2) and page faults use the size that it has, even after an invalidation. The only
+/// notification that raises this size is one that stores data. Suspends; cost 1 round trip
+Result<Void> extend_in_kernel(Request& request, fuse_ino_t id, std::uint64_t size) {
+  constexpr std::uint32_t block_bytes = 4096;  // the descriptor may have O_DIRECT
+  Bridge& bridge = request.bridge();
+  const Handle* reader = bridge.find_handle_of(id, O_RDONLY);
+  if (!reader) return Void{};
+  fuse_file_info info{};
+  info.fh = reader->id;
+  TRY(FdPtr fd, request.fd(&info));
+  const std::uint64_t start = (size - 1) / block_bytes * block_bytes;
+  Read op{.fd = std::move(fd), .offset = start, .size = block_bytes};
+  Call own{.pid = pids::translator};  // which no mandatory lock or lease delays
+  TRY(const Read::Reply reply, request.graph().top().fop(own, op));
+  if (reply.data.empty()) return Void{};
+  const std::uint64_t last = start + reply.data.size() - 1;
+  // The second item removes the byte again, in case a program has overwritten it meanwhile.
+  bridge.invalidator_.at_once({{.node = id,
+                                .what = Invalidator::What::last_byte,
+                                .name = reply.data.slice(last - start, 1).to_string(),
+                                .offset = last},
+                               {.node = id, .what = Invalidator::What::data, .offset = last}});
+  if (Node* node = bridge.nodes_.find(id)) node->stat.size = std::max(node->stat.size, last + 1);
+  return Void{};
+}
+
+/// Brings the kernel's pages and size of a file that was just locked up to date. The pages stay if
+/// the file is provably unchanged. Suspends; cost 1 round trip if the file is open for reading or
+/// has current pages, and 1 more if it has grown
+Result<Void> revalidate(Request& request, fuse_ino_t id, const fuse_file_info& info) {
   Bridge& bridge = request.bridge();
   Node* node = bridge.nodes_.find(id);
-  if (!node || !node->may_have_pages) return;
-  if (Result<FdPtr> fd = request.fd(&info); fd && node->pages.are_pages_current()) {
-    Fstat op{.fd = *std::move(fd)};
-    // The lock is held by now, so a failure only means that the pages are not kept.
-    const Result<Fstat::Reply> now = request.send(op);
-    if (node = bridge.nodes_.find(id); node && now) {
-      node->pages.observe(now->stat);
-      if (node->pages.are_pages_current()) return;
-    }
+  if (!node) return Void{};
+  // With its write-back cache on, the kernel is the authority on sizes.
+  const bool needs_size = node->readable_handles > 0 && !bridge.options_.kernel_writeback_cache;
+  const bool may_keep_pages = node->may_have_pages && node->pages.are_pages_current();
+  Result<Fstat::Reply> now = fail(Errno::canceled);
+  if (needs_size || may_keep_pages) {
+    TRY(FdPtr fd, request.fd(&info));
+    Fstat op{.fd = std::move(fd)};
+    now = request.send(op);
   }
-  bridge.drop_pages(id);
+  if (node = bridge.nodes_.find(id); !node) return Void{};
+  if (now) node->pages.observe(now->stat);
+  const bool is_longer =
+      now && needs_size && now->stat.size > 0 &&
+      (std::exchange(node->may_seem_shorter, false) || now->stat.size > node->stat.size);
+  if (node->may_have_pages && !(now && node->pages.are_pages_current())) bridge.drop_pages(id);
+  if (needs_size && !now) return std::unexpected(now.error());
+  return is_longer ? extend_in_kernel(request, id, now->stat.size) : Void{};
 }
 
 Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
@@ -172,7 +207,12 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   if (lock.type != Flock::unlock) {
     record_lock(request, id, info, lock);
     request.bridge().lock_granted(id);
-    revalidate_pages(request, id, info);
+    // The lock is held by now, and a program that got an error would not release it.
+    if (const Result<Void> current = revalidate(request, id, info); !current) {
+      request.bridge().log_.warning("cannot read the size of a file that was just locked: {}",
+                                    describe(current.error()));
+      if (Node* node = request.bridge().nodes_.find(id)) node->may_seem_shorter = true;
+    }
   }
   request.done();
   return Void{};

@@ -4,7 +4,7 @@
 // caches. So a lookup of the file's name accompanies every open. It reaches all replicas, and on
 // its way it refreshes what the translators have cached. If the name leads elsewhere by now, or the
 // size has changed, the open fails with ESTALE, which makes the kernel look the path up again and
-// repeat the call (see PathRetries). A size cannot be handed to the kernel in any other way, and
+// repeat the call (see PathRetries). No other way can also make the kernel's size smaller, and
 // appends, sendfile(2) and page faults use it without asking.
 #include <fcntl.h>
 
