@@ -91,6 +91,7 @@ struct IoBlockPools {
   /// Other processes map these blocks too, so releasing and reallocating them costs each of them.
   static constexpr std::size_t kept_in_slabs_max = 32 << 20;
 
+  const std::size_t system_page_bytes = static_cast<std::size_t>(::getpagesize());
   std::mutex mutex;
   std::array<std::vector<IoBlock*>, classes> free;
   /// Places in slabs whose memory went back to the system.
@@ -141,7 +142,9 @@ struct IoBlockPools {
       const bool is_in_slab = slab_range.offset_of(block->data_).has_value();
       const std::size_t kept_bytes = (free[index].size() + 1) * block->capacity_;
       const bool fits = kept_bytes <= kept_bytes_max;
-      if (is_in_slab && kept_bytes > kept_in_slabs_max && may_empty) {
+      // The kernel would round the length of a smaller block up, and clear its neighbors too.
+      const bool has_own_pages = block->capacity_ >= system_page_bytes;
+      if (is_in_slab && kept_bytes > kept_in_slabs_max && may_empty && has_own_pages) {
         const bool is_emptied = ::madvise(block->data_, block->capacity_, MADV_REMOVE) == 0;
         (is_emptied ? emptied : free)[index].push_back(block);
         return;

@@ -4,3 +4,5 @@ core_test = executable('core_test', 'fiber_test.cc', 'dict_test.cc', 'io_slabs_t
 test('core', core_test)
 # A program of its own, because it forks.
 test('exit cause', executable('exit_cause_test', 'exit_cause_test.cc', dependencies: [core_dep, gtest_main_dep]))
+# A program of its own, because it replaces functions of the C library.
+test('large pages', executable('large_pages_test', 'large_pages_test.cc', dependencies: [core_dep, gtest_main_dep]))
