@@ -22,6 +22,10 @@ inline constexpr std::uint32_t query_ipc = 0x41555701;
 /// the file, or has lost one without reporting that yet.
 inline constexpr KeyName file_key{"ashlar.unwritten"};
 
+/// In a request to write-behind, with the value 1: it answers when its queue for the file is empty,
+/// or at the deadline of the call. It sends nothing earlier because of that. Suspends.
+inline constexpr KeyName await_key{"ashlar.await-written"};
+
 inline Ipc request(const Gfid& file) {
   Ipc op{.op = query_ipc};
   op.xdata.set_gfid(file_key, file);

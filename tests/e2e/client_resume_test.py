@@ -7,6 +7,7 @@ import os
 import random
 import signal
 import socket
+import subprocess
 import threading
 import time
 from pathlib import Path
@@ -230,6 +231,37 @@ def a_crash_reports_the_writes_that_it_may_have_lost(box, kind):
     assert os.write(synced, b" too") == 4
     os.close(synced)
     assert (held.rival / "synced").read_bytes() == b"safe too"
+
+
+def test_a_crash_spares_a_file_whose_writes_have_just_arrived(box):
+    held = Held(box, "single")
+    fd = create(held.mount / "file")
+    for number in range(1, 4):
+        os.write(fd, b"x")
+        wait_for("the write", lambda: (held.volume.brick / "file").stat().st_size == number)
+        os.statvfs(held.mount.path)  # its reply follows that of the write
+        held.kill()
+        held.resume()
+    os.close(fd)
+
+
+@for_kinds("single", "replica3", "disperse")
+def sqlite_survives_a_crash_right_after_a_commit(box, kind):
+    held = Held(box, kind)
+    words = ["sqlite3", "-bail", held.mount / "db"]
+    sqlite = held.volume.node.start(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def ask(statements):
+        print(statements, file=sqlite.stdin, flush=True)
+        return sqlite.stdout.readline().strip()
+
+    assert ask("pragma journal_mode=wal; create table t(x);") == "wal"
+    for rows in range(1, 5):
+        assert ask("insert into t values (1); select count(*) from t;") == str(rows), sqlite.poll()
+        held.kill()
+        held.resume()
+    assert ask("pragma integrity_check;") == "ok"
+    sqlite.communicate()
 
 
 def test_a_crash_reports_the_held_attributes_of_a_new_file(box):

@@ -423,7 +423,9 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
 Result<Ipc::Reply> WriteBehind::fop(Call& call, Ipc& op) {
   if (op.op != unwritten::query_ipc) return next(call, op);
   const Gfid file = unwritten::file_in(op);
-  const WriteQueue* queue = find_queue(inodes().find(file));
+  const InodePtr inode = inodes().find(file);
+  WriteQueue* queue = find_queue(inode);
+  if (queue && op.xdata.contains(unwritten::await_key)) queue->wait_until_empty(call.deadline);
   return unwritten::reply((queue && !queue->empty()) || losses_.contains(file));
 }
 

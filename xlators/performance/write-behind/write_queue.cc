@@ -290,6 +290,13 @@ void WriteQueue::flush_ended() {
   changed_.notify_all();
 }
 
+Wake WriteQueue::wait_until_empty(Nanos deadline) {
+  ++waiters_;
+  const Wake wake = changed_.wait_until([this] { return empty(); }, deadline);
+  --waiters_;
+  return wake;
+}
+
 Wake WriteQueue::wait_for_flushes() {
   ++waiters_;
   const Wake wake = changed_.wait_until([this] { return flushes_ == 0; });

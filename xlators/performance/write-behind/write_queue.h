@@ -113,6 +113,8 @@ class WriteQueue final : public Slot {
   void flush_ended();
   /// Suspends until no flush is in flight.
   Wake wait_for_flushes();
+  /// Suspends until the queue is empty, without hastening its writes.
+  Wake wait_until_empty(Nanos deadline);
 
   /// A lock was requested on the file, so closing it may release a lock.
   bool was_locked = false;
@@ -172,7 +174,7 @@ class WriteQueue final : public Slot {
   int urgent_waiters_ = 0;  // fibers in wait_written(); nothing is held back while there are any
   int failures_ = 0;        // chunks that has_failed()
   int flushes_ = 0;
-  int waiters_ = 0;  // fibers in wait_for_room() and wait_for_flushes()
+  int waiters_ = 0;  // fibers in wait_for_room(), wait_for_flushes() and wait_until_empty()
   Condition changed_;
 };
 

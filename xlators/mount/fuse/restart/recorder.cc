@@ -10,13 +10,21 @@
 namespace ashlar::fuse {
 namespace {
 
-constexpr Nanos dirty_check_interval = std::chrono::seconds(1);
-
 std::uint32_t flag_if(bool holds, std::uint32_t flag) { return holds ? flag : 0; }
 
 TableFile::Place& place_of(std::vector<TableFile::Place>& places, std::uint64_t id) {
   if (id >= places.size()) places.resize(id + 1);
   return places[id];
+}
+
+/// Suspends until write-behind has no write of the file, or until `deadline`.
+void await_written(Graph& graph, Gfid file, Nanos deadline) {
+  Call call{.deadline = deadline};
+  Ipc op = unwritten::request(file);
+  op.xdata.set_int(unwritten::await_key, 1);
+  for (const std::unique_ptr<Xlator>& xlator : graph.xlators())
+    if (xlator->type() == "performance/write-behind")
+      (void)xlator->fop(call, op);  // has_unwritten_changes() asks for the answer again
 }
 
 }  // namespace
@@ -160,18 +168,33 @@ void Recorder::locks_changed(const Node& node) {
 void Recorder::update_dirty(Graph& graph, Node& node) {
   const bool is_dirty = node.inode && has_unwritten_changes(graph, node.inode->gfid());
   if (std::exchange(node.is_dirty, is_dirty) != is_dirty) node_changed(node);
-  if (!is_dirty) return;
-  dirty_.insert(node.id);
-  if (!std::exchange(has_timer_, true)) nursery_.spawn([this] { clean_idle_files(); });
+  if (is_dirty && watched_.insert(node.id).second)
+    nursery_.spawn([this, id = node.id] { clean_when_written(id); });
 }
 
-void Recorder::clean_idle_files() {
-  while (!dirty_.empty() && this_fiber::sleep_for(dirty_check_interval) != Wake::canceled) {
-    if (bridge_.graph_change_.is_locked()) continue;  // an earlier graph may have the changes
-    for (const std::uint64_t id : std::exchange(dirty_, {}))
-      if (Node* node = bridge_.nodes_.find(id)) changes_completed(*bridge_.graph_->graph, *node);
+/// Clears the mark at the moment when write-behind gets the reply to the file's last write. The
+/// rarer changes that other translators hold, and unreported errors, are polled. Suspends.
+void Recorder::clean_when_written(std::uint64_t id) {
+  constexpr Nanos interval = std::chrono::milliseconds(20);
+  const auto dirty_node = [&] {
+    Node* node = bridge_.nodes_.find(id);
+    return table_ && node && node->is_dirty ? node : nullptr;
+  };
+  while (const Node* node = dirty_node()) {
+    const Nanos next = bridge_.lane_.now() + interval;
+    // During a graph switch, an earlier graph may have the changes.
+    if (!bridge_.graph_change_.is_locked()) {
+      GraphUse& use = *bridge_.graph_;
+      ++use.in_flight;
+      await_written(*use.graph, node->inode->gfid(), next);
+      if (Node* still = dirty_node(); still && !bridge_.graph_change_.is_locked())
+        update_dirty(*use.graph, *still);
+      use.left();
+    }
+    if (!dirty_node() || this_fiber::stopping()) break;
+    if (bridge_.lane_.now() < next) this_fiber::sleep_until(next);
   }
-  has_timer_ = false;
+  watched_.erase(id);
 }
 
 }  // namespace ashlar::fuse

@@ -68,16 +68,15 @@ class Recorder final : public NodeTable::Observer {
 
   void record_everything();
   void update_dirty(Graph& graph, Node& node);
-  void clean_idle_files();
+  void clean_when_written(std::uint64_t id);
   void warn_if_not_resumable();
 
   Bridge& bridge_;
   std::unique_ptr<TableFile> table_;
   Places places_;
   std::uint32_t flags_ = 0;
-  std::uint64_t generation_ = 0;  ///< As in the table.
-  std::unordered_set<std::uint64_t> dirty_;
-  bool has_timer_ = false;
+  std::uint64_t generation_ = 0;               ///< As in the table.
+  std::unordered_set<std::uint64_t> watched_;  ///< The nodes in clean_when_written().
   bool has_warned_ = false;
   bool has_strict_locks_ = false;
   Nursery nursery_;
