@@ -93,6 +93,10 @@ void ControlServer::serve(Peer& peer) {
 
 Result<Void> ControlServer::answer(Peer& peer, std::string_view verb) {
   const int socket = peer.socket.get();
+  if (verb == verbs::drain) {
+    bridge_.drain();
+    return mount_control::send_message(socket, verbs::ok);
+  }
   TRY_VOID(process_.restartable);
   if (verb == verbs::hold) return hold(peer);
   if (verb == verbs::describe)

@@ -24,6 +24,9 @@ inline constexpr std::string_view suspend = "suspend";
 /// The steps of a planned restart. The client answers `describe` and `hand_over` with `ok`. It
 /// answers `commit` with `ok` and exits.
 inline constexpr std::string_view describe = "describe", hand_over = "hand-over", commit = "commit";
+/// The client answers with `ok` when it has sent the changes of closed files and of names. A client
+/// that is ending closes the connection instead, after it has sent them.
+inline constexpr std::string_view drain = "drain";
 inline constexpr std::string_view ok = "ok";
 /// The body is an errno, a space and a sentence.
 inline constexpr std::string_view error = "error";

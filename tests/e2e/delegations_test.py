@@ -6,6 +6,8 @@ import signal
 import tempfile
 import time
 
+from lib.kinds import for_kinds
+from lib.shell import is_alive, wait_for
 from lib.tree_workloads import CHMOD, READ, REMOVE, RSYNC, UNTAR, Tree
 from lib.volume import Volume
 
@@ -59,3 +61,32 @@ def test_another_client_sees_what_was_changed_under_write_delegations(box):
         assert (other / "tree/part16/file17.c").stat().st_mode & 0o44 == 0
         tree.run(REMOVE, writer.path)
     assert os.listdir(other.path) == []
+
+
+@for_kinds("plain", "as-systemd")
+def umount_waits_for_the_changes_under_write_delegations(box, kind):
+    delays = [("debug.delay-gen", "posix"), ("delay-gen.delay-percentage", "100"),
+              ("delay-gen.delay-duration", "500000"), ("delay-gen.enable", "symlink")]
+    volume = Volume.create(box.node(), options=[("performance.delegations", "write"), *delays])
+    node = volume.node
+    mount = node.mount(node, volume.name)
+    if kind == "as-systemd":
+        helpers = box.local("helpers")
+        (helpers / "umount.fuse.glusterfs").symlink_to(node.product.prefix / "sbin/umount.fuse.glusterfs")
+        node.run(["mount", "--bind", helpers, os.path.realpath("/sbin")])
+    client, made = mount.client_pid(), []
+    (mount / "work").mkdir()
+    for number in range(10):
+        (mount / f"work/file{number}").write_bytes(b"data")
+
+    def link():
+        made.append(f"work/link{len(made)}")
+        (mount / made[-1]).symlink_to("file0")
+        return not (volume.brick / made[-1]).is_symlink()
+
+    wait_for("a change that is acknowledged before the brick has it", link)
+    node.run(["umount", mount.path, *(["-c"] if kind == "as-systemd" else [])])
+    missing = [name for name in made if not (volume.brick / name).is_symlink()]
+    box.mounts.remove(mount)
+    wait_for("the end of the client", lambda: not is_alive(client))
+    assert not missing

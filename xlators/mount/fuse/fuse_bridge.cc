@@ -1,6 +1,8 @@
 // Forwards the FuseBridge interface to fuse::Bridge.
 #include "xlators/mount/fuse/fuse_bridge.h"
 
+#include <mutex>
+
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"
 
@@ -24,6 +26,13 @@ void FuseBridge::unmount(Nanos grace) { impl_->unmount(grace); }
 void FuseBridge::close() { impl_->close(); }
 const FuseHandshake& FuseBridge::handshake() const { return impl_->handshake(); }
 int FuseBridge::device() const { return impl_->device(); }
+
+void FuseBridge::drain() {
+  if (!impl_->recorder_.may_lose_closed_files()) return;
+  const Shield shield;
+  const std::lock_guard turn(impl_->graph_change_);
+  impl_->graph_->graph->catch_up();
+}
 
 Result<Descriptor> FuseBridge::hold(int directory) {
   impl_->recorder_.set_flag(fuse::TableHeader::is_held, true);

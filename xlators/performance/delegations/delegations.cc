@@ -37,9 +37,10 @@ template <class F>
 concept TakesAgreement = AnyOf<F, Stat, Access, Readlink, Getxattr, Setattr, Setxattr>;
 
 /// Fops whose outcome may depend on any logged change, or that promise something about them all.
+/// Statfs is the only request that a plain umount(8) causes.
 template <class F>
-concept FollowsWholeLog =
-    AnyOf<F, Readdir, Readdirp, Fsync, Fsyncdir, Lk, Lease, Inodelk, Finodelk, Entrylk, Fentrylk>;
+concept FollowsWholeLog = AnyOf<F, Statfs, Readdir, Readdirp, Fsync, Fsyncdir, Lk, Lease, Inodelk,
+                                Finodelk, Entrylk, Fentrylk>;
 
 /// Whether the request asks for nothing but what the cache has. A lookup may omit the content.
 template <class F>

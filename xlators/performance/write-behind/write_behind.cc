@@ -88,6 +88,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
       if (locations::is_question(op.name_)) TRY_VOID(wait_written<F>(InodePtr(target_inode(op))));
+    // This is the only request that a plain umount(8) causes, and closed files may be unwritten.
+    if constexpr (std::same_as<F, Statfs>)
+      if (options_.flush_behind) TRY_VOID(wait_all_written());
     if constexpr (!PassesBy<F>) {
       if constexpr (requires { op.fd; }) TRY_VOID(wait_written<F>(op.fd->inode()));
       if constexpr (requires { op.loc; }) TRY_VOID(wait_written<F>(op.loc.inode));

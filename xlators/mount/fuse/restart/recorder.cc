@@ -82,7 +82,7 @@ void Recorder::close() {
 /// The flag stays when the options change again, because such changes may still be on their way.
 void Recorder::follow_options(const Graph& graph) {
   has_strict_locks_ = has_strict_locks(graph.spec());
-  if (may_lose_closed_files(graph.spec())) set_flag(TableHeader::may_lose_closed_files, true);
+  if (fuse::may_lose_closed_files(graph.spec())) set_flag(TableHeader::may_lose_closed_files, true);
 }
 
 void Recorder::warn_if_not_resumable() {

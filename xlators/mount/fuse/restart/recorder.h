@@ -37,6 +37,7 @@ class Recorder final : public NodeTable::Observer {
   bool can_reclaim_locks() const {
     return (flags_ & TableHeader::is_held) != 0 && !has_strict_locks_;
   }
+  bool may_lose_closed_files() const { return (flags_ & TableHeader::may_lose_closed_files) != 0; }
   /// Stops recording, and leaves the table as it is.
   void close();
 
