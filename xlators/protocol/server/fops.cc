@@ -13,6 +13,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
+#include "xlators/protocol/server/dot_names.h"
 #include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/rmdir_steps.h"
 #include "xlators/protocol/server/server.h"
@@ -127,9 +128,11 @@ void map_old_parent(const Session& session, Link& op) {
 
 template <class F>
 Result<typename F::Reply> run_in_session(Server& server, Session& session, Call& call, F& op) {
-  if constexpr (std::same_as<F, Lookup>)
+  if constexpr (std::same_as<F, Lookup>) {
+    if (is_dot_name(op.loc.name)) return lookup_dot_name(session, call, op);
     if (session.subdir && names_shard_directory(session, op.loc))
       return lookup_shard_directory(session, server.inodes().root(), call, op);
+  }
   if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
   if constexpr (AnyOf<F, Lookup, Rmdir>) return run_with_rmdir_step(*session.brick, call, op);
   return run_with_steps(*session.brick, call, op);
