@@ -243,16 +243,23 @@ Result<Lease::Reply> Leases::fop(Call& call, Lease& op) {
   return reply;
 }
 
+/// Clients release a file on the bricks only after close(2) has returned, so a use by another owner
+/// gets a moment to end. Suspends then.
 /// errors  perm: another owner uses the file, or has a lease, which is then recalled
 Result<Void> Leases::take(const Owner& owner, const InodePtr& inode, LeaseType type) {
   if (inode->is_dir()) return raise(Errno::perm, "a directory cannot have a lease");
   FileLeases& leases = of(*inode);
+  constexpr Nanos release_time = std::chrono::milliseconds(250);
+  const auto is_unused = [&] {
+    // Opens from before leases were switched on have no known owner.
+    return inode->open_fds() <= leases.open_files() && !leases.is_used_by_other(owner, type);
+  };
+  if (!leases.is_recalled) leases.changed.wait_until(is_unused, lane().now() + release_time);
+  if (!options_.is_on || owner.client->slots().get<Disconnected>(index()))
+    return raise(Errno::perm);
   const Access access = type == LeaseType::read_write ? Access::change : Access::read;
   if (leases.forbids(owner, access)) recall(inode);
-  // Opens from before leases were switched on have no known owner.
-  const bool has_unknown_users = inode->open_fds() > leases.open_files();
-  if (leases.is_recalled || has_unknown_users || leases.is_used_by_other(owner, type))
-    return raise(Errno::perm);
+  if (leases.is_recalled || !is_unused()) return raise(Errno::perm);
   leases.grant(owner, type);
   list(inode);
   return Void{};
@@ -329,6 +336,7 @@ void Leases::end_use(Inode& inode, std::uint64_t number) {
   if (found == leases->uses.end()) return;
   const FileLeases::Use ended = std::move(*found);
   leases->uses.erase(found);
+  leases->changed.notify_all();
   if (!ended.is_open_file) return;
   const auto is_over = [&](const FileLeases::Grant& grant) {
     return grant.owner.may_have(ended.owner) &&

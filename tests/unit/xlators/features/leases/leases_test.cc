@@ -103,6 +103,20 @@ TEST_F(LeasesTest, SwitchedOffAnswersAsBricksWithoutLeases) {
   with_leases([&] { EXPECT_EQ(lease('a', set, rd), Answer(Errno::nosys)); }, {{"leases", "off"}});
 }
 
+TEST_F(LeasesTest, WaitsForTheReleaseOfAFileThatWasJustClosed) {
+  with_leases([&] {
+    FdPtr closed = *open('b', O_RDWR);
+    const FdPtr fd = *open('a', O_RDWR);
+    Nursery release;
+    release.spawn([&] {
+      this_fiber::sleep_for(20ms);
+      closed = {};
+    });
+    EXPECT_EQ(time_of([&] { EXPECT_EQ(lease('a', set, rw), Answer(rw)); }), 20ms);
+    release.join();
+  });
+}
+
 TEST_F(LeasesTest, GivesAndTakesBackAsOftenAsAsked) {
   with_leases([&] {
     const FdPtr fd = *open('a', O_RDWR);
