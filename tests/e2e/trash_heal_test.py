@@ -99,6 +99,38 @@ def names_below(directory):
     return sorted(str(path.relative_to(directory)).partition("_")[0] for path in directory.rglob("*") if path.is_file())
 
 
+@for_kinds("distribute", "2x3", "2xdisperse")
+def a_lookup_merges_the_directories_that_subvolumes_have_created_with_different_gfids(box, kind):
+    node = box.node()
+    # A client that prefetches the trash would complete the first directory before the second is created.
+    volume = create(node, kind, [("features.trash", "on"), ("performance.delegations", "off")])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    names = sorted(f"{directory}file{number}" for directory in ("", "sub/", "sub/deep/") for number in range(10))
+    (mount / "work/sub/deep").mkdir(parents=True)
+    for name in (*names, "first"):
+        (mount / "work" / name).write_bytes(DATA)
+    early = [name for name in names if (volume.brick / "work" / name).exists()]
+    (mount / "work/first").unlink()
+    os.rename(mount / ".trashcan/work", mount / "restored")
+    for name in early:
+        (mount / "work" / name).unlink()
+    shutil.rmtree(mount / "restored")
+    for name in set(names) - set(early):
+        (mount / "work" / name).unlink()
+
+    def gfids():
+        return {os.getxattr(brick / ".trashcan/work", "trusted.gfid") for brick in volume.bricks}
+
+    assert len(gfids()) == 2
+    trash = node.mount(node, volume.name) / ".trashcan"
+    assert names_below(trash / "work") == names
+    assert [path.read_bytes() == DATA for path in trash.rglob("file*")] == [True] * len(names)
+    assert len(gfids()) == 1
+    shutil.rmtree(trash / "work")
+    assert {path.name for brick in volume.bricks for path in brick.glob(".trashcan/*")} == {"restored"}
+
+
 @for_kinds("distribute", "2x3", "2xdisperse", "stripe")
 def all_subdirectories_of_the_trash_can_be_listed_restored_and_removed(box, kind):
     node = box.node()

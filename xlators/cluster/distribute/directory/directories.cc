@@ -156,15 +156,24 @@ Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
   const Child source = is_copy(hashed) ? hashed : *first;
   const Gfid gfid = answers[source]->stat.gfid;
   const std::vector<Child> orphans = heal_.suspected_orphans(hashed, answers);
-  for (const Child child : all_)
-    if (is_copy(child) && answers[child]->stat.gfid != gfid &&
-        std::ranges::count(orphans, child) == 0)
-      log_.error("{} is directory {} on {} and {} on {}; rename one of them on its brick",
-                 describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
-                 child_name(child));
+  bool has_merged = false;
+  for (const Child child : all_) {
+    if (!is_copy(child) || answers[child]->stat.gfid == gfid ||
+        std::ranges::count(orphans, child) > 0)
+      continue;
+    if (state_of(*loc.parent).is_in_trash) {
+      const Result<Void> merged = heal_.merge_in_trash(call, loc, gfid, child);
+      has_merged |= merged.has_value();
+      if (merged) continue;
+      log_.warning("cannot merge the copies of {}: {}", describe(loc), describe(merged.error()));
+    }
+    log_.error("{} is directory {} on {} and {} on {}; rename one of them on its brick",
+               describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
+               child_name(child));
+  }
   DirectoryView view = merge(gfid, answers);
   Dict reply_xdata = view.xdata;
-  if (heal_.needs_heal(view) || !orphans.empty()) {
+  if (heal_.needs_heal(view) || !orphans.empty() || has_merged) {
     Result<DirectoryView> healed = heal_.heal(call, loc, gfid);
     if (healed)
       view = *std::move(healed);

@@ -77,6 +77,11 @@ class DirectoryHeal : Component {
   /// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
   Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                          const Dict& xdata);
+  /// Replaces the subvolume's directory under this name in the trash by a copy of the directory
+  /// `gfid`, which gets its entries. The caller must hold no namespace lock.
+  /// errors  exist: the subvolume has `gfid` under another name · those of subvolumes
+  /// Suspends; cost about 8 round trips, and 3 for each entry
+  Result<Void> merge_in_trash(const Call& caller, const Loc& loc, const Gfid& gfid, Child child);
   /// Gives all subvolumes the subdirectories that any of them has in `parent`. The caller must hold
   /// no namespace lock.
   /// errors  as complete_directories. Suspends; cost a listing of names, and that of
