@@ -1,6 +1,7 @@
 """Programs with GlusterFS's libgfapi on our bricks, as in a pool whose servers have moved first.
 
-That library looks up "." and ".." on the bricks when its caches are off or have expired.
+That library looks up "." and ".." on the bricks when its caches are off or have expired, and it opens
+directories with OPEN.
 """
 
 import os
@@ -73,7 +74,7 @@ def qemu(box, kind):
     setting = Setting(box, kind)
     gfapi.check_library(setting.client, QEMU_BLOCK)
     url = f"gluster://{setting.server.address}/vol/outer/disk.qcow2"
-    setting.client.run(["qemu-img", "create", "-f", "qcow2", url, "10M"])
+    setting.server.run(["qemu-img", "create", "-f", "qcow2", setting.mount / "outer/disk.qcow2", "10M"])
     steps = ["write -P 7 1M 64k", f"sleep {int(setting.pause_s * 1000)}", "read -P 7 1M 64k"]
     out = setting.client.run(["qemu-io", "-f", "qcow2", *(word for step in steps for word in ("-c", step)), url]).stdout
     assert "read 65536/65536" in out and "failed" not in out, out

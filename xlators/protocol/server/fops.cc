@@ -13,7 +13,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
-#include "xlators/protocol/server/dot_names.h"
+#include "xlators/protocol/server/library_requests.h"
 #include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/rmdir_steps.h"
 #include "xlators/protocol/server/server.h"
@@ -134,6 +134,7 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
       return lookup_shard_directory(session, server.inodes().root(), call, op);
   }
   if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
+  if constexpr (std::same_as<F, Open>) return open_file_or_directory(session, call, op);
   if constexpr (AnyOf<F, Lookup, Rmdir>) return run_with_rmdir_step(*session.brick, call, op);
   return run_with_steps(*session.brick, call, op);
 }

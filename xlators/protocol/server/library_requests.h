@@ -1,5 +1,5 @@
-// Lookups of "." and "..", which GlusterFS's libgfapi sends when it does not know a directory's
-// name or parent.
+// Requests that only GlusterFS's libgfapi sends: lookups of "." and "..", and OPEN of a directory.
+// The brick's translators see them in their usual forms.
 #pragma once
 
 #include <fcntl.h>
@@ -39,6 +39,17 @@ inline Result<Lookup::Reply> lookup_dot_name(const Session& session, Call& call,
   }
   reply.postparent = directory;
   return reply;
+}
+
+/// Opens a file, or a directory if the request is only for reading. Suspends.
+inline Result<Open::Reply> open_file_or_directory(const Session& session, Call& call, Open& op) {
+  const bool only_reads = (op.flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
+  const InodePtr inode = op.loc.inode;
+  Result<Open::Reply> reply = session.brick->fop(call, op);
+  if (reply || reply.error() != Errno::isdir || !only_reads) return reply;
+  Opendir directory{.loc = Loc::of(inode->is_root() && session.subdir ? session.subdir : inode)};
+  TRY(Opendir::Reply opened, session.brick->fop(call, directory));
+  return Open::Reply{.fd = std::move(opened.fd)};
 }
 
 }  // namespace ashlar::server
