@@ -5,4 +5,4 @@ test('core', core_test)
 # A program of its own, because it forks.
 test('exit cause', executable('exit_cause_test', 'exit_cause_test.cc', dependencies: [core_dep, gtest_main_dep]))
 # A program of its own, because it replaces functions of the C library.
-test('large pages', executable('large_pages_test', 'large_pages_test.cc', dependencies: [core_dep, gtest_main_dep]))
+test('iobuf pages', executable('iobuf_pages_test', 'iobuf_pages_test.cc', dependencies: [core_dep, gtest_main_dep]))

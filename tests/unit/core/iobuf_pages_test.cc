@@ -51,11 +51,11 @@ std::size_t intact_neighbors(std::size_t buffer_bytes, std::size_t pairs) {
       std::ranges::count_if(kept, [](const IoBuf& one) { return one.data()[0] == std::byte{1}; }));
 }
 
-TEST(LargePages, FreeingABufferLeavesItsNeighborsAlone) {
+TEST(IoBufOnLargePages, FreeingABufferLeavesItsNeighborsAlone) {
   EXPECT_EQ(intact_neighbors(page_bytes / 2, 1200), 1200U);
 }
 
-TEST(LargePages, BuffersOfAWholePageAreStillGivenBack) {
+TEST(IoBufOnLargePages, BuffersOfAWholePageAreStillGivenBack) {
   const std::size_t before = removals;
   EXPECT_EQ(intact_neighbors(page_bytes, 600), 600U);
   EXPECT_GT(removals, before);
