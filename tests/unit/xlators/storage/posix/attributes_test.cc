@@ -168,10 +168,28 @@ TEST_F(PosixTimesTest, WrittenTimesAreShownAtOnceAndOnDiskSoon) {
     const auto answered = found.xdata.get_bytes(keys::mdata);
     ASSERT_TRUE(answered);
     EXPECT_EQ(Mdata::decode(*answered)->mtime, (FileTime{1'700'000'050, 7}));
-    for (int i = 0; i < 300 && on_backend("f")->mtime.sec != 1'700'000'050; ++i)
+    for (int i = 0; i < 300 && on_backend("f")->mtime != FileTime{1'700'000'050, 7}; ++i)
       this_fiber::sleep_for(10ms);
     EXPECT_EQ(on_backend("f")->mtime, (FileTime{1'700'000'050, 7}));
     EXPECT_EQ(on_backend("f")->atime, (FileTime{1'700'000'000, 7}));
+  });
+}
+
+TEST_F(PosixTimesTest, AWriteStoresItsTimeFirstButNotEveryWriteDoes) {
+  serve([&] {
+    stamp(0x1f, 1'700'000'000);
+    const FdPtr fd = create(root(), "f");
+    stamp(time_flags::ctime | time_flags::mtime, 1'700'000'050);
+    int stored_first = 0;
+    for (int i = 0; i < 20; ++i) {
+      call.time.nsec += 10;
+      write(fd, "x");
+      EXPECT_EQ(on_backend("f")->mtime.sec, 1'700'000'050);
+      if (on_backend("f")->mtime.nsec == call.time.nsec - 1) ++stored_first;
+      must(Fsync{.fd = fd});
+      EXPECT_EQ(on_backend("f")->mtime, call.time);
+    }
+    EXPECT_LE(stored_first, 4);
   });
 }
 
