@@ -74,7 +74,7 @@ def qemu(box, kind):
     setting = Setting(box, kind)
     gfapi.check_library(setting.client, QEMU_BLOCK)
     url = f"gluster://{setting.server.address}/vol/outer/disk.qcow2"
-    setting.server.run(["qemu-img", "create", "-f", "qcow2", setting.mount / "outer/disk.qcow2", "10M"])
+    setting.client.run(["qemu-img", "create", "-f", "qcow2", url, "10M"])
     steps = ["write -P 7 1M 64k", f"sleep {int(setting.pause_s * 1000)}", "read -P 7 1M 64k"]
     out = setting.client.run(["qemu-io", "-f", "qcow2", *(word for step in steps for word in ("-c", step)), url]).stdout
     assert "read 65536/65536" in out and "failed" not in out, out
