@@ -19,6 +19,8 @@ inline constexpr KeyName probe{"ashlar.lk.probe"};
 
 /// In a request for a lock, with the value 1: if the connection ends, the brick keeps the lock for
 /// some time, because another process will resume the mount and reclaim it.
+/// In a request with `probe`: the process is about to end for such a successor. protocol/client
+/// then does not release the fd on the brick, which would release its locks.
 inline constexpr KeyName keep{"ashlar.lk.keep"};
 
 /// In an unlock, with the value 1: other bricks have refused the lock, so no program has held it.

@@ -114,7 +114,7 @@ def the_bricks_keep_the_locks_of_a_mount_without_a_client(box, kind):
     locks = HeldLocks(held.mount, held.rival)
     logs = list(held.volume.node.logs.glob("bricks/*.log"))
     assert len(logs) == len(held.volume.bricks)
-    for end in held.kill, held.suspend, held.kill:
+    for end in held.kill, held.suspend, held.suspend, held.suspend, held.kill:
         before = [log.read_text().count("disconnecting client") for log in logs]
         end()
         for log, count in zip(logs, before):

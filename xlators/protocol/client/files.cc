@@ -86,7 +86,7 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
 /// Sends RELEASE without waiting for the reply, because it runs in a destructor.
 void ProtocolClient::release(RemoteFd& fd) {
   fd.is_closed = true;
-  if (fd.number < 0 || !session_) return;
+  if (fd.number < 0 || !session_ || fd.stays_open) return;
   Connection& connection = *session_;
   XdrWriter out = connection.begin_call(msg::programs::glfs4,
                                         fd.is_dir ? proc_releasedir : proc_release, Call{});
@@ -95,7 +95,9 @@ void ProtocolClient::release(RemoteFd& fd) {
   xdr::write_dict(out, Dict{});
   fd.number = glfs4::no_fd;
   ++request_count_;
-  connection.post(std::move(out), FlushPolicy::deferred);
+  // If the process ended before this is sent, the brick would keep the locks.
+  const bool ends_locks = fd.has_kept_locks && !fd.locks.empty();
+  connection.post(std::move(out), ends_locks ? FlushPolicy::now : FlushPolicy::deferred);
 }
 
 void ProtocolClient::forget_numbers() {

@@ -126,8 +126,13 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   TRY_VOID(prepare(op));
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == locations::holders.text) return name_holder(call);
-  if constexpr (std::same_as<F, Lk>)
+  if constexpr (std::same_as<F, Lk>) {
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
+    if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(lock_keys::keep)) {
+      if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;
+      return Lk::Reply{.flock = {.type = Flock::unlock}};
+    }
+  }
   if constexpr (std::same_as<F, Fsetxattr>)
     if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)

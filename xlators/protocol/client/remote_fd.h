@@ -63,6 +63,7 @@ struct RemoteFd {
   bool lost_unsynced = false;
   HeldLocks locks;
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
+  bool stays_open = false;      ///< On the brick, until the connection ends; see lock_keys::keep.
   /// Serves short-circuit reads until it expires; see local_reads.cc.
   std::shared_ptr<LocalReader> local_reader;
   std::uint32_t reads = 0;  ///< Reads through the brick since the last request for a reader.

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "protocol/caller_flags.h"
+#include "protocol/lock_keys.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/request.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
@@ -89,6 +90,21 @@ void Pause::hand_over() {
   bridge_.recorder_.close();
   changed_.notify_all();
   bridge_.graph_change_.unlock();
+}
+
+void Pause::close() {
+  background_.close();
+  if (!is_handed_over() || !bridge_.recorder_.can_reclaim_locks()) return;
+  // The bricks keep the locks for the successor only if this process does not close their files.
+  for (const OpenFile& file : open_files()) {
+    if (!file.has_locks) continue;
+    Call call = caller_flags::for_housekeeping({.pid = file.fd->pid()});
+    Lk leave = lock_probe(file.fd);
+    leave.xdata.set_int(lock_keys::keep, 1);
+    if (const auto left = bridge_.graph_->graph->top().fop(call, leave); !left)
+      bridge_.log_.warning("the bricks may not keep the locks on <gfid:{}>: {}",
+                           file.fd->gfid().text(), describe(left.error()));
+  }
 }
 
 // --- Requests -----------------------------------------------------------------------------------

@@ -27,8 +27,8 @@ class Pause {
   Result<Void> begin(int directory);
   void end();
   void hand_over();
-  /// Suspends.
-  void close() { background_.close(); }
+  /// Must precede the end of the handles. Suspends.
+  void close();
 
   bool is_active() const { return state_ != State::serving; }
   bool is_handed_over() const { return state_ == State::handed_over; }
