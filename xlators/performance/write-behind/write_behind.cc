@@ -88,6 +88,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
       if (locations::is_question(op.name_)) TRY_VOID(wait_written<F>(InodePtr(target_inode(op))));
+    // This is the only request that a plain umount(8) causes, and closed files may be unwritten.
+    if constexpr (std::same_as<F, Statfs>)
+      if (options_.flush_behind) TRY_VOID(wait_all_written());
     if constexpr (!PassesBy<F>) {
       if constexpr (requires { op.fd; }) TRY_VOID(wait_written<F>(op.fd->inode()));
       if constexpr (requires { op.loc; }) TRY_VOID(wait_written<F>(op.loc.inode));
@@ -423,7 +426,9 @@ Result<Readdirp::Reply> WriteBehind::fop(Call& call, Readdirp& op) {
 Result<Ipc::Reply> WriteBehind::fop(Call& call, Ipc& op) {
   if (op.op != unwritten::query_ipc) return next(call, op);
   const Gfid file = unwritten::file_in(op);
-  const WriteQueue* queue = find_queue(inodes().find(file));
+  const InodePtr inode = inodes().find(file);
+  WriteQueue* queue = find_queue(inode);
+  if (queue && op.xdata.contains(unwritten::await_key)) queue->wait_until_empty(call.deadline);
   return unwritten::reply((queue && !queue->empty()) || losses_.contains(file));
 }
 
