@@ -57,7 +57,30 @@ class ClientGraph {
       readdir_ahead_count_ = children.size();
     }
     add_distribute(graph_, volume_.name + "-dht", std::move(children));
+    keep_older_clients_off_plain_bricks(graph_.blocks().back());
     if (graph_.is_on("features.cloudsync")) graph_.stack("features/cloudsync");
+  }
+
+  // GlusterFS's clients and earlier releases put new directories, or the overflow of a full class,
+  // on any subvolume that is not decommissioned. In a redundant volume, the plain bricks are
+  // therefore declared decommissioned, and an option that these clients ignore takes that back.
+  void keep_older_clients_off_plain_bricks(VolumeBlock& distribute) const {
+    if (!first_geometry(volume_).is_redundant()) return;
+    std::string plain;
+    bool has_alternative = false;
+    auto name = distribute.subvolumes.begin();
+    for (const std::span<const Brick> group : brick_groups(volume_)) {
+      const std::string& subvolume = *name++;
+      if (group.front().is_decommissioned) continue;
+      if (geometry_of(volume_, group.front()).is_redundant())
+        has_alternative = true;
+      else
+        plain.append(plain.empty() ? "" : ",").append(subvolume);
+    }
+    if (plain.empty() || !has_alternative) return;
+    const std::string* leaving = distribute.option("decommissioned-bricks");
+    distribute.set("decommissioned-bricks", leaving == nullptr ? plain : *leaving + "," + plain);
+    distribute.set("ashlar.staying-bricks", plain);
   }
 
   void add_features() {

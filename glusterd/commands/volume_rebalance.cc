@@ -6,6 +6,8 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/operation.h"
 #include "glusterd/state/snapshot_bricks.h"
+#include "protocol/classes/policy.h"
+#include "volfiles/redundancy.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -90,6 +92,22 @@ Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
   return services.graph_check.check_change(before, next.find(command.volume)->volume);
 }
 
+/// If all bricks have labels and the root has no class of its own, it has the most redundant
+/// classes. Its files must not lose redundancy unless the administrator has chosen that.
+Outcome<Void> check_root_keeps_redundancy(Services& services, const Volume& volume,
+                                          const RemoveBricks& command) {
+  if (first_of_class(volume, default_class) != nullptr) return Void{};
+  TRY(const classes::Policy policy, or_refuse(classes::Policy::decode(volume.class_policy)));
+  TRY(const ClusterState next, services.cluster.preview(command));
+  if (!policy.enter({}, Gfid::root()).class_name.empty() ||
+      most_failures_survived(next.find(volume.name)->volume) >= most_failures_survived(volume))
+    return Void{};
+  return refuse(fmt::format(
+      "the files of the root directory would move to a class with less redundancy. If you want "
+      "that, run 'gluster volume class {} set / CLASS' first",
+      volume.name));
+}
+
 Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   services.rebalances.class_runs.stop(command.volume);
@@ -119,6 +137,7 @@ Outcome<Json> start_removal(Services& services, const Volume& volume, const Remo
   if (services.rebalances.is_running(name))
     return refuse("Rebalance is in progress. Please retry after completion");
   TRY_VOID(check_removal(services, command));
+  TRY_VOID(check_root_keeps_redundancy(services, volume, command));
   if (volume.status != VolumeStatus::started) {
     return refuse(
         fmt::format("Volume {} needs to be started before remove-brick (you can use 'force' or "

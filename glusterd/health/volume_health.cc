@@ -17,6 +17,7 @@
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
 #include "volfiles/option_value.h"
+#include "volfiles/redundancy.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -112,6 +113,7 @@ class VolumeJudge {
   struct ClassSpace {
     std::uint64_t size_bytes = 0, free_bytes = 0;
     std::size_t sets = 0, full_sets = 0;
+    std::uint32_t failures_survived = 0;
   };
 
   const Volume& volume_;
@@ -181,6 +183,7 @@ void VolumeJudge::add_capacity(std::span<const Brick> set) {
   }
   ClassSpace& of_class = classes_[std::string(class_of(set.front()))];
   ++of_class.sets;
+  of_class.failures_survived = failures_survived(geometry_of(volume_, set.front()));
   if (size == UINT64_MAX) return;
   const std::uint64_t data_bricks = geometry_of(volume_, set.front()).data_bricks();
   of_class.size_bytes += size * data_bricks;
@@ -314,10 +317,14 @@ Json VolumeJudge::judge_classes() {
   for (const auto& [name, space] : classes_) {
     classes.push_back(
         {{"name", name}, {"size_bytes", space.size_bytes}, {"free_bytes", space.free_bytes}});
+    const bool overflows = std::ranges::any_of(classes_, [&](const auto& other) {
+      return other.first != name && other.second.failures_survived >= space.failures_survived;
+    });
     if (classes_.size() > 1 && space.full_sets == space.sets)
       add(Severity::warning, coded("class-full"),
-          fmt::format("class {} of volume {} is full, so its new files go to other classes", name,
-                      volume_.name),
+          fmt::format("class {} of volume {} is full, {}", name, volume_.name,
+                      overflows ? "so its new files go to other classes"
+                                : "and no other class has enough redundancy for its new files"),
           fmt::format("Delete files, or run 'gluster volume add-brick {0} class {1} …' and then "
                       "'gluster volume rebalance {0} start'",
                       volume_.name, name));

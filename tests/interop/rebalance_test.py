@@ -9,6 +9,7 @@ import os
 
 from interop.handover_test import bring_up, shut_down
 from lib.case import timeout
+from lib.classes import add_class, command
 from lib.clients import Worker
 from lib.rebalance import add_brick, data_files, wait_until_theirs_is_done
 from lib.trees import assert_same, make_mixed_tree, make_tree, manifest
@@ -121,3 +122,17 @@ def test_their_fchmod_follows_a_file_that_has_migrated(box):
         os.fchmod(file.fileno(), 0o640)
     seen = volume.node.mount(volume.node, volume.name) / path.name
     assert seen.read_text() == "DATA" and seen.stat().st_mode & 0o7777 == 0o640
+
+
+def test_their_client_keeps_the_files_of_a_redundant_volume_off_plain_bricks(box):
+    volume = Volume.create(box.node(), form=("replica", "2"), bricks=2)
+    add_class(volume, "scratch", 1, ("replica", "1"))
+    (volume.node.mount(volume.node, volume.name) / "scratch").mkdir()
+    command(volume, "set", "/scratch", "scratch")
+    top = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name)
+    for number in range(5):
+        (top / f"new{number}").mkdir()
+        for name in "abcdefgh":
+            (top / f"new{number}" / name).write_text(name)
+    (top / "scratch/temporary").write_text("x")
+    assert list(data_files(volume.bricks[2])) == ["scratch/temporary"]

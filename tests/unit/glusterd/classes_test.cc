@@ -70,6 +70,9 @@ TEST_F(Classes, EachGeometryGetsItsOwnGraphs) {
   EXPECT_EQ(distribute.subvolumes,
             (Names{"v-replicate-0", "v-client-2", "v-disperse-0", "v-replicate-1"}));
   EXPECT_EQ(*distribute.option("ashlar.classes"), "default,plain,cold,safe");
+  EXPECT_EQ(*distribute.option("decommissioned-bricks"), "v-client-2");
+  EXPECT_EQ(*distribute.option("ashlar.staying-bricks"), "v-client-2");
+  EXPECT_EQ(rebalance_volfile(volume()).find("v-dht")->option("decommissioned-bricks"), nullptr);
   EXPECT_EQ(client.find("v-replicate-0")->option("arbiter-count"), nullptr);
   EXPECT_EQ(*client.find("v-replicate-1")->option("arbiter-count"), "1");
   EXPECT_EQ(self_heal_volfile(volume()).find("v")->subvolumes,

@@ -17,8 +17,8 @@ COMMENT = re.compile(r"^\s*//.*$", re.M)
 TABLE_OF_OPTIONS = (ROOT / "volfiles/volume_options.tsv").read_text(encoding="utf-8").split("\t")
 # Options of protocol/client that a process sets itself.
 TABLE_OF_OPTIONS += ["ashlar.reconnect-wait", "ashlar.other-hosts"]
-# An option of cluster/distribute that is derived from the bricks of the volume.
-TABLE_OF_OPTIONS += ["ashlar.classes"]
+# Options of cluster/distribute that are derived from the bricks of the volume.
+TABLE_OF_OPTIONS += ["ashlar.classes", "ashlar.staying-bricks"]
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "core/graph.h"
 #include "protocol/classes/keys.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
@@ -20,6 +21,24 @@ std::vector<std::string> split(std::string_view list) {
     list.remove_prefix(std::min(comma + 1, list.size()));
   }
   return names;
+}
+
+/// The number of bricks that the subvolume can lose without losing data. An arbiter has no data,
+/// and all children of a stripe are alike.
+std::size_t failures_survived_by(const Xlator& subvolume) {
+  const Xlator* set = &subvolume;
+  while (set->type() != "cluster/replicate" && set->type() != "cluster/disperse") {
+    if (set->children().empty()) return 0;
+    set = set->children().front();
+  }
+  const auto spec = std::ranges::find(set->graph().spec(), set->name(), &XlatorSpec::name);
+  const auto number = [&](std::string_view key) -> std::size_t {
+    const auto found = spec->options.find(key);
+    if (found == spec->options.end()) return 0;
+    return static_cast<std::size_t>(option_text::parse_int(found->second).value_or(0));
+  };
+  if (set->type() == "cluster/disperse") return number("redundancy");
+  return set->children().size() - 1 - number("arbiter-count");
 }
 
 }  // namespace
@@ -49,14 +68,17 @@ Result<Void> Distribute::apply_options() {
   if (classes.size() != children().size())
     return detail::bad_option(name(), "ashlar.classes", context_.options.classes,
                               "one name for each subvolume");
-  parts_.placement.set_classes(StorageClasses(std::move(classes)));
+  std::vector<std::size_t> redundancies;
+  for (const Xlator* child : children()) redundancies.push_back(failures_survived_by(*child));
+  parts_.placement.set_classes(StorageClasses(std::move(classes), std::move(redundancies)));
+  const std::vector<std::string> staying = split(context_.options.staying_bricks);
   context_.is_decommissioned.assign(children().size(), false);
   for (const std::string& leaving : split(context_.options.decommissioned_bricks)) {
     const auto child = child_named(*this, leaving);
     if (!child)
       return detail::bad_option(name(), "decommissioned-bricks",
                                 context_.options.decommissioned_bricks, "names of subvolumes");
-    context_.is_decommissioned[*child] = true;
+    context_.is_decommissioned[*child] = std::ranges::count(staying, leaving) == 0;
   }
   return Void{};
 }

@@ -31,6 +31,7 @@ struct Options {
   bool unhashed_sticky_bit = false;
   bool assert_no_child_down = false;
   std::string decommissioned_bricks;
+  std::string staying_bricks;
   std::uint32_t commit_hash = 0;
   std::string node_uuid;
   int rebalance_cmd = 0;
@@ -82,6 +83,8 @@ struct Options {
           "Report the volume as down when any subvolume is down"),
       key("decommissioned-bricks", &Options::decommissioned_bricks,
           "Subvolumes that get no new names, separated by commas"),
+      key("ashlar.staying-bricks", &Options::staying_bricks,
+          "Subvolumes that are in decommissioned-bricks only to keep older clients off them"),
       key("ashlar.clone-min-size", &Options::clone_size_min,
           "The clone of a file of at least this size stays on the subvolume of its source"),
       key("commit-hash", &Options::commit_hash, "Commit hash that a rebalance writes"),

@@ -7,9 +7,16 @@
 
 namespace ashlar::distribute {
 
-StorageClasses::StorageClasses(std::vector<std::string> names)
+StorageClasses::StorageClasses(std::vector<std::string> names,
+                               std::vector<std::size_t> redundancies)
     : names_(std::move(names)),
-      are_several_(std::ranges::adjacent_find(names_, std::not_equal_to{}) != names_.end()) {}
+      redundancies_(std::move(redundancies)),
+      are_several_(std::ranges::adjacent_find(names_, std::not_equal_to{}) != names_.end()) {
+  // The subvolumes of one class can replace each other, whatever a handwritten volfile makes them.
+  if (!are_several_ || redundancies_.empty()) redundancies_.assign(names_.size(), 0);
+  differ_in_redundancy_ =
+      std::ranges::adjacent_find(redundancies_, std::not_equal_to{}) != redundancies_.end();
+}
 
 ClassSet StorageClasses::all() const {
   ClassSet members(names_.size(), true);
@@ -36,7 +43,28 @@ ClassSet StorageClasses::of(const Layout& layout) const {
 }
 
 ClassSet StorageClasses::of_root() const {
-  return std::ranges::count(names_, default_name) > 0 ? named(default_name) : all();
+  return std::ranges::count(names_, default_name) > 0 ? named(default_name) : most_redundant(all());
+}
+
+std::size_t StorageClasses::redundancy_of(const ClassSet& classes) const {
+  std::size_t highest = 0;
+  for (std::size_t child = 0; child < names_.size(); ++child)
+    if (classes[child]) highest = std::max(highest, redundancies_[child]);
+  return highest;
+}
+
+ClassSet StorageClasses::with_at_least(std::size_t redundancy) const {
+  ClassSet members(names_.size());
+  for (std::size_t child = 0; child < names_.size(); ++child)
+    members[child] = redundancies_[child] >= redundancy;
+  return members;
+}
+
+ClassSet StorageClasses::most_redundant(ClassSet classes) const {
+  const std::size_t highest = redundancy_of(classes);
+  for (std::size_t child = 0; child < names_.size(); ++child)
+    if (redundancies_[child] < highest) classes[child] = false;
+  return classes;
 }
 
 std::string StorageClasses::text(const ClassSet& classes) const {

@@ -8,6 +8,7 @@
 #include <climits>
 
 #include "core/report.h"
+#include "protocol/cluster/shard_directory.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 
@@ -65,7 +66,7 @@ Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Lay
   if (!is_full(home) && !is_decommissioned_[home]) return home;
   const auto is_usable = [&](Child child) {
     return is_up_[child] && !is_decommissioned_[child] &&
-           layout[child].presence == Presence::present;
+           layout[child].presence == Presence::present && may_replace(child, home);
   };
   const auto of_class = limits_.best(
       space_, [&](Child child) { return is_usable(child) && is_same_class(child, home); });
@@ -135,7 +136,25 @@ void Placement::exclude_unusable(Layout& layout) const {
 }
 
 ClassSet Placement::classes_of(const Gfid& directory, const Layout& model) const {
-  return recycle::is_bin(directory) ? classes_.all() : classes_.of(model);
+  if (recycle::is_bin(directory)) return classes_.all();
+  const ClassSet classes = classes_.most_redundant(classes_.of(model));
+  return directory == shard::directory_gfid ? classes_of_shards(classes) : classes;
+}
+
+std::size_t Placement::highest_staying_redundancy() const {
+  ClassSet staying = is_decommissioned_;
+  staying.flip();
+  return classes_.redundancy_of(staying);
+}
+
+ClassSet Placement::classes_of_shards(const ClassSet& inherited) const {
+  const std::size_t highest = highest_staying_redundancy();
+  return classes_.redundancy_of(inherited) < highest ? classes_.with_at_least(highest) : inherited;
+}
+
+ClassSet Placement::successors_of(const ClassSet& classes) const {
+  return classes_.with_at_least(
+      std::min(classes_.redundancy_of(classes), highest_staying_redundancy()));
 }
 
 void Placement::exclude_other_classes(Layout& layout, const ClassSet& classes) const {
@@ -143,11 +162,19 @@ void Placement::exclude_other_classes(Layout& layout, const ClassSet& classes) c
     const Presence presence = layout[child].presence;
     return presence == Presence::no_range || presence == Presence::no_space;
   };
-  if (std::ranges::none_of(all_,
-                           [&](Child child) { return classes[child] && is_candidate(child); }))
-    return;
-  for (const Child child : all_)
-    if (!classes[child] && is_candidate(child)) layout[child].presence = Presence::excluded;
+  const auto has_candidate = [&](const ClassSet& some) {
+    return std::ranges::any_of(all_,
+                               [&](Child child) { return some[child] && is_candidate(child); });
+  };
+  const ClassSet kept =
+      has_candidate(classes) ? classes : classes_.with_at_least(classes_.redundancy_of(classes));
+  const bool needs_excluded = !has_candidate(kept);
+  for (const Child child : all_) {
+    Presence& presence = layout[child].presence;
+    if (!kept[child] && is_candidate(child)) presence = Presence::excluded;
+    if (needs_excluded && classes[child] && presence == Presence::excluded)
+      presence = Presence::no_range;
+  }
 }
 
 std::vector<LayoutGoal::Subvolume> Placement::subvolumes_for(const Layout& old,

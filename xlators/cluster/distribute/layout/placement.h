@@ -25,7 +25,8 @@ class Placement : Component {
   /// otherwise where its name would hash to in a layout of these classes.
   Child home_of(const Loc& name, Child hashed, const ClassSet& classes) const;
   /// The subvolume for a file: `home`, unless that is full or decommissioned. Then it is one of the
-  /// same class that has room, or else any. Suspends; cost as refresh_space
+  /// same class that has room, or else any with at least the redundancy of `home`. If all of these
+  /// are full, it is the one with the most free space. Suspends; cost as refresh_space
   Result<Child> place_for(Call& call, const InodePtr& parent, const Layout& layout, Child home);
   /// As `place_for`, but cluster/nufa prefers a subvolume of this host. Migrations do not use this.
   /// Suspends; cost as place_for, and for nufa 1 round trip after a subvolume has connected
@@ -35,7 +36,8 @@ class Placement : Component {
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
   void exclude_unusable(Layout& layout) const;
-  /// The same for the subvolumes outside `classes`, unless that would leave none. Call it last.
+  /// The same for the subvolumes outside `classes`. If that would leave none, it keeps those with
+  /// at least the same redundancy, or else the decommissioned ones of `classes`. Call it last.
   void exclude_other_classes(Layout& layout, const ClassSet& classes) const;
   /// The subvolumes as a rebalance is to treat them when it gives the layout `old` to `classes`.
   std::vector<LayoutGoal::Subvolume> subvolumes_for(const Layout& old,
@@ -47,9 +49,21 @@ class Placement : Component {
 
   const StorageClasses& classes() const { return classes_; }
   void set_classes(StorageClasses classes) { classes_ = std::move(classes); }
-  /// The classes for a new layout of a directory, if `model` is its old one or that of its parent.
+  /// The classes for the new files or a new layout of a directory, if `model` is its old layout or
+  /// that of its parent. Of several classes in `model`, only the most redundant ones count, because
+  /// older clients spread a new directory over all classes.
   /// The directories of the recycle bin take deleted files on every subvolume.
   ClassSet classes_of(const Gfid& directory, const Layout& model) const;
+  /// The classes of /.shard, which would have `inherited` if it were another directory. Older
+  /// clients put the shards of all files there, so no subvolume that stays may be more redundant.
+  ClassSet classes_of_shards(const ClassSet& inherited) const;
+  /// The subvolumes that can take over from `classes` when these leave the volume: those with at
+  /// least their redundancy or, if none of them stays, the most redundant of the others.
+  ClassSet successors_of(const ClassSet& classes) const;
+  /// Whether a file that belongs on `home` may be stored on `child` instead.
+  bool may_replace(Child child, Child home) const {
+    return classes_.redundancy_of(child) >= classes_.redundancy_of(home);
+  }
   bool is_same_class(Child one, Child other) const {
     return classes_.name_of(one) == classes_.name_of(other);
   }
@@ -63,6 +77,7 @@ class Placement : Component {
   /// Posts an event if the subvolume has fallen below a limit since `before`.
   void report_if_filled(Child child, const Space& before) const;
   bool is_local(Child child);
+  std::size_t highest_staying_redundancy() const;
 
   const bool prefers_local_ = xlator().type() == "cluster/nufa";
   std::vector<Location> locations_{xlator().children().size()};  ///< By child.

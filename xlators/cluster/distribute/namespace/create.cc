@@ -13,6 +13,8 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "protocol/classes/keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/georep.h"
@@ -35,12 +37,9 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
   for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
     TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
-    Child target = hashed;
+    TRY(Child target, home_of_new_file(call, op.loc, op.xdata, *layout, hashed));
     if constexpr (!std::same_as<F, Symlink>) {
-      Child preferred = future_child(call, op.xdata, *layout).value_or(hashed);
-      if (const std::optional<Gfid> neighbor = op.xdata.get_gfid(class_keys::beside))
-        preferred = home_beside(call, op.loc, *layout, hashed, *neighbor);
-      TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, preferred));
+      TRY(target, placement_.place_new_file(call, op.loc.parent, *layout, target));
     }
     target = chosen.value_or(target);
     // The linkto file gets its owner from the separate steps.
@@ -102,19 +101,45 @@ std::optional<Child> CreateFops::future_child(Call& call, const Dict& xdata,
   const Result<LayoutPtr> layout = directories_.layout_of(call, inodes().intern(*parent, S_IFDIR));
   if (!layout) return std::nullopt;  // any subvolume is correct, and this one only saves a linkto
   const std::optional<Child> child = (*layout)->child_at(rules_.hash(*entry));
-  return child && current[*child].presence == Presence::present ? child : std::nullopt;
+  if (!child || current[*child].presence != Presence::present) return std::nullopt;
+  return placement_.classes_of(*parent, **layout)[*child] ? child : std::nullopt;
 }
 
-/// The subvolume for a new file that belongs in the class of the file `neighbor`. If that cannot be
-/// used, the hashed one is correct too, and a run moves the file later.
-/// Suspends; cost 0 if this client knows where `neighbor` is, else 1 round trip
-Child CreateFops::home_beside(Call& call, const Loc& loc, const Layout& layout, Child hashed,
-                              const Gfid& neighbor) {
-  const Result<Child> there = lookup_.cached_of(call, inodes().intern(neighbor));
-  if (!there) return hashed;
+/// Where a new file belongs, regardless of free space.
+/// errors  those of home_in, and of the lookup of the file whose class it is to have
+/// Suspends; cost 0, or 1 round trip if this client does not know where that file is
+Result<Child> CreateFops::home_of_new_file(Call& call, const Loc& loc, const Dict& xdata,
+                                           const Layout& layout, Child hashed) {
+  const StorageClasses& classes = placement_.classes();
+  if (const std::optional<Gfid> neighbor = xdata.get_gfid(class_keys::beside)) {
+    const Result<Child> there = lookup_.cached_of(call, inodes().intern(*neighbor));
+    if (there) return home_in(call, loc, layout, hashed, classes.of(*there));
+    if (classes.differ_in_redundancy() && !is_absent(there.error().code)) return there;
+  }
+  if (const std::optional<Child> future = future_child(call, xdata, layout)) return *future;
+  if (!classes.differ_in_redundancy()) return hashed;
+  return home_in(call, loc, layout, hashed, placement_.classes_of(loc.pargfid(), layout));
+}
+
+/// The subvolume for a new file of `classes`. If its own cannot be used, any other with enough
+/// redundancy is correct too, and a run moves the file later.
+/// errors  notconn: all of those are down. Suspends; cost as Placement::refresh_space
+Result<Child> CreateFops::home_in(Call& call, const Loc& loc, const Layout& layout, Child hashed,
+                                  const ClassSet& classes) {
+  if (classes[hashed]) return hashed;
   placement_.refresh_space(call, loc.parent);
-  const Child home = placement_.home_of(loc, hashed, placement_.classes().of(*there));
-  return is_up_[home] && layout[home].presence == Presence::present ? home : hashed;
+  const StorageClasses& known = placement_.classes();
+  const ClassSet safe = known.with_at_least(known.redundancy_of(classes));
+  const auto is_usable = [&](Child child) {
+    return safe[child] && is_up_[child] && layout[child].presence == Presence::present;
+  };
+  if (const Child home = placement_.home_of(loc, hashed, classes); is_usable(home)) return home;
+  if (safe[hashed]) return hashed;
+  if (const auto other = std::ranges::find_if(all_, is_usable); other != all_.end()) return *other;
+  return raise(
+      Errno::notconn,
+      fmt::format("{}: no subvolume with the redundancy of class {} is up; start its bricks",
+                  describe(loc), known.text(classes)));
 }
 
 /// Makes the brick create the name only if the parent still has this range.
@@ -235,12 +260,13 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
 }
 
 /// Divides a new directory among the classes of its parent, whose layout the caller's namespace
-/// lock has read and keeps current.
-void CreateFops::assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid,
+/// lock has read and keeps current. Returns false if no subvolume with enough redundancy is up.
+bool CreateFops::assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid,
                                    std::uint32_t commit) {
   placement_.exclude_unusable(layout);
   placement_.exclude_other_classes(layout, placement_.classes_of(gfid, *state_of(parent).layout));
   assign_ranges(layout, placement_.assignment_for(gfid, commit));
+  return std::ranges::any_of(all_, [&](Child child) { return layout[child].range.takes_part(); });
 }
 
 /// The caller holds the namespace lock.
@@ -251,7 +277,8 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   Layout layout(all_.size());
   for (const Child child : all_)
     layout[child].presence = is_up_[child] ? Presence::no_range : Presence::down;
-  assign_new_ranges(layout, *op.loc.parent, gfid, commit_for_new_directory());
+  if (!assign_new_ranges(layout, *op.loc.parent, gfid, commit_for_new_directory()))
+    return raise(Errno::notconn, describe(op.loc) + ": its class is down; start its bricks");
   auto copy_for = [&](Child child) {
     Mkdir copy = op;
     copy.xdata.set_bytes(DictKey(xattrs_.layout), layout[child].range.bytes());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/layout/classes.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
@@ -54,15 +55,17 @@ class CreateFops : Component {
   /// Changes a name in the recycle bin so that it hashes to `child`. False if no salt does that.
   bool choose_salt(std::string& name, const Layout& layout, Child child) const;
   std::optional<Child> future_child(Call& call, const Dict& xdata, const Layout& current);
-  Child home_beside(Call& call, const Loc& loc, const Layout& layout, Child hashed,
-                    const Gfid& neighbor);
+  Result<Child> home_of_new_file(Call& call, const Loc& loc, const Dict& xdata,
+                                 const Layout& layout, Child hashed);
+  Result<Child> home_in(Call& call, const Loc& loc, const Layout& layout, Child hashed,
+                        const ClassSet& classes);
   void demand_range(Dict& xdata, const Range& range) const;
   void place_anew(Call& call, const Loc& loc);
   template <class F>
   Result<typename F::Reply> make_at(Call& call, F& op, Child hashed, const Layout& layout);
   template <class F>
   Result<typename F::Reply> make_elsewhere(Call& call, F& op, Child target);
-  void assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid, std::uint32_t commit);
+  bool assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid, std::uint32_t commit);
   Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, Child hashed);
   Result<Create::Reply> open_existing(Call& call, Create& op, const Place& place);
   template <class F>

@@ -73,13 +73,15 @@ ClassSet Destinations::of_directory(const Scope& scope) const {
   const StorageClasses& known = placement_.classes();
   if (scope.kind == Scope::Kind::bin) return known.all();
   const std::string& set = scope.policy.class_name;
-  const ClassSet classes = set.empty() ? known.of_root() : known.named(set);
-  return has_staying_member(classes) ? classes : known.all();
+  ClassSet classes = set.empty() ? known.of_root() : known.named(set);
+  if (scope.kind == Scope::Kind::shards) classes = placement_.classes_of_shards(classes);
+  return has_staying_member(classes) ? classes : placement_.successors_of(classes);
 }
 
 ClassSet Destinations::of_resident(const Scope& scope, Child child) const {
-  const ClassSet classes = placement_.classes().of(child);
-  return has_staying_member(classes) ? classes : of_directory(scope);
+  ClassSet classes = placement_.classes().of(child);
+  if (has_staying_member(classes)) return classes;
+  return scope.kind == Scope::Kind::bin ? placement_.successors_of(classes) : of_directory(scope);
 }
 
 Result<ClassSet> Destinations::of_file(Call& call, const Scope& scope, Child child,
