@@ -87,6 +87,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'monitor/http_message.cc', 'health/load_history.cc', 'health/mute_commands.cc', 'health/silences.cc',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/listener.cc',
   'console/details.cc',
+  'doctor/check_migrations.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

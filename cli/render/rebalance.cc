@@ -87,6 +87,27 @@ std::string progress_lines(const Json& data, bool is_for_terminal) {
   return lines;
 }
 
+std::string remaining_lines(const Json& data) {
+  std::string lines;
+  if (data.contains("remaining"))
+    for (const Json& group : list(data, "remaining"))
+      lines += fmt::format("{}. {}.\n", text(group, "text"), text(group, "remedy"));
+  return lines;
+}
+
+void add_remaining(XmlDocument& xml, const Json& data) {
+  if (!data.contains("remaining")) return;
+  xml.begin("remaining");
+  for (const Json& group : list(data, "remaining")) {
+    xml.begin("group");
+    xml.element("reason", text(group, "reason"));
+    xml.element("files", number(group, "files"));
+    for (const Json& path : list(group, "paths")) xml.element("path", as_text(path));
+    xml.end();
+  }
+  xml.end();
+}
+
 void add_numbers(XmlDocument& xml, const Json& node) {
   for (const char* name : {"files", "size", "lookups", "failures", "skipped", "status"})
     xml.element(name, number(node, name));
@@ -118,7 +139,7 @@ Json aggregate_of(const Json& nodes) {
 
 std::string render_text_rebalance(const Json& data, bool is_for_terminal) {
   return (flag(data, "fix_layout") ? fix_layout_table(data) : data_table(data)) +
-         progress_lines(data, is_for_terminal);
+         progress_lines(data, is_for_terminal) + remaining_lines(data);
 }
 
 void render_xml_rebalance(XmlDocument& xml, const Json& data) {
@@ -140,6 +161,7 @@ void render_xml_rebalance(XmlDocument& xml, const Json& data) {
     xml.element("timeLeft", left > 0 ? fmt::format("{:.0f}", left) : "N/A");
   }
   xml.end();
+  add_remaining(xml, data);
 }
 
 }  // namespace ashlar::cli

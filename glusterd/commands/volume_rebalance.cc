@@ -7,6 +7,7 @@
 #include "glusterd/commands/operation.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/classes/policy.h"
+#include "protocol/cluster/remaining_files.h"
 #include "volfiles/redundancy.h"
 
 namespace ashlar::glusterd {
@@ -120,6 +121,18 @@ Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
   return Void{};
 }
 
+/// Whether the command starts a removal again that has ended without emptying its bricks. Suspends.
+bool repeats_removal(Services& services, const Volume& volume, const RemoveBricks& command) {
+  for (const Brick& brick : volume.bricks)
+    if (brick.is_decommissioned != (std::ranges::count(command.bricks, brick_name(brick)) > 0))
+      return false;
+  const std::optional<RebalanceTask> task =
+      current(services, volume.name, RebalanceOp::remove_brick);
+  if (!task) return true;
+  return !task->is_running() && (task->status != RebalanceStatus::completed ||
+                                 task->counts.failures > 0 || task->counts.skipped > 0);
+}
+
 Outcome<Json> start_removal(Services& services, const Volume& volume, const RemoveBricks& command) {
   const std::string name = volume.name;
   if (command.replica > 0 && command.replica < volume.replica && !has_several_geometries(volume)) {
@@ -127,7 +140,8 @@ Outcome<Json> start_removal(Services& services, const Volume& volume, const Remo
         "Migration of data is not needed when reducing replica count. Use the 'force' "
         "option");
   }
-  if (is_leaving(volume)) {
+  const bool is_again = is_leaving(volume);
+  if (is_again && !repeats_removal(services, volume, command)) {
     return refuse(
         fmt::format("An earlier remove-brick task exists for volume {}. Either commit it or stop "
                     "it before starting a new task.",
@@ -140,19 +154,18 @@ Outcome<Json> start_removal(Services& services, const Volume& volume, const Remo
   TRY_VOID(check_root_keeps_redundancy(services, volume, command));
   if (volume.status != VolumeStatus::started) {
     return refuse(
-        fmt::format("Volume {} needs to be started before remove-brick (you can use 'force' or "
-                    "'commit' to override this behavior)",
+        fmt::format("Volume {} needs to be started before remove-brick, so that its files can "
+                    "migrate",
                     name));
   }
   for (const std::string& brick : command.bricks)
     if (!services.bricks.is_online(name, *find_brick(volume, brick)))
       return refuse(
-          fmt::format("Found stopped brick {}. Use force option to remove the offline brick. That "
-                      "migrates no files, so those of its subvolume are lost; to keep them, run "
+          fmt::format("Found stopped brick {}. Its files cannot migrate while it is offline; run "
                       "'gluster volume start {} force' first",
                       brick, name));
   const Decommission leaving{.volume = name, .bricks = command.bricks, .is_on = true};
-  TRY_VOID(services.cluster.commit(leaving));
+  if (!is_again) TRY_VOID(services.cluster.commit(leaving));
   RebalanceTask task{.op = RebalanceOp::remove_brick,
                      .command = RebalanceCommand::start_force,
                      .bricks = command.bricks};
@@ -183,21 +196,49 @@ Outcome<Json> watch_removal(Services& services, const Volume& volume, const Remo
   return rebalance_report(services.cluster.state().node, *task);
 }
 
+/// Checks that the migration has ended, and that the bricks hold no file now. Clients that missed
+/// the start of the removal can create files there at any time. Suspends.
+Outcome<Void> check_migrated(Services& services, const Volume& volume,
+                             const RemoveBricks& command) {
+  std::string remove_brick = "gluster volume remove-brick " + volume.name;
+  for (const std::string& brick : command.bricks) remove_brick.append(" ").append(brick);
+  const std::string start_again = fmt::format(
+      "run '{} start' again, and commit when that migration has completed", remove_brick);
+  std::optional<RebalanceTask> task = current(services, volume.name, RebalanceOp::remove_brick);
+  if (task && task->is_running())
+    return refuse(fmt::format(
+        "the migration is in progress. Commit when '{} status' shows that it has completed",
+        remove_brick));
+  if (!task || task->status != RebalanceStatus::completed)
+    return refuse(fmt::format(
+        "the migration has failed or was stopped, so files may remain on the bricks. Remove the "
+        "cause that {}-rebalance.log names, {}",
+        volume.name, start_again));
+  if (task->counts.failures == 0) {
+    if (volume.status != VolumeStatus::started)
+      return refuse(fmt::format(
+          "cannot check that the bricks are empty while volume {} is stopped. Start it first",
+          volume.name));
+    TRY(const bool are_empty, services.rebalances.are_leaving_bricks_empty(volume.name));
+    if (are_empty) return Void{};
+    task = services.rebalances.find(volume.name).value_or(*task);
+  }
+  std::string text = "the migration is incomplete.";
+  for (const auto& [reason, group] : remaining_files::decode(task->counts.remaining))
+    text += fmt::format(" {}. {}.", remaining_files::summary_with_paths(reason, group),
+                        remaining_files::text_of(reason).remedy);
+  return refuse(fmt::format("{} {}-rebalance.log has the details. To migrate the rest, {}", text,
+                            volume.name, start_again));
+}
+
 Outcome<Json> commit_removal(Services& services, const Volume& volume,
                              const RemoveBricks& command) {
   TRY_VOID(check_removal(services, command));
   for (const std::string& brick : command.bricks)
     if (!find_brick(volume, brick)->is_decommissioned)
       return refuse(
-          fmt::format("Brick {} is not decommissioned. Use start or force option", brick));
-  const std::optional<RebalanceTask> task =
-      current(services, volume.name, RebalanceOp::remove_brick);
-  if (!task || task->status == RebalanceStatus::failed || task->status == RebalanceStatus::stopped)
-    return refuse("use 'force' option as migration has failed");
-  if (task->is_running()) return refuse("use 'force' option as migration is in progress");
-  if (task->counts.failures > 0 || task->counts.skipped > 0)
-    return refuse(
-        "use 'force' option as migration of some files might have been skipped or has failed");
+          fmt::format("Brick {} is not decommissioned. Use start to migrate its files", brick));
+  TRY_VOID(check_migrated(services, volume, command));
   const std::vector<std::string> clones =
       clones_inside(services.cluster.state(), leaving_bricks(volume, command));
   if (!clones.empty())

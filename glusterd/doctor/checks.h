@@ -44,6 +44,8 @@ void check_spares(Services& services, Findings& findings);
 void check_encryption(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks that the class runs which this node starts do not keep failing.
 void check_class_runs(const Services& services, Findings& findings);
+/// Checks that the tasks and class runs which have ended on this node have left no files behind.
+void check_remaining_files(const Services& services, Findings& findings);
 /// Checks that the last post to each webhook has succeeded.
 void check_webhooks(const Services& services, Findings& findings);
 /// Checks that the last post to the collector of each traced volume has succeeded.

@@ -75,6 +75,7 @@ void check_operation(Services& services, const NodeFacts& facts, Findings& findi
   check_spares(services, findings);
   check_encryption(services, facts, findings);
   check_class_runs(services, findings);
+  check_remaining_files(services, findings);
   check_webhooks(services, findings);
   check_trace_collectors(services, findings);
   check_monitoring(services, findings);

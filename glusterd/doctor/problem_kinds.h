@@ -49,6 +49,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
     {"task-failed", "tasks", "rebalances or brick removals have failed", of_volume},
+    {"files-remain", "tasks", "rebalances, brick removals or class runs have left files behind", of_volume},
     {"class-full", "classes", "storage classes are full", of_volume},
     {"class-runs-failing", "classes", "class runs keep failing", of_volume},
     {"brick-unencrypted", "encryption", "bricks or spares lack the required encryption", of_volume},

@@ -17,8 +17,6 @@ namespace {
 constexpr Nanos class_poll_interval = std::chrono::seconds(1);
 /// How long another command waits for the migrations that a run has in progress.
 constexpr Nanos class_stop_wait = std::chrono::seconds(10);
-/// Less than the CLI's timeout.
-constexpr Nanos class_layout_wait = std::chrono::seconds(540);
 
 std::string print_class_run(const ClassRun& run) {
   return print_node_state(run.task) +
@@ -216,11 +214,7 @@ Outcome<Void> ClassRuns::lay_out(const std::string& volume, const Gfid& director
   RebalanceSpec spec = spec_for(volume, RebalanceCommand::class_directory);
   spec.directory = directory;
   RebalanceProcess process(lane_, settings_, spec);
-  TRY_VOID(or_refuse(process.start()));
-  const Nanos deadline = lane_.now() + class_layout_wait;
-  while (process.ask() && process.progress().is_running() && lane_.now() < deadline && !is_closing_)
-    this_fiber::sleep_for(std::chrono::milliseconds(20));
-  process.end();
+  TRY_VOID(or_refuse(process.run_to_end([this] { return is_closing_; })));
   const RebalanceProgress& progress = process.progress();
   if (progress.status == RebalanceStatus::completed && progress.counts.failures == 0) return Void{};
   return refuse(fmt::format("writing the layout of the directory {}; see {}-classes.log",

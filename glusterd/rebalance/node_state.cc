@@ -14,6 +14,7 @@ void add_counts(KeyValues& pairs, const std::string& prefix, const RebalanceCoun
   pairs.emplace_back(prefix + "failures", std::to_string(counts.failures));
   pairs.emplace_back(prefix + "skipped", std::to_string(counts.skipped));
   pairs.emplace_back(prefix + "run-time", fmt::format("{:.6f}", counts.run_time_s));
+  if (!counts.remaining.empty()) pairs.emplace_back(prefix + "remaining", counts.remaining);
 }
 
 Result<RebalanceCounts> read_counts(const KeyValues& pairs, const std::string& prefix,
@@ -30,6 +31,8 @@ Result<RebalanceCounts> read_counts(const KeyValues& pairs, const std::string& p
   TRY(counts.skipped, number("skipped"));
   if (const std::string* run_time = find_value(pairs, prefix + "run-time"))
     counts.run_time_s = std::strtod(run_time->c_str(), nullptr);
+  if (const std::string* remaining = find_value(pairs, prefix + "remaining"))
+    counts.remaining = *remaining;
   return counts;
 }
 

@@ -11,9 +11,9 @@ namespace {
 ServiceNames names_of_rebalance(const Settings& settings, const RebalanceSpec& spec) {
   const std::string& volume = spec.volume;
   const bool is_for_classes = spec.is_for_classes();
-  const std::string stem = spec.command == RebalanceCommand::class_directory ? "class-directory"
-                           : is_for_classes                                  ? "class-run"
-                                                                             : spec.node.text();
+  std::string stem = is_for_classes ? "class-run" : spec.node.text();
+  if (spec.command == RebalanceCommand::class_directory) stem = "class-directory";
+  if (spec.command == RebalanceCommand::examine) stem = "examine";
   const std::string pid_file =
       fmt::format("{}/vols/{}/rebalance/{}.pid", settings.working_directory, volume, stem);
   return {.label = fmt::format("the {} of volume {}", is_for_classes ? "class run" : "rebalance",
@@ -92,6 +92,15 @@ Result<Void> RebalanceProcess::run() {
 Result<Void> RebalanceProcess::start() {
   end();
   return run();
+}
+
+Result<Void> RebalanceProcess::run_to_end(const std::function<bool()>& is_abandoned) {
+  const Nanos deadline = lane_.now() + std::chrono::seconds(540);
+  TRY_VOID(start());
+  while (ask() && progress_.is_running() && lane_.now() < deadline && !is_abandoned())
+    this_fiber::sleep_for(std::chrono::milliseconds(20));
+  end();
+  return Void{};
 }
 
 void RebalanceProcess::ensure_running() {

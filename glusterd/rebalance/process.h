@@ -2,6 +2,8 @@
 // for a task, and one for a class run.
 #pragma once
 
+#include <functional>
+
 #include "glusterd/rebalance/task.h"
 #include "glusterd/services/restarts.h"
 #include "glusterd/services/service_process.h"
@@ -21,7 +23,9 @@ struct RebalanceSpec {
   Part part = Part::whole;
   Gfid directory = {};  ///< For RebalanceCommand::class_directory.
 
-  bool is_for_classes() const { return command >= RebalanceCommand::class_run; }
+  bool is_for_classes() const {
+    return command >= RebalanceCommand::class_run && command <= RebalanceCommand::class_directory;
+  }
 };
 
 /// The command line of a rebalance process.
@@ -51,6 +55,10 @@ class RebalanceProcess {
   /// As ask(), and also pauses or resumes the process. A pause waits a few seconds for the
   /// migrations in progress.
   bool set_paused(bool is_paused) { return send(is_paused ? "pause" : "resume"); }
+  /// Starts a process for a short task, and ends it when it has finished, when `is_abandoned`
+  /// returns true, or before the CLI would time out. progress() then has the result.
+  /// errors  the process fails to start
+  Result<Void> run_to_end(const std::function<bool()>& is_abandoned);
   void end() { process_.stop(); }
   /// Closes the connection and leaves the process running.
   void disconnect() { process_.disconnect(); }

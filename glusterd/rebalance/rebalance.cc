@@ -228,13 +228,41 @@ void Rebalances::forget(const std::string& volume) {
   if (cluster_.state().find(volume) != nullptr) save(volume, {});
 }
 
-/// Stops the job processes that a killed glusterd left running.
+RebalanceSpec Rebalances::spec_of_examination(const std::string& volume) const {
+  return {.volume = volume, .node = cluster_.state().node, .command = RebalanceCommand::examine};
+}
+
+Outcome<bool> Rebalances::are_leaving_bricks_empty(const std::string& volume) {
+  RebalanceProcess process(lane_, settings_, spec_of_examination(volume));
+  TRY_VOID(or_refuse(process.run_to_end([this] { return is_closing_; })));
+  const RebalanceCounts& found = process.progress().counts;
+  if (process.progress().status != RebalanceStatus::completed)
+    return refuse(fmt::format(
+        "cannot check that the bricks are empty; see {0}-rebalance.log. Bring them online, check "
+        "that with 'gluster volume status {0}', and commit again",
+        volume));
+  const std::lock_guard lock(changing_);
+  const auto entry = entries_.find(volume);
+  // For files that the task has skipped, its own report has the reasons.
+  if (entry != entries_.end() && (entry->second.task.counts.skipped == 0) != (found.skipped == 0)) {
+    RebalanceTask& task = entry->second.task;
+    task.counts.skipped = found.skipped;
+    task.counts.remaining = found.remaining;
+    save(volume, task);
+  }
+  return found.skipped == 0;
+}
+
+/// Stops the job processes and examinations that a killed glusterd left running.
 void Rebalances::end_orphaned_jobs() {
   const std::lock_guard lock(changing_);
   std::vector<std::string> volumes;
   for (const auto& [volume, record] : cluster_.state().volumes)
     if (!is_running(volume)) volumes.push_back(volume);
-  for (const std::string& volume : volumes) jobs_.end_unknown(volume);
+  for (const std::string& volume : volumes) {
+    jobs_.end_unknown(volume);
+    RebalanceProcess(lane_, settings_, spec_of_examination(volume)).end();
+  }
 }
 
 void Rebalances::supervise() {

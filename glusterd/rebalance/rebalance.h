@@ -52,6 +52,11 @@ class Rebalances : public Component {
   /// Suspends.
   void forget(const std::string& volume);
 
+  /// Asks the decommissioned bricks which files they hold, after the remove-brick task has ended.
+  /// Updates the task's skipped files accordingly, and returns whether there are none. Suspends.
+  /// errors  the bricks cannot be examined
+  Outcome<bool> are_leaving_bricks_empty(const std::string& volume);
+
   /// Serves a job_request() from another coordinator. Suspends.
   /// errors  as NodeJobs::serve_request
   Outcome<RebalanceProgress> serve_job(const nlohmann::json& args);
@@ -79,6 +84,7 @@ class Rebalances : public Component {
   RebalanceProcess& process_of(const std::string& volume);
   void end_processes(const std::string& volume);
   void end_orphaned_jobs();
+  RebalanceSpec spec_of_examination(const std::string& volume) const;
   bool ask(const std::string& volume, bool stops);
   std::vector<NodeJob> assign_jobs(const std::string& volume) const;
   Outcome<RebalanceProgress> ask_node(const Gfid& node, const cli_protocol::Request& request);

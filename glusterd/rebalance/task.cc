@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "protocol/cluster/remaining_files.h"
+
 namespace ashlar::glusterd {
 
 void RebalanceCounts::add_earlier(const RebalanceCounts& earlier) {
@@ -38,7 +40,8 @@ Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
                    .failures = json.at("failures"),
                    .skipped = json.at("skipped"),
                    .run_time_s = json.at("runtime"),
-                   .time_left_s = json.at("time_left")}};
+                   .time_left_s = json.at("time_left"),
+                   .remaining = json.value("remaining", "")}};
   } catch (const nlohmann::json::exception& error) {
     return fail(Errno::inval, "glusterd", error.what());
   }
@@ -115,6 +118,14 @@ nlohmann::json rebalance_report(const Gfid& coordinator, const RebalanceTask& ta
       task.is_running() && moves_files && total.run_time_s > 0)
     all["rate"] = {{"files", static_cast<double>(total.files) / total.run_time_s},
                    {"bytes", static_cast<double>(total.bytes) / total.run_time_s}};
+  for (const auto& [reason, group] : remaining_files::decode(task.total().remaining)) {
+    const remaining_files::ReasonText& text = remaining_files::text_of(reason);
+    all["remaining"].push_back({{"reason", text.code},
+                                {"files", group.files},
+                                {"paths", group.paths},
+                                {"text", remaining_files::summary(reason, group)},
+                                {"remedy", text.remedy}});
+  }
   return all;
 }
 

@@ -23,12 +23,14 @@ enum class RebalanceCommand {
   class_run = 16,
   class_dry_run = 17,
   class_directory = 18,
+  examine = 19,
 };
 
 struct RebalanceCounts {
   std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
   double run_time_s = 0;
   std::uint64_t time_left_s = 0;  // 0: unknown
+  std::string remaining = {};     // as protocol/cluster/remaining_files.h encodes them
 
   /// Adds the counts of an earlier process. Files that it scanned, skipped or failed on are not
   /// added, because this process visits them again.

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "protocol/classes/keys.h"
+#include "protocol/cluster/remaining_files.h"
 #include "protocol/rebalance_keys.h"
 
 namespace ashlar {
@@ -36,9 +37,12 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   double run_time = 0;
   if (!(in >> status >> files >> bytes >> lookups >> failures >> skipped >> run_time >> time_left))
     return fail(Errno::io, "rebalance", "distribute and glusterfs are of different releases");
-  return nlohmann::json{{"status", status},    {"files", files},        {"size", bytes},
-                        {"lookups", lookups},  {"failures", failures},  {"skipped", skipped},
-                        {"runtime", run_time}, {"time_left", time_left}};
+  nlohmann::json progress{{"status", status},    {"files", files},        {"size", bytes},
+                          {"lookups", lookups},  {"failures", failures},  {"skipped", skipped},
+                          {"runtime", run_time}, {"time_left", time_left}};
+  if (const auto remaining = reply.dict.get_text(remaining_files::key))
+    progress["remaining"] = std::string(*remaining);
+  return progress;
 }
 
 }  // namespace ashlar

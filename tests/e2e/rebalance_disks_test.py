@@ -166,7 +166,7 @@ def assert_unreadable_and_in_place(volume, names):
 def assert_commit_is_refused(volume, done, words):
     assert done["statusStr"] == "failed" or int(done["failures"]) > 0, done
     refusal = volume.node.gluster("volume", *words, "commit", check=False)
-    assert refusal.returncode != 0 and "force" in refusal.stderr, refusal
+    assert refusal.returncode != 0 and "start' again" in refusal.stderr and "force" not in refusal.stderr, refusal
 
 
 @LIMIT

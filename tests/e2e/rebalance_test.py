@@ -264,7 +264,7 @@ def test_tasks_exclude_each_other_and_end(box):
     assert none.returncode == 1 and f"Rebalance not started for volume {name}." in none.stderr
     brick = volume.brick_name(2)
     uncommitted = node.gluster("volume", "remove-brick", name, brick, "commit", check=False)
-    assert f"Brick {brick} is not decommissioned. Use start or force option" in uncommitted.stderr
+    assert f"Brick {brick} is not decommissioned. Use start" in uncommitted.stderr
     node.gluster("volume", "remove-brick", name, brick, "start")
     conflict = node.gluster("volume", "rebalance", name, "start", check=False)
     assert f"A remove-brick task on volume {name} is not yet committed." in conflict.stderr

@@ -124,8 +124,8 @@ TEST_F(BrickOperations, TasksThatMoveDataAreCheckedFirst) {
     EXPECT_EQ(
         error(op::volume_remove_brick, remove_args({"b1"}, "start")),
         "Found stopped brick " + brick("b1") +
-            ". Use force option to remove the offline brick. That migrates no files, so those of "
-            "its subvolume are lost; to keep them, run 'gluster volume start v force' first");
+            ". Its files cannot migrate while it is offline; run 'gluster volume start v force' "
+            "first");
     EXPECT_NE(error(op::volume_rebalance, rebalance("start")).find("ended with status 1"),
               std::string::npos);
     const Json status = data(op::volume_rebalance, rebalance("status"));

@@ -194,6 +194,9 @@ DictReply Distribute::rebalance_report(const std::string& name) const {
                   counters.files, counters.bytes, counters.scanned, counters.failures,
                   counters.skipped, seconds(counters.run_time), seconds(counters.time_left),
                   rebalance_->failure()));
+  if (!rebalance_->remaining().empty())
+    reply.dict.set_text(DictKey(remaining_files::key),
+                        remaining_files::encode(rebalance_->remaining()));
   return reply;
 }
 

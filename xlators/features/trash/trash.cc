@@ -73,9 +73,10 @@ bool Trash::is_trash_folder(const Call& call, const Loc& loc) const {
   return concerns(call) && loc.parent && loc.parent->is_root() && loc.name == options_.folder.text;
 }
 
-bool Trash::is_worth_keeping(const Iatt& stat) const {
-  // Distribute's linkto files are empty and have no right but the sticky bit.
-  const bool is_linkto = stat.size == 0 && (stat.mode & 07777) == S_ISVTX;
+bool Trash::is_worth_keeping(const Call& call, const Iatt& stat) const {
+  // Distribute's linkto files have no right but the sticky bit. They are empty, except for the one
+  // that a migration makes of its source, which clients could neither see nor restore.
+  const bool is_linkto = (stat.size == 0 || call.is_internal()) && (stat.mode & 07777) == S_ISVTX;
   return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes && !is_linkto;
 }
 
@@ -178,7 +179,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   TRY(const Lookup::Reply file, next(own, look));
-  if (!is_worth_keeping(file.stat)) return std::nullopt;
+  if (!is_worth_keeping(call, file.stat)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
   TRY(const InodePtr place, trash_directory_for(own, path));
   if (!place) return std::nullopt;
@@ -225,7 +226,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   Call own = own_call(call);
   Stat ask{.loc = Loc::of(inode)};
   TRY(const Stat::Reply file, next(own, ask));
-  if (file.stat.size <= new_size || !is_worth_keeping(file.stat)) return Void{};
+  if (file.stat.size <= new_size || !is_worth_keeping(call, file.stat)) return Void{};
   Getxattr list{.loc = Loc::of(inode)};
   TRY(const Getxattr::Reply xattrs, next(own, list));
   if (is_part_of_file(file.stat, xattrs.dict)) return Void{};

@@ -81,7 +81,7 @@ class Trash final : public Xlator {
   }
   /// True if a user's request names the trash directory itself.
   bool is_trash_folder(const Call& call, const Loc& loc) const;
-  bool is_worth_keeping(const Iatt& stat) const;
+  bool is_worth_keeping(const Call& call, const Iatt& stat) const;
 
   /// Returns the path of a directory, or the only path of a file. Suspends.
   Result<std::string> path_of(Call& own, const InodePtr& inode);

@@ -64,14 +64,27 @@ Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Lay
                                    Child home) {
   refresh_space(call, parent);
   if (!is_full(home) && !is_decommissioned_[home]) return home;
-  const auto is_usable = [&](Child child) {
-    return is_up_[child] && !is_decommissioned_[child] &&
-           layout[child].presence == Presence::present && may_replace(child, home);
-  };
+  const auto is_usable = [&](Child child) { return can_take(child, layout, home); };
   const auto of_class = limits_.best(
       space_, [&](Child child) { return is_usable(child) && is_same_class(child, home); });
   if (of_class && !is_full(*of_class)) return *of_class;
   return limits_.best(space_, is_usable).value_or(home);
+}
+
+/// Whether `child` can take a file that belongs on `home`, in the directory that has `layout`.
+bool Placement::can_take(Child child, const Layout& layout, Child home) const {
+  return is_up_[child] && !is_decommissioned_[child] &&
+         layout[child].presence == Presence::present && may_replace(child, home);
+}
+
+std::optional<Child> Placement::place_with_room(const Layout& layout, Child home,
+                                                std::uint64_t bytes) const {
+  const auto fits = [&](Child child) {
+    return can_take(child, layout, home) && space_[child].available_bytes >= bytes;
+  };
+  const auto of_class =
+      limits_.best(space_, [&](Child child) { return fits(child) && is_same_class(child, home); });
+  return of_class ? of_class : limits_.best(space_, fits);
 }
 
 /// The option local-volume-name names a subvolume or a host. Suspends

@@ -32,6 +32,9 @@ class Placement : Component {
   /// Suspends; cost as place_for, and for nufa 1 round trip after a subvolume has connected
   Result<Child> place_new_file(Call& call, const InodePtr& parent, const Layout& layout,
                                Child home);
+  /// A subvolume that has `bytes` available and may replace `home`: of its class if possible, and
+  /// the one with the most free space. It uses the values of the last `refresh_space`.
+  std::optional<Child> place_with_room(const Layout& layout, Child home, std::uint64_t bytes) const;
   /// The parameters of a new layout for the directory `gfid`.
   Assignment assignment_for(const Gfid& gfid, std::uint32_t commit) const;
   /// Flags the full and decommissioned subvolumes, so that `assign_ranges` skips them.
@@ -76,6 +79,7 @@ class Placement : Component {
   };
   /// Posts an event if the subvolume has fallen below a limit since `before`.
   void report_if_filled(Child child, const Space& before) const;
+  bool can_take(Child child, const Layout& layout, Child home) const;
   bool is_local(Child child);
   std::size_t highest_staying_redundancy() const;
 

@@ -124,7 +124,7 @@ Result<Migrator::Outcome> Migrator::lock_and_migrate(Job& job) {
     TRY(const std::vector<Loc> left, existing_names(job, job.source, job.names));
     if (left.empty()) return Outcome{};
     if (left.size() != job.names.size())
-      return Outcome{.verdict = Verdict::skipped, .why = "its hard links changed meanwhile"};
+      return skip(SkipReason::changing, "its hard links changed meanwhile");
   }
   if (may_have_copies) {
     TRY(const bool is_left, drop_special_copies(job));
@@ -198,8 +198,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   TRY_VOID(choose_target(job));
   job.target = policy_.target.value_or(job.target);
   if (job.target == job.source) {
-    if (job.home != job.source)
-      return Outcome{.verdict = Verdict::skipped, .why = "no other subvolume has room"};
+    if (job.home != job.source) return skip(SkipReason::no_room, "no other subvolume has room");
     TRY_VOID(settle(job));
     return Outcome{};
   }
@@ -212,7 +211,9 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
   job.stat = now.stat;
   job.is_clone = now.xdata.contains(xattrs_.clone);
   if (stays_as_clone(job, now))
-    return Outcome{.verdict = Verdict::skipped, .why = "it shares its extents with another file"};
+    return skip(SkipReason::clone, "it shares its extents with another file");
+  TRY(const bool is_ambiguous, has_ambiguous_mode(job));
+  if (is_ambiguous) return skip(SkipReason::mode, "its own mode is one that indicates a migration");
   TRY(const std::vector<Loc> others,
       existing_names(job, job.source, recorded_names(now.xdata, job.names)));
   if (!others.empty()) {
@@ -220,12 +221,23 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
     return raise(Errno::again, "it has more names than its link count showed");
   }
   if (now.stat.nlink != job.names.size())
-    return Outcome{.verdict = Verdict::skipped, .why = "its hard links changed meanwhile"};
+    return skip(now.stat.nlink > job.names.size() ? SkipReason::unknown_links : SkipReason::changing,
+                fmt::format("it has {} hard links, and {} of them were found", now.stat.nlink,
+                            job.names.size()));
   if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0)
-    return Outcome{.verdict = Verdict::skipped, .why = "an application has locked it"};
-  if (auto why = space_objection(job, now.stat, job.target))
-    return Outcome{.verdict = Verdict::skipped, .why = *std::move(why)};
-  return std::optional<Outcome>();
+    return skip(SkipReason::locked, "an application has locked it");
+  return space_objection(job, now.stat, job.target);
+}
+
+/// Whether an application has given the file S+T or the mode of a linkto file. Clients could not
+/// tell when the migration of such a file is cancelled or over, and would lose writes.
+/// Suspends; cost 0 for other modes, else 1 round trip
+Result<bool> Migrator::has_ambiguous_mode(const Job& job) {
+  if (phase_of(job.stat) == Phase::normal) return false;
+  Call call = call_;
+  TRY(const MigrationState state, steps_.read_state(call, job.inode, job.source));
+  return state.phase == Phase::linkto ? !state.has_linkto_xattr
+                                      : state.phase == Phase::migrating && !state.has_migration_xattrs();
 }
 
 /// A clone that migrates becomes a full copy. A migration that was interrupted is completed.
@@ -247,6 +259,10 @@ Result<Void> Migrator::choose_target(Job& job) {
     if (job.home == job.source && !is_decommissioned_[job.source]) return Void{};
   }
   TRY(job.target, placement_.place_for(call, job.name.parent, *layout, job.home));
+  // A file that must leave may be too large for a subvolume that is above cluster.min-free-disk.
+  const std::uint64_t bytes = job.stat.blocks * 512;
+  if (is_decommissioned_[job.source] && placement_.space()[job.target].available_bytes < bytes)
+    job.target = placement_.place_with_room(*layout, job.home, bytes).value_or(job.target);
   return Void{};
 }
 
@@ -271,18 +287,20 @@ Result<Void> Migrator::settle(Job& job) {
   return Void{};
 }
 
-std::optional<std::string> Migrator::space_objection(Job& job, const Iatt& stat,
-                                                     Child target) const {
+std::optional<Migrator::Outcome> Migrator::space_objection(Job& job, const Iatt& stat,
+                                                           Child target) const {
+  const Space &from = placement_.space()[job.source], &to = placement_.space()[target];
+  if (to.is_known && to.available_bytes < stat.blocks * 512)
+    return skip(SkipReason::no_room, fmt::format("it does not fit on {}", child_name(target)));
   if (is_decommissioned_[job.source]) return std::nullopt;
   if (!policy_.classes.empty() && (!policy_.classes[target] || placement_.is_full(target)))
-    return "no subvolume of its class has room";
+    return skip(SkipReason::no_room, "no subvolume of its class has room");
   if (policy_.even_to_fuller || !placement_.is_same_class(job.source, target)) return std::nullopt;
-  const Space &from = placement_.space()[job.source], &to = placement_.space()[target];
   if (!from.is_known || !to.is_known) return std::nullopt;
   const double bytes = static_cast<double>(stat.blocks) * 512;
   if (percent_left(to, -bytes) >= percent_left(from, bytes)) return std::nullopt;
-  return fmt::format("{} would have less space left than {}", child_name(target),
-                     child_name(job.source));
+  return skip(SkipReason::fuller, fmt::format("{} would have less space left than {}",
+                                              child_name(target), child_name(job.source)));
 }
 
 Result<Migrator::Outcome> Migrator::migrate_locked(Job& job) {
@@ -446,7 +464,7 @@ Result<Void> Migrator::block_posix_locks(Job& job) {
 Result<Migrator::Outcome> Migrator::skip_if_locked(Job& job, const Error& refusal) {
   if (refusal != Errno::again && refusal != Errno::acces) return std::unexpected(refusal);
   abandon(job, refusal);
-  return Outcome{.verdict = Verdict::skipped, .why = "an application has locked it"};
+  return skip(SkipReason::locked, "an application has locked it");
 }
 
 void Migrator::unblock_posix_locks(Job& job) {
@@ -493,8 +511,7 @@ Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& se
       left->poststat.nlink != job.names.size()) {
     TRY_VOID(roll_back_source(job, left->prestat));
     if (has_grown) return raise(Errno::again, "a client changed its size during the migration");
-    return Outcome{.verdict = Verdict::skipped,
-                   .why = "its mode or link count changed during the migration"};
+    return skip(SkipReason::changing, "its mode or link count changed during the migration");
   }
   job.has_begun = false;  // there is no way back
   // Before the target takes changes: a source that came back after a power loss would lack them.

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "protocol/cluster/remaining_files.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/cluster/distribute/layout/classes.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
@@ -38,6 +39,8 @@ enum class Verdict : std::uint8_t {
   skipped,  ///< It cannot migrate now, which is not an error; `why` has the reason.
 };
 
+using SkipReason = remaining_files::Reason;
+
 /// Migrates files while clients use them.
 ///
 /// promise  whatever clients do, and wherever this process or a client stops, each name leads to
@@ -59,6 +62,8 @@ class Migrator : Component {
     Verdict verdict = Verdict::stays;
     std::string why;
     std::uint64_t bytes = 0;
+    /// For a skipped file, unless it stays only because the policy excludes hard links.
+    std::optional<SkipReason> reason = {};
   };
 
   Migrator(const MigratorParts& parts, const Call& call, Policy policy);
@@ -82,6 +87,9 @@ class Migrator : Component {
   struct Job;
   static bool is_local_xattr(std::string_view xattr);
   static bool is_acl(std::string_view xattr);
+  static Outcome skip(SkipReason reason, std::string why) {
+    return {.verdict = Verdict::skipped, .why = std::move(why), .reason = reason};
+  }
   Result<Outcome> lock_and_migrate(Job& job);
   Result<Outcome> stay(const Job& job);
   Result<Void> end_orphaned_migration(Job& job);
@@ -91,6 +99,7 @@ class Migrator : Component {
   Result<bool> make_target(Job& job);
   Result<Void> fill_target(Job& job, const Lookup::Reply& source, const MigrationState& seen);
   Result<std::optional<Outcome>> prepare(Job& job);
+  Result<bool> has_ambiguous_mode(const Job& job);
   bool stays_as_clone(const Job& job, const Lookup::Reply& source) const;
   Result<Void> choose_target(Job& job);
   Result<Void> settle(Job& job);
@@ -127,7 +136,7 @@ class Migrator : Component {
   Result<std::vector<Loc>> names_on(Job& job, Child child, const std::vector<Loc>& known);
   Result<std::vector<Loc>> existing_names(Job& job, Child child, const std::vector<Loc>& names);
   Result<Void> check_target(Job& job, std::size_t names_expected);
-  std::optional<std::string> space_objection(Job& job, const Iatt& stat, Child target) const;
+  std::optional<Outcome> space_objection(Job& job, const Iatt& stat, Child target) const;
 
   NameLookup& lookup_;
   NameLocks& name_locks_;

@@ -47,15 +47,14 @@ std::optional<ClassSet> Rebalance::classify(Child child, Directory& directory,
   Call call = call_;
   Result<ClassSet> classes = destinations_.of_file(call, directory.scope, child, entry);
   if (!classes) {
-    ++counters_.failures;
     directory.is_consistent = false;
-    log_.error("{}: cannot tell its class: {}", describe(Loc::of(directory.inode, entry.name)),
-               describe(classes.error()));
+    count_remaining(SkipReason::error, child, Loc::of(directory.inode, entry.name), entry.stat,
+                    "cannot tell its class: " + describe(classes.error()));
     return std::nullopt;
   }
   const bool is_in_class = (*classes)[child];
   if (command_ == Command::class_dry_run) {
-    if (!is_in_class) count_as_moved(entry, *classes);
+    if (!is_in_class) count_as_moved(child, entry, *classes);
     return std::nullopt;
   }
   // In a directory with the volume's commit hash, every file has the linkto file that it needs.
@@ -64,10 +63,15 @@ std::optional<ClassSet> Rebalance::classify(Child child, Directory& directory,
   return *std::move(classes);
 }
 
-void Rebalance::count_as_moved(const DirEntry& entry, const ClassSet& classes) {
+/// Suspends for a file with hard links.
+void Rebalance::count_as_moved(Child child, const DirEntry& entry, ClassSet classes) {
   if (entry.stat.nlink > 1) {
-    ++counters_.skipped;
-    return;
+    Migrator::Policy policy = policy_for(child, classes);
+    if (const Result<Void> decided = consider_all_names(child, entry.stat, policy); !decided)
+      return count_remaining(SkipReason::error, child, Loc::of(inodes().intern(entry.stat)),
+                             entry.stat, "cannot tell its class: " + describe(decided.error()));
+    if (!policy.with_hard_links || !counted_links_.insert(entry.stat.gfid).second) return;
+    classes = std::move(policy.classes);
   }
   ++counters_.files;
   if (entry.stat.is_regular()) counters_.bytes += entry.stat.size;

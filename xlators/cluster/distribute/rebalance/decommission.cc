@@ -22,8 +22,11 @@ Result<Void> Rebalance::drain_decommissioned() {
   int empty = found_on_decommissioned_ == 0 ? 1 : 0;
   for (int idle = 0; empty < empty_wanted && !is_ending();) {
     const std::uint64_t moved_before = counters_.files;
-    if (found_on_decommissioned_ > 0)
-      counters_.failures = counters_.skipped = 0;  // they are found again
+    if (found_on_decommissioned_ > 0) {  // they are found again
+      counters_.failures = counters_.skipped = 0;
+      remaining_.clear();
+      counted_links_.clear();
+    }
     found_on_decommissioned_ = 0;
     is_repeat_crawl_ = true;
     TRY_VOID(crawl(inodes().root()));
@@ -36,7 +39,7 @@ Result<Void> Rebalance::drain_decommissioned() {
     }
     if (counters_.failures > 0 || counters_.skipped > 0) break;
     if (++idle == retry_limits::idle_crawls) {
-      counters_.failures = found_on_decommissioned_;
+      counters_.failures = remaining_[SkipReason::changing].files = found_on_decommissioned_;
       log_.error(
           "{} files remain on decommissioned bricks after {} crawls, because clients keep renaming "
           "them; start the task again",
@@ -80,11 +83,38 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
       for (const Loc& name : *names) directories.insert(name.parent->gfid());
       continue;
     }
-    ++counters_.failures;
-    log_.error("<gfid:{}>: remains on the decommissioned subvolume {}: {}", word, child_name(child),
-               describe(names.error()));
+    count_remaining(SkipReason::error, child, Loc::of(inodes().intern(*gfid)), {},
+                    describe(names.error()));
   }
   return directories;
+}
+
+/// Counts the files that the decommissioned subvolumes hold now. It finds them by their handles and
+/// asks no other subvolume, so it also finds those in directories that exist nowhere else.
+/// Suspends; cost 16 round trips for each subvolume, and 3 for each file
+Result<Void> Rebalance::examine_decommissioned() {
+  Migrator migrator(migrator_parts_, call_, {});
+  for (const Child child : all_) {
+    if (!is_decommissioned_[child]) continue;
+    // A subvolume can answer for the inventory with too few bricks to know all of its files.
+    if (!is_up_[child])
+      return raise(Errno::notconn, fmt::format("subvolume {} is down", child_name(child)));
+    for (const char digit : inventory_keys::digits) {
+      TRY(const std::vector<std::string> words,
+          ask_bricks(child, std::string(inventory_keys::gfids) + digit));
+      for (const std::string& word : std::set(words.begin(), words.end())) {
+        const std::optional<Gfid> gfid = Gfid::parse(word);
+        if (!gfid) continue;
+        const Result<std::vector<Loc>> names = migrator.find_names(child, *gfid);
+        if (names ? names->empty() : is_absent(names.error().code)) continue;
+        if (!names && names.error() == Errno::notconn) return std::unexpected(names.error());
+        count_remaining(SkipReason::arrived, child,
+                        names ? names->front() : Loc::of(inodes().intern(*gfid)), {},
+                        fmt::format("it is still on {}", child_name(child)));
+      }
+    }
+  }
+  return Void{};
 }
 
 /// If the directory's MDS is decommissioned, heals the other copies and makes the hashed subvolume

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "protocol/names/reserved_names.h"
+#include "protocol/names/trash_directory.h"
 #include "protocol/quota_charge.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/layout/placement.h"
@@ -42,6 +43,8 @@ Destinations::Scope Destinations::enter(const Scope& parent, const Loc& name,
     scope.kind = shards;
   else if (recycle::is_bin(gfid))
     scope.kind = bin;
+  else if (gfid == ashlar::trash::folder_gfid)
+    scope.kind = Scope::Kind::trash;
   else if (is_reserved || parent.kind == shards)
     scope.kind = internal;
   return scope;
@@ -81,12 +84,12 @@ ClassSet Destinations::of_directory(const Scope& scope) const {
 ClassSet Destinations::of_resident(const Scope& scope, Child child) const {
   ClassSet classes = placement_.classes().of(child);
   if (has_staying_member(classes)) return classes;
-  return scope.kind == Scope::Kind::bin ? placement_.successors_of(classes) : of_directory(scope);
+  return scope.has_deleted_files() ? placement_.successors_of(classes) : of_directory(scope);
 }
 
 Result<ClassSet> Destinations::of_file(Call& call, const Scope& scope, Child child,
                                        const DirEntry& entry) {
-  if (scope.kind == Scope::Kind::bin) return of_resident(scope, child);
+  if (scope.has_deleted_files()) return of_resident(scope, child);
   if (scope.kind == Scope::Kind::shards) return of_shard(call, scope, child, entry.name);
   if (scope.kind == Scope::Kind::internal || !entry.stat.is_regular()) return of_directory(scope);
   const classes::Rule* rule =

@@ -20,9 +20,13 @@ class Destinations : Component {
   /// What applies within one directory. A default value is the scope above the root.
   struct Scope {
     /// `internal` is for the other directories of the filesystem itself, where no rule applies.
-    enum class Kind : std::uint8_t { ordinary, shards, bin, internal };
+    enum class Kind : std::uint8_t { ordinary, shards, bin, trash, internal };
     Kind kind = Kind::ordinary;
     classes::Scope policy;
+
+    bool is_trash() const { return kind == Kind::trash; }
+    /// Deleted files stay in their class.
+    bool has_deleted_files() const { return kind == Kind::bin || kind == Kind::trash; }
   };
 
   Destinations(Context& context, const Placement& placement, NameLookup& lookup,

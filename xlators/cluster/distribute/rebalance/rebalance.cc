@@ -13,7 +13,9 @@
 #include <ranges>
 #include <set>
 
+#include "core/name_text.h"
 #include "protocol/names/reserved_names.h"
+#include "protocol/names/trash_directory.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -68,12 +70,8 @@ void Rebalance::run() {
   status_ = Status::in_progress;
   began_at_ = lane().now();
   log_.info("rebalance begins");
-  Result<Void> done = prepare();
-  if (done)
-    done = command_ == Command::class_directory ? visit_named_directory() : crawl(inodes().root());
-  if (done && removes_bricks_ && !is_node_job()) done = drain_decommissioned();
-  if (done && !is_node_job() && command_ != Command::class_dry_run)
-    done = sync_all(inodes().root());
+  const Result<Void> done =
+      command_ == Command::examine ? examine_decommissioned() : rebalance_volume();
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -81,6 +79,14 @@ void Rebalance::run() {
   log_.info("rebalance ends: {} files of {} bytes migrated, {} scanned, {} failed, {} skipped",
             counters_.files, counters_.bytes, counters_.scanned, counters_.failures,
             counters_.skipped);
+}
+
+Result<Void> Rebalance::rebalance_volume() {
+  TRY_VOID(prepare());
+  TRY_VOID(command_ == Command::class_directory ? visit_named_directory() : crawl(inodes().root()));
+  if (is_node_job() || command_ == Command::class_dry_run) return Void{};
+  if (removes_bricks_) TRY_VOID(drain_decommissioned());
+  return sync_all(inodes().root());
 }
 
 /// Writes the volume's new commit hash. From then on a miss in a directory with an older commit
@@ -157,10 +163,13 @@ Result<double> Rebalance::files_on(Child child) {
 
 Result<Void> Rebalance::crawl(const InodePtr& top) {
   Call call = call_;
-  Result<Destinations::Scope> scope =
-      has_classes() ? destinations_.scope_of(call, top) : Destinations::Scope{};
-  // The caller finds again what it is looking for in a directory that has just been renamed.
-  if (!scope && (is_absent(scope.error().code) || scope.error() == Errno::again)) return Void{};
+  Result<Destinations::Scope> scope = destinations_.scope_of(call, top);
+  if (!scope && (is_absent(scope.error().code) || scope.error() == Errno::again)) {
+    // The directory has just been renamed. Without its path, the classes of its files are unknown,
+    // and the caller has to find them again.
+    if (has_classes()) return Void{};
+    scope = Destinations::Scope{};
+  }
   if (!scope) return std::unexpected(scope.error());
   std::vector<Unvisited> ahead = {{Loc::of(top), *std::move(scope)}};
   while (!ahead.empty() && !is_ending()) {
@@ -247,7 +256,7 @@ Result<Void> Rebalance::visit(const Unvisited& next, std::vector<Unvisited>& fou
   // too, and all names must be durable.
   const bool completes =
       is_class_task() ? lacks_commit_hash : command_ != Command::fix_layout && !is_node_job();
-  if (completes && directory.is_consistent && !is_ending() &&
+  if (completes && directory.is_consistent && !directory.scope.is_trash() && !is_ending() &&
       heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
     TRY_VOID(sync_all(directory.inode));
     write_commit_hash(directory.inode, *directory.layout);
@@ -289,7 +298,8 @@ Result<Void> Rebalance::for_each_entry(Child child, const InodePtr& directory,
 Result<Void> Rebalance::read(Child child, Directory& directory) {
   return for_each_entry(child, directory.inode, [&](DirEntry& entry) {
     if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) return;
-    if (directory.inode->is_root() && is_trash_directory(entry.name, entry.stat.gfid)) return;
+    // Bricks fill the trash without regard to layouts, so its files migrate only if they must.
+    if (entry.stat.gfid == trash::folder_gfid && !removes_bricks_) return;
     if (entry.stat.is_dir())
       directory.subdirectories.insert(entry.name);
     else if (command_ != Command::fix_layout)
@@ -311,9 +321,8 @@ bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& ent
     return true;
   }
   if (is_absent(found.error().code)) return false;
-  ++counters_.failures;
   directory.is_consistent = false;
-  log_.error("{}: not migrated: {}", describe(look.loc), describe(found.error()));
+  count_remaining(SkipReason::error, child, look.loc, {}, describe(found.error()));
   return false;
 }
 
@@ -321,6 +330,7 @@ bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& ent
 /// limit is reached. Suspends
 void Rebalance::consider(Child child, Directory& directory, const DirEntry& entry) {
   if (!is_mine(child, entry.stat.gfid)) return;
+  if (directory.scope.is_trash() && !is_decommissioned_[child]) return;
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   const bool is_linkto = listed.is_linkto();
   const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
@@ -352,8 +362,7 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
 
 /// How a file on `child` is to migrate to `classes`.
 Migrator::Policy Rebalance::policy_for(Child child, ClassSet classes) {
-  // Files with hard links migrate only if they must: each name would pull the file to its own
-  // hashed subvolume in turn.
+  // For a file with hard links, consider_all_names() completes the policy.
   return {.even_to_fuller = command_ == Command::start_force || removes_bricks_,
           .with_hard_links = is_decommissioned_[child],
           .pacer = &pacer_,
@@ -400,6 +409,21 @@ bool Rebalance::is_still_on(Child child, const Loc& name, const Gfid& gfid) {
   return found->stat.gfid == gfid && phase_of(found->stat) != Phase::linkto;
 }
 
+/// One attempt. `listed` has the attributes of the listing if they can be trusted. A file that is
+/// not migrated for a reason that may pass gives the error `again`. Suspends
+Result<Migrator::Outcome> Rebalance::try_to_migrate(Directory& directory, Migrator& migrator,
+                                                    const Loc& name, Child child,
+                                                    const Iatt* listed) {
+  TRY_VOID(sync_once(directory));
+  TRY(Migrator::Outcome outcome,
+      listed != nullptr ? migrator.migrate_from(name, child, *listed) : migrator.migrate(name));
+  // A link that a client has just added looks at first like one that the bricks do not record.
+  const bool may_pass = outcome.reason == SkipReason::changing ||
+                        (outcome.reason == SkipReason::unknown_links && listed != nullptr);
+  if (may_pass) return raise(Errno::again, std::move(outcome.why));
+  return outcome;
+}
+
 /// Migrates one file and counts the result. Clients that change the file can cancel its migration,
 /// so the pause between attempts doubles.
 void Rebalance::migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat,
@@ -409,20 +433,22 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
   const bool is_in_place =
       policy.only_between_classes && !policy.classes.empty() && policy.classes[child];
   const bool counts = !removes_bricks_ || is_decommissioned_[child];
-  Migrator migrator(migrator_parts_, call_, std::move(policy));
+  std::optional<Migrator> migrator;
   for (int attempt = 1;; ++attempt) {
     const bool is_as_listed = attempt == 1 && phase_of(stat) != Phase::migrating;
     const Result<Migrator::Outcome> outcome = [&]() -> Result<Migrator::Outcome> {
-      TRY_VOID(sync_once(directory));
-      return is_as_listed ? migrator.migrate_from(name, child, stat) : migrator.migrate(name);
+      if (stat.nlink > 1) TRY_VOID(consider_all_names(child, stat, policy));
+      if (stat.nlink > 1 || !migrator) migrator.emplace(migrator_parts_, call_, policy);
+      return try_to_migrate(directory, *migrator, name, child, is_as_listed ? &stat : nullptr);
     }();
     if (outcome) {
+      // A lookup cannot rely on the linkto file of a file that looks like an end of a migration.
+      if (outcome->reason == SkipReason::mode) directory.is_consistent = false;
       if (outcome->verdict == Verdict::moved) {
         ++counters_.files;
         counters_.bytes += outcome->bytes;
-      } else if (outcome->verdict == Verdict::skipped && !is_in_place) {
-        counters_.skipped += counts;
-        log_.info("{}: skipped: {}", describe(name), outcome->why);
+      } else if (outcome->reason && counts && !is_in_place) {
+        count_remaining(*outcome->reason, child, name, stat, outcome->why);
       }
       return;
     }
@@ -438,18 +464,42 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
     }
     directory.is_consistent = false;
     const std::string why = describe(outcome.error());
-    if (is_busy) {
-      counters_.skipped += counts;
-      log_.info("{}: skipped: clients kept changing it during {} attempts: {}", describe(name),
-                attempt, why);
-    } else {
-      // The file may be half migrated, and its xattrs name subvolumes, which are renamed when one
-      // is removed.
-      counters_.failures += counts || outcome.error() == Errno::notconn;
-      log_.error("{}: not migrated: {}", describe(name), why);
-    }
+    // After a lost connection the file may be half migrated, and its xattrs name subvolumes, which
+    // are renamed when one is removed.
+    if (counts || outcome.error() == Errno::notconn)
+      count_remaining(is_busy ? SkipReason::changing : SkipReason::error, child, name, stat, why);
+    else
+      log_.warning("{}: stays on {}: {}", describe(name), child_name(child), why);
     return;
   }
+}
+
+/// Logs a file that stays on `child`, and counts it as failed or skipped.
+/// Suspends; cost 1 round trip for the first files of each reason
+void Rebalance::count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
+                                std::string_view why) {
+  if (stat.nlink > 1 && !counted_links_.insert(stat.gfid).second) return;
+  const bool is_failure = reason == SkipReason::error;
+  if (is_failure)
+    log_.error("{}: not migrated: {}", describe(name), why);
+  else
+    log_.info("{}: skipped: {}", describe(name), why);
+  ++(is_failure ? counters_.failures : counters_.skipped);
+  if (++remaining_[reason].files > remaining_files::Group::paths_max) return;
+  std::string path = path_of(child, name);
+  remaining_[reason].paths.push_back(std::move(path));
+}
+
+/// The path for a report. It begins with the directory's gfid if the subvolume cannot tell more.
+/// Suspends; cost 1 round trip
+std::string Rebalance::path_of(Child child, const Loc& name) {
+  if (!name.is_named()) return describe(name);
+  Call call = call_;
+  const Result<std::vector<std::string>> steps = heal_.path_on(call, child, name.parent);
+  if (!steps) return name_text::for_terminal(describe(name));
+  std::string path;
+  for (const std::string& step : *steps) path.append("/").append(step);
+  return name_text::for_terminal(path + "/" + name.name);
 }
 
 /// Gives the directory the volume's commit hash, unless a client's heal has changed the layout

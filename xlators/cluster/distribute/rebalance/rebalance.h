@@ -38,6 +38,7 @@ class Rebalance : Component {
     class_run = 16,      ///< Changes only the layouts and files that have the wrong storage class.
     class_dry_run = 17,  ///< Counts those files.
     class_directory = 18,  ///< Gives one directory the layout of its class, and migrates nothing.
+    examine = 19,          ///< Counts the files on decommissioned subvolumes, and changes nothing.
   };
   /// The numbers are those of glusterd's status replies.
   enum class Status { not_started = 0, in_progress = 1, stopped = 2, completed = 3, failed = 4 };
@@ -65,6 +66,8 @@ class Rebalance : Component {
   Status status() const { return status_; }
   Counters counters() const;
   const std::string& failure() const { return failure_; }
+  /// The files among the skipped and failed ones.
+  const remaining_files::Groups& remaining() const { return remaining_; }
 
  private:
   struct Directory;
@@ -75,6 +78,7 @@ class Rebalance : Component {
   struct LayoutChange {
     Layout old, fresh;
   };
+  Result<Void> rebalance_volume();
   Result<Void> prepare();
   Result<std::vector<std::string>> ask_bricks(Child child, std::string_view question);
   Result<Void> sync_all(const InodePtr& directory);
@@ -94,6 +98,11 @@ class Rebalance : Component {
   bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
   void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat,
                Migrator::Policy policy);
+  Result<Migrator::Outcome> try_to_migrate(Directory& directory, Migrator& migrator,
+                                           const Loc& name, Child child, const Iatt* listed);
+  void count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
+                       std::string_view why);
+  std::string path_of(Child child, const Loc& name);
   Migrator::Policy policy_for(Child child, ClassSet classes);
   void write_commit_hash(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
@@ -114,11 +123,16 @@ class Rebalance : Component {
   bool is_laid_out_for(const Layout& layout, const ClassSet& classes) const;
   std::optional<ClassSet> classify(Child child, Directory& directory, const DirEntry& entry,
                                    bool is_settled);
-  void count_as_moved(const DirEntry& entry, const ClassSet& classes);
+  void count_as_moved(Child child, const DirEntry& entry, ClassSet classes);
   Result<Void> sync_once(Directory& directory);
   void await_resume() const;
 
+  // linked_files.cc
+  Result<Void> consider_all_names(Child child, const Iatt& stat, Migrator::Policy& policy);
+  Result<ClassSet> classes_of_names(Child child, const Iatt& stat, const std::vector<Loc>& names);
+
   // decommission.cc
+  Result<Void> examine_decommissioned();
   Result<Void> drain_decommissioned();
   Result<Void> crawl_by_handles();
   std::set<Gfid> directories_of(Child child, const std::vector<std::string>& gfids);
@@ -149,6 +163,8 @@ class Rebalance : Component {
   Status status_ = Status::not_started;
   std::string failure_;
   Counters counters_;
+  remaining_files::Groups remaining_;
+  std::set<Gfid> counted_links_;  ///< Files with several names that are counted already.
   Nanos began_at_{0}, ended_at_{0};
   std::uint64_t files_expected_ = 0;
   double files_of_volume_ = 0;

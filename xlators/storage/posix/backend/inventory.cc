@@ -44,7 +44,7 @@ Result<std::string> estimate_files(const Brick& brick) {
   return std::to_string(files * HandleWalk::positions / walk.cursor());
 }
 
-/// True if all names of the file are in the trash or in self-heal's anonymous-inode directory.
+/// True if all names of the file are in self-heal's anonymous-inode directory.
 bool is_in_hidden_directory(const Brick& brick, const CountedFile& file) {
   const Result<std::string> paths =
       gfid_to_path(brick, brick.handle(file.gfid), file.st, file.gfid, std::string_view("\0", 1));
@@ -54,10 +54,7 @@ bool is_in_hidden_directory(const Brick& brick, const CountedFile& file) {
     const std::size_t slash = path.find('/', 1);
     if (slash == std::string_view::npos) return false;
     const std::string_view top = path.substr(1, slash - 1);
-    if (!top.starts_with(root_names::anonymous_prefix) &&
-        !is_trash_directory(top,
-                            read_gfid(Node::of_name(brick.root(), top)).value_or(Gfid::null())))
-      return false;
+    if (!top.starts_with(root_names::anonymous_prefix)) return false;
     at += path.size() + 1;
   }
   return true;

@@ -865,8 +865,8 @@ TEST_F(FileMove, AModeThatLooksLikeAMoveIsTheOperatorsToChange) {
     odd.stbuf.mode = S_IFREG | S_ISVTX | S_ISGID | 0644;
     ASSERT_TRUE(user.send(odd));
     const auto outcome = move(other, graph_of_last_client(), file.name);
-    ASSERT_FALSE(outcome);
-    EXPECT_EQ(outcome.error(), Errno::opnotsupp);
+    ASSERT_TRUE(outcome) << describe(outcome.error());
+    EXPECT_EQ(outcome->reason, SkipReason::mode);
     EXPECT_TRUE(is_data_on(file.source, file.name));
     EXPECT_EQ(read_all(user, file.name), file.content);
   });
