@@ -3,7 +3,6 @@
 ASHLAR_SOAK_SECONDS is the duration of the workload, and ASHLAR_SEED chooses its operations.
 """
 
-import contextlib
 import itertools
 import os
 import random
@@ -78,28 +77,14 @@ class Objects:
         return sorted(self.client.listing(f"/{self.bucket}"))
 
 
-class Migrations:
-    """Knows when files may have moved, because a listing can then repeat or omit a name."""
-
-    def __init__(self):
-        self.last_end = 0
-
-    @contextlib.contextmanager
-    def running(self):
-        self.last_end = float("inf")
-        yield
-        self.last_end = time.monotonic()
-
-
 class Workload:
     """Changes a bucket through one access after another, and checks each change through any of them.
 
     No operation may fail, because every set of bricks keeps its quorum.
     """
 
-    def __init__(self, bucket, mounts, client, migrations):
+    def __init__(self, bucket, mounts, client):
         self.bucket, self.mounts, self.model, self.steps = bucket, mounts, {}, 0
-        self.migrations, self.inexact_listings = migrations, 0
         self.rng = random.Random(f"{SEED} {bucket}")
         client.put(f"/{bucket}")
         self.folders = [mount / bucket for mount in mounts]
@@ -134,18 +119,9 @@ class Workload:
         reader = rng.choice(self.accesses)
         where = f"seed {SEED}, step {self.steps}: {change} {self.bucket}/{name}, seen through {vars(reader)}"
         if change in ("remove", "list"):
-            self.check_listing(reader, where)
+            assert reader.names() == sorted(model), where
         else:
             assert reader.read(name) == model[name], where
-
-    def check_listing(self, reader, where):
-        began, names = time.monotonic(), reader.names()
-        if names == sorted(self.model):
-            return
-        omitted, unknown = self.model.keys() - names, set(names) - self.model.keys()
-        assert began < self.migrations.last_end and not unknown, f"{where}: {omitted=}, {unknown=}, {names=}"
-        assert all(reader.read(name) == self.model[name] for name in omitted), where
-        self.inexact_listings += 1
 
     def run(self, stop):
         while not stop.wait(0.05):
@@ -216,7 +192,6 @@ class Site:
                        for node, options in zip(self.nodes, (FRESH, f"{FRESH},supervise"))]
         self.hosts = [*self.nodes, remote, *(mount.node for mount in self.mounts)]
         self.kills, self.has_classes, self.moved_files = 0, False, 0
-        self.migrations = Migrations()
 
     def wait_until_whole(self):
         def is_whole():
@@ -238,9 +213,8 @@ class Site:
         def final_report():
             report = rebalance.report(self.volume, "rebalance", "data")
             return report["statusStr"] != "in progress" and report
-        with self.migrations.running():
-            self.spared.gluster("volume", "rebalance", "data", "start")
-            report = wait_for("the rebalance", final_report, timeout_s=600, poll_s=1)
+        self.spared.gluster("volume", "rebalance", "data", "start")
+        report = wait_for("the rebalance", final_report, timeout_s=600, poll_s=1)
         assert (report["statusStr"], report["failures"]) == ("completed", "0"), report
         self.wait_until_whole()
 
@@ -276,14 +250,13 @@ class Site:
         recycle.recycle(self.mounts[0], "purge", "--yes", self.mounts[0].path)
         restarts.restart(self.mounts[0])
         if self.has_classes:
-            with self.migrations.running():
-                self.moved_files += classes.run(self.volume)["files"]
+            self.moved_files += classes.run(self.volume)["files"]
 
 
 @timeout(2 * SECONDS + 1500)
 def test_nothing_is_lost_and_nothing_keeps_growing(box):
     site = Site(box)
-    workloads = [Workload(bucket, site.mounts, site.client, site.migrations) for bucket in ("first", "second")]
+    workloads = [Workload(bucket, site.mounts, site.client) for bucket in ("first", "second")]
     stop, began = threading.Event(), time.monotonic()
     with ThreadPoolExecutor() as threads:
         running = [threads.submit(workload.run, stop) for workload in workloads]
@@ -311,7 +284,6 @@ def test_nothing_is_lost_and_nothing_keeps_growing(box):
         for one in running:
             one.result()
     print(f"{sum(workload.steps for workload in workloads)} steps, {site.kills} kills, {site.moved_files} files moved")
-    print(f"{sum(workload.inexact_listings for workload in workloads)} inexact listings during migrations")
     assert site.moved_files > 0
 
     site.wait_until_whole()

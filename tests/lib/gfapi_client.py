@@ -6,7 +6,7 @@ PROGRAM = """
 import ctypes, errno, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
-lib.glfs_new.restype = lib.glfs_creat.restype = c_void_p
+lib.glfs_new.restype = lib.glfs_creat.restype = lib.glfs_opendir.restype = lib.glfs_readdir.restype = c_void_p
 def outcome(status):
     return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
 fs = c_void_p(lib.glfs_new(sys.argv[2].encode()))
@@ -27,6 +27,16 @@ for line in sys.stdin:
         fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
         is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
         answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
+    elif verb == b"opendir":
+        directory = c_void_p(lib.glfs_opendir(fs, words[0]))
+        answer = outcome(0 if directory else -1)
+    elif verb == b"readdir":  # up to that many names, or the error
+        names = []
+        ctypes.set_errno(0)
+        while len(names) < int(words[0]) and (entry := lib.glfs_readdir(directory)):
+            names.append(ctypes.string_at(entry + 19).decode())
+            ctypes.set_errno(0)
+        answer = outcome(-1) if ctypes.get_errno() else " ".join(["ok", *names])
     elif verb == b"rmdir":
         answer = outcome(lib.glfs_rmdir(fs, words[0]))
     elif verb == b"volfile-has":

@@ -312,16 +312,9 @@ void Worker::list() {
   if (!listed) return;
   std::set<std::string> names;
   for (const DirEntry& entry : *listed)
-    // One that moves just now may be listed at both ends, as may one that a rename was to replace whose client has died
-    // (docs/internals/migration.md).
-    if (!names.insert(entry.name).second && !cluster_.shape().grows && !cluster_.has_lost_client())
+    if (!names.insert(entry.name).second)
       cluster_.trace().wrong("{} sees {} twice in {}", user_, entry.name, directory);
-  // Of a group that is out of reach distribute shows nothing.
-  const bool may_lack = cluster_.shape().groups > 1;
-  const auto fits = [&](const State& state) {
-    const std::set<std::string> there = state.entries(directory);
-    return may_lack ? std::ranges::includes(there, names) : there == names;
-  };
+  const auto fits = [&](const State& state) { return state.entries(directory) == names; };
   domain_->seen(fits, fmt::format("{} lists {}: {}", user_, directory, fmt::join(names, " ")));
   if (may_see_old_attributes() || may_see_discarded_data()) return;
   // The kernel believes the attributes that come with the names.

@@ -19,7 +19,8 @@ Result<Void> read_page(glfs_fd& directory) {
     if (!directory.is_dir) return fail(Errno::notdir);
     if (directory.flags & O_PATH) return fail(Errno::badf);
     Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
-    return request.send(read);
+    return listing.offsets.read(request.graph(), listing.position,
+                                [&] { return request.send(read); });
   });
   if (!page) return std::unexpected(page.error());
   listing.entries = std::move(page->entries);

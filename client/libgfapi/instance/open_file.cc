@@ -36,6 +36,7 @@ glfs_fd* glfs_fd::make(ashlar::gfapi::Instance& instance, ashlar::FdPtr opened, 
   file->listing.entries.clear();
   file->listing.next = 0;
   file->listing.position = 0;
+  file->listing.offsets = {};
   file->uses_ = 1;
   file->is_open_ = true;
   return file;

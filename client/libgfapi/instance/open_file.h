@@ -7,6 +7,7 @@
 
 #include "client/libgfapi/include/glusterfs/api/glfs.h"
 #include "core/fops.h"
+#include "xlators/mount/front/listing_offsets.h"
 
 namespace ashlar::gfapi {
 
@@ -19,6 +20,7 @@ struct Listing {
   std::size_t next = 0;
   std::uint64_t position = 0;  ///< The offset after the last entry that was returned.
   dirent last{};               ///< The entry that glfs_readdir returns.
+  front::ListingOffsets offsets;
 };
 
 }  // namespace ashlar::gfapi

@@ -74,6 +74,7 @@ struct FdState final : Slot {
   LayoutPtr listed_by;
   std::vector<bool> was_up;
   ListedNames shown;
+  bool is_second_pass = false;  ///< Opened to complete another listing (directory/moved_files.cc).
   /// The copies of the directory, as the lookups that were attached to the listing have found them.
   std::map<Child, Lookup::Reply> copies;
   /// Why entries are missing from what was listed since the last start from the beginning.

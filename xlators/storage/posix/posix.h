@@ -23,6 +23,7 @@
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/entry/busy_names.h"
+#include "xlators/storage/posix/entry/removal_log.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
 #include "xlators/storage/posix/snapshots/gate.h"
@@ -440,6 +441,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::optional<Scrubber> scrubber_;
   Gate changes_;
   BusyNames busy_names_;
+  RemovalLog removal_log_{lane().now()};
   std::shared_ptr<Capture> capture_;  ///< The latest one.
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.

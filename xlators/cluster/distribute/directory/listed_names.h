@@ -1,40 +1,98 @@
-// Keeps a listing from showing a name twice.
+// What a listing has returned so far, and which names it may have missed.
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <span>
 #include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
 
-#include "core/fops.h"
+#include "core/fiber.h"
 
 namespace ashlar::distribute {
 
-/// Names that a listing has returned and that a later subvolume may have too. A running or
-/// interrupted rename has its new name on two subvolumes.
+/// Keeps a listing from returning a file twice, and collects the names of files that may have moved
+/// to a subvolume that was already read. It needs about 100 bytes for each name until the directory
+/// is closed or rewound.
 class ListedNames {
  public:
-  /// A caller that does not continue at the end of the last reply may not have consumed all of it,
-  /// so all names are forgotten.
-  void begin(std::uint64_t offset) {
-    if (offset != end_ || offset == 0) subvolumes_.clear();
+  ListedNames() = default;
+  ListedNames(const ListedNames&) = delete;
+  ListedNames& operator=(const ListedNames&) = delete;
+  ~ListedNames() = default;
+
+  /// The reader continues at `offset`. It may not have consumed the entries after that, so they
+  /// count as not returned. An offset that was not returned starts another listing.
+  void seek(std::uint64_t offset, Nanos now) {
+    while (offset != 0 && !returned_.empty() && returned_.back().offset != offset) {
+      if (Name* name = returned_.back().name) name->is_returned = false;
+      returned_.pop_back();
+      settled_ = 0;
+    }
+    if (offset != 0 && !returned_.empty()) return;
+    returned_.clear();
+    suspects_.clear();
+    settled_ = 0;
+    names_.clear();
+    began_at_ = now;
+    coverage_ = offset == 0 ? Coverage::reported : Coverage::partial;
   }
-  void end(std::span<const DirEntry> answered) {
-    if (!answered.empty()) end_ = answered.back().d_off;
+
+  /// Records a file as returned. Returns false if it was returned already.
+  bool add_file(const std::string& name, std::uint64_t offset) {
+    Name& known = names_[name];
+    if (known.is_returned) return false;
+    known.is_returned = true;
+    returned_.push_back({.offset = offset, .name = &known});
+    return true;
   }
-  void add(const std::string& name, std::size_t subvolume) {
-    if (subvolumes_.size() < names_max) subvolumes_.try_emplace(name, subvolume);
+  void add_directory(std::uint64_t offset) { returned_.push_back({.offset = offset}); }
+  std::size_t returned() const { return returned_.size(); }
+
+  /// A file may have this name, although the subvolume that is being read does not return it.
+  void suspect(const std::string& name) {
+    auto& entry = *names_.try_emplace(name).first;
+    if (!std::exchange(entry.second.is_suspect, true)) suspects_.push_back(&entry);
+    if (std::exchange(entry.second.is_absent, false)) settled_ = 0;
   }
-  bool has_before(const std::string& name, std::size_t subvolume) const {
-    const auto found = subvolumes_.find(name);
-    return found != subvolumes_.end() && found->second < subvolume;
+  /// A lookup has shown that no file has the name of this suspect.
+  void set_absent(const std::string& name) { names_[name].is_absent = true; }
+  /// Up to `count` suspects that are neither returned nor absent.
+  std::vector<std::string> missing(std::size_t count) {
+    std::vector<std::string> found;
+    for (std::size_t i = settled_; i < suspects_.size() && found.size() < count; ++i) {
+      const auto& [name, state] = *suspects_[i];
+      if (!state.is_returned && !state.is_absent) found.push_back(name);
+      if (found.empty()) settled_ = i + 1;
+    }
+    return found;
   }
+
+  enum class Coverage : std::uint8_t {
+    partial,     ///< The listing began through another descriptor, so nothing can be completed.
+    reported,    ///< The suspects are complete, provided that each subvolume reports its removals.
+    unreported,  ///< A subvolume does not remember its removals since the listing began.
+    complete,    ///< Every name of the directory has been made a suspect.
+  };
+  Coverage coverage() const { return coverage_; }
+  void set_coverage(Coverage coverage) { coverage_ = coverage; }
+  Nanos began_at() const { return began_at_; }
 
  private:
-  static constexpr std::size_t names_max = 4096;
+  struct Name {
+    bool is_returned = false, is_suspect = false, is_absent = false;
+  };
+  struct Returned {
+    std::uint64_t offset = 0;
+    Name* name = nullptr;  ///< Null for a directory.
+  };
 
-  std::map<std::string, std::size_t> subvolumes_;
-  std::uint64_t end_ = 0;
+  std::unordered_map<std::string, Name> names_;
+  std::vector<Returned> returned_;  ///< In the order of the listing.
+  std::vector<std::pair<const std::string, Name>*> suspects_;
+  std::size_t settled_ = 0;  ///< None of the suspects before this one is missing.
+  Nanos began_at_{0};
+  Coverage coverage_ = Coverage::partial;
 };
 
 }  // namespace ashlar::distribute

@@ -7,7 +7,7 @@
 // An unreachable subvolume leaves a gap. The listing returns the entries of the other subvolumes
 // and then ends with that subvolume's error: a program that copies or deletes what it sees must not
 // mistake a partial listing for a complete one. Only a missing copy of the directory counts as
-// empty.
+// empty. moved_files.cc adds the files that migrate during the listing.
 #include "xlators/cluster/distribute/directory/readdir.h"
 
 #include <dirent.h>
@@ -70,10 +70,9 @@ Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
 Result<Readdirp::Reply> ReaddirFops::read_directory(Call& call, Readdirp& op) {
   if (!op.fd) return raise(Errno::badf);
   ListedNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
-  shown.begin(op.offset);
-  TRY(Readdirp::Reply reply, read_subvolumes(call, op));
-  shown.end(reply.entries);
-  return reply;
+  shown.seek(op.offset, lane().now());
+  return is_offset_of_moved_file(op.offset) ? read_moved_files(call, op)
+                                            : read_subvolumes(call, op);
 }
 
 Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
@@ -118,6 +117,8 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
       if (++child == all_.size()) {
         // Return the entries first. The next call reaches the end again and returns the error.
         if (state.missed && reply.entries.empty()) return std::unexpected(*state.missed);
+        const bool has_more = !state.missed && may_have_missed_files(state.shown);
+        if (has_more) return reply.entries.empty() ? read_moved_files(call, op) : std::move(reply);
         reply.at_end = !state.missed;
         add_attributes(*inode, std::exchange(state.copies, {}), reply.xdata);
         return reply;
@@ -171,12 +172,13 @@ Result<ReaddirFops::Batch> ReaddirFops::take_batch(Call& call, const Readdirp& o
   return batch;
 }
 
-/// cost  1 round trip
-Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Child child,
-                                              std::uint64_t offset) {
+/// Sends the request to one subvolume. Suspends; cost 1 round trip
+Result<Readdirp::Reply> ReaddirFops::send(Call& call, Readdirp op, Child child,
+                                          std::uint64_t offset) {
   if (op.xdata.contains(s3_keys::plain_names)) {
-    Readdir names =
-        directory_fops_.on_child(child, Readdir{.fd = op.fd, .offset = offset, .size = op.size});
+    op.xdata.erase(s3_keys::plain_names);
+    Readdir names = directory_fops_.on_child(
+        child, Readdir{.fd = op.fd, .offset = offset, .size = op.size, .xdata = op.xdata});
     Call own = call;
     return at(child, own, names);
   }
@@ -222,24 +224,20 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
   std::erase_if(entries, [&](DirEntry& entry) {
     const Result<bool> is_linkto = is_listed_linkto(call, directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
+    if (is_linkto.value_or(false)) state.shown.suspect(entry.name);
     if (!is_linkto || *is_linkto) return true;
     const Result<bool> is_left = is_pending_link(call, directory, child, entry);
     if (!is_left) state.missed = is_left.error();
     if (!is_left || *is_left) return true;
-    const bool is_dir = entry.d_type == DT_DIR || entry.stat.is_dir();
-    if (is_dir) return !shows_directory(is_up, layout, entry.name, child);
-    if (state.shown.has_before(entry.name, child)) {
-      hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);  // for repair
-      return true;
+    if (entry.d_type == DT_DIR || entry.stat.is_dir()) {
+      if (!shows_directory(is_up, layout, entry.name, child)) return true;
+      state.shown.add_directory(entry.d_off);
+      return false;
     }
-    // A rename can have its new name on two subvolumes. The replaced file has the linkto xattr. The
-    // new file is an extra link on a subvolume other than the hashed one.
-    const MigrationState listed = migration_state(entry.stat, entry.dict);
-    const bool is_replaced = listed.has_linkto_xattr && listed.phase != Phase::migrating;
-    if (is_replaced ||
-        (entry.stat.nlink != 1 && layout && layout->child_at(rules_.hash(entry.name)) != child))
-      state.shown.add(entry.name, child);
-    return false;
+    if (state.shown.add_file(entry.name, entry.d_off)) return false;
+    // The file has migrated, or a rename has left the name on two subvolumes and needs repair.
+    hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);
+    return true;
   });
   for (DirEntry& entry : entries) {
     xattrs_.drop_from(entry.dict);
@@ -262,15 +260,17 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
   }
 }
 
-/// Keeps each subdirectory only on the subvolume that lists it. Without attributes, linkto files
-/// cannot be told from other files, so they stay.
+/// Keeps each name once. Without attributes, linkto files cannot be told from other files, so they
+/// stay.
 void ReaddirFops::filter_names(const FdPtr& fd, Child child, std::vector<DirEntry>& entries) {
-  const FdState& state = fd->slots().get_or_make<FdState>(index());
+  FdState& state = fd->slots().get_or_make<FdState>(index());
   const bool is_known = state.was_up.size() == is_up_.size();
   const LayoutPtr layout = is_known ? state.listed_by : state_of(*fd->inode()).layout;
   std::erase_if(entries, [&](const DirEntry& entry) {
-    return entry.d_type == DT_DIR &&
-           !shows_directory(is_known ? state.was_up : is_up_, layout, entry.name, child);
+    if (entry.d_type != DT_DIR) return !state.shown.add_file(entry.name, entry.d_off);
+    if (!shows_directory(is_known ? state.was_up : is_up_, layout, entry.name, child)) return true;
+    state.shown.add_directory(entry.d_off);
+    return false;
   });
 }
 

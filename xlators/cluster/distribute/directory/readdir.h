@@ -13,7 +13,8 @@ class DirectoryHeal;
 class LinktoRepair;
 class NameLookup;
 
-/// Lists one subvolume after the other, without linkto files and with each name once.
+/// Lists one subvolume after the other, without linkto files and with each name once, also while
+/// files migrate.
 class ReaddirFops : Component {
  public:
   ReaddirFops(Context& context, Directories& directories, DirectoryHeal& heal, NameLookup& lookup,
@@ -28,7 +29,9 @@ class ReaddirFops : Component {
   /// Opens the directory on all subvolumes. cost  1 round trip
   Result<Opendir::Reply> fop(Call& call, Opendir& op);
   /// Returns the next entries, with their attributes unless the request has s3_keys::plain_names.
-  /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply
+  /// errors  those of subvolumes · stale: the listing cannot be completed, and must be repeated
+  /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply; at
+  ///       the end, a lookup of each file that has migrated past the listing
   Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
   /// Records which subvolume each protocol/client is below. Call once, when the graph is complete.
   void map_leaves();
@@ -47,6 +50,7 @@ class ReaddirFops : Component {
                            ReadAhead& ahead, std::size_t room);
   Result<Readdirp::Reply> read_one(Call& call, const Readdirp& op, Child child,
                                    std::uint64_t offset);
+  Result<Readdirp::Reply> send(Call& call, Readdirp op, Child child, std::uint64_t offset);
   Result<bool> is_listed_linkto(const Call& call, const InodePtr& directory, Child child,
                                 DirEntry& entry);
   Result<bool> is_pending_link(const Call& call, const InodePtr& directory, Child child,
@@ -56,6 +60,12 @@ class ReaddirFops : Component {
   void filter_names(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   bool shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                        std::string_view entry_name, Child child) const;
+
+  // moved_files.cc
+  static bool is_offset_of_moved_file(std::uint64_t offset);
+  static bool may_have_missed_files(ListedNames& shown);
+  Result<Readdirp::Reply> read_moved_files(Call& call, const Readdirp& op);
+  Result<Void> suspect_all_names(Call& call, const FdPtr& fd);
 
   Directories& directories_;
   DirectoryHeal& heal_;

@@ -32,11 +32,12 @@ mode_t mode_of(const DirEntry& entry) {
 }
 
 /// Always uses READDIRP: with READDIR a brick reports the inode numbers of its own file system.
-Result<Listing::Batch> read_batch(Graph& graph, Call& call, const FdPtr& fd, std::uint64_t offset,
-                                  std::size_t size) {
+Result<Listing::Batch> read_batch(Listing& listing, Graph& graph, Call& call, const FdPtr& fd,
+                                  std::uint64_t offset, std::size_t size) {
   const Nanos asked = graph.lane().now();
   Readdirp op{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
-  TRY(Readdir::Reply reply, graph.top().fop(call, op));
+  TRY(Readdir::Reply reply,
+      listing.offsets.read(graph, offset, [&] { return graph.top().fop(call, op); }));
   return Listing::Batch{.entries = std::move(reply.entries),
                         .offset = offset,
                         .at_end = reply.at_end,
@@ -71,7 +72,7 @@ Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* 
   }
   if (listing->reads_ahead) size = std::max(size, Listing::bytes_min);
   listing->batch.reset();
-  TRY(listing->batch, read_batch(request.graph(), request.call(), fd, offset, size));
+  TRY(listing->batch, read_batch(*listing, request.graph(), request.call(), fd, offset, size));
   return listing;
 }
 
@@ -83,7 +84,7 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
   request.spawn_background([listing, fd, size = std::max(size, Listing::bytes_min),
                             offset = listing->batch->offset, call = request.call(),
                             graph = &request.graph()]() mutable {
-    Result<Listing::Batch> read = read_batch(*graph, call, fd, offset, size);
+    Result<Listing::Batch> read = read_batch(*listing, *graph, call, fd, offset, size);
     listing->batch.reset();
     if (read)
       listing->batch = std::move(*read);  // on failure, the kernel's own request reports the error

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/graph.h"
+#include "xlators/mount/front/listing_offsets.h"
 
 namespace ashlar::fuse {
 
@@ -30,6 +31,7 @@ struct Listing {
   };
 
   std::optional<Batch> batch;
+  front::ListingOffsets offsets;
   bool reads_ahead = true;
   bool is_reading = false;
   Condition was_read;

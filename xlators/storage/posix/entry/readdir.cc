@@ -260,7 +260,13 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
       st.st_ino = ino;
       return find_by_ino(st, before);
     });
-  return Readdir::Reply{.entries = std::move(names.entries), .at_end = names.at_end};
+  Readdir::Reply reply{.entries = std::move(names.entries), .at_end = names.at_end};
+  if (const auto period = op.xdata.get_int(removed_names::key);
+      period && (reply.at_end || reply.entries.empty()))
+    reply.xdata.set_bytes(
+        removed_names::key,
+        removal_log_.report(op.fd->gfid(), Nanos(*period), lane().now()).encode());
+  return reply;
 }
 
 /// Heal compares listings and then addresses objects by their gfids, so it would never repair a

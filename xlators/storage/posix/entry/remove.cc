@@ -102,6 +102,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   const bool is_last = victim.object && !victim.is_linked_elsewhere();
   LastNameRemoval removal(*this, is_last ? victim.object : nullptr);
   victim.is_open = victim.inode && victim.inode->open_fds() > 0;
+  removal_log_.add_if_internal(call, op, lane().now());
   auto act = [&]() -> Result<Void> {
     Node node = Node::of_name(parent.fd(), op.loc.name);
     const Errno allowed = check_unlink_conditions(op.xdata, node, victim);

@@ -429,8 +429,7 @@ TEST_F(DistributeFailure, ANameThatAHalfRenameLeftGoesWhenItWasListed) {
       ASSERT_TRUE(user.make_file(name, "old"));
       std::filesystem::create_hard_link(on_brick(elsewhere, file), on_brick(elsewhere, name));
       PathClient other = client();
-      // Without a mark nothing tells of the file at home that its name will come again.
-      EXPECT_EQ(std::ranges::count(*other.list(""), name), elsewhere == 0 ? 1 : 2);
+      EXPECT_EQ(std::ranges::count(*other.list(""), name), 1);
       EXPECT_EQ(other.content(name), "old");
       EXPECT_FALSE(is_on(elsewhere, name));
       EXPECT_EQ(std::ranges::count(*other.list(""), name), 1);

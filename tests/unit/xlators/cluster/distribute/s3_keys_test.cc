@@ -86,7 +86,7 @@ TEST_F(S3Keys, PlainNamesAreCompleteAndNeedNoAttributes) {
     const std::string moved = name_on(1, "", "new");
     ASSERT_TRUE(user.create(name_on(0, "", "old")));
     ASSERT_TRUE(user.rename(name_on(0, "", "old"), moved));
-    expected.insert({moved, moved});  // the file and its linkto file
+    expected.insert(moved);  // once, although it has a linkto file too
     script.log.clear();
     EXPECT_EQ(plain_names(user).value(), expected);
     for (std::size_t brick = 0; brick < 3; ++brick) EXPECT_FALSE(script.has(brick, "readdirp"));

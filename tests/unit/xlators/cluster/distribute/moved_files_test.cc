@@ -1,0 +1,108 @@
+// Listings during which files migrate.
+#include "protocol/cluster/removed_names.h"
+#include "tests/unit/xlators/cluster/distribute/move_test.h"
+#include "xlators/storage/posix/entry/removal_log.h"
+
+namespace ashlar::distribute {
+namespace {
+
+/// Reads a directory in small steps.
+struct StepwiseReader {
+  PathClient& user;
+  FdPtr fd = user.send(Opendir{.loc = Loc::of(user.root())})->fd;
+  std::uint64_t offset = 0;
+  bool at_end = false;
+  std::vector<std::string> names = {};
+
+  /// Consumes only the first entry of the reply, as the kernel does if its buffer is full.
+  Result<Void> step() {
+    TRY(const Readdirp::Reply batch, user.send(Readdirp{.fd = fd, .offset = offset, .size = 1024}));
+    at_end = batch.entries.empty();
+    if (at_end) return Void{};
+    offset = batch.entries.front().d_off;
+    if (!batch.entries.front().name.starts_with('.')) names.push_back(batch.entries.front().name);
+    return Void{};
+  }
+  std::vector<std::string> finish() {
+    while (!at_end)
+      if (const Result<Void> done = step(); !done) return {describe(done.error())};
+    std::ranges::sort(names);
+    return names;
+  }
+};
+
+class MovedFiles : public MoveTest {
+ public:
+  /// Three files that will migrate to the later subvolume, and three to the earlier one. Sorted.
+  std::vector<std::string> make_files(PathClient& user) {
+    std::vector<std::string> names;
+    for (std::size_t i = 0; i < 6; ++i) names.push_back(make(user, "x", i % 2, 1 - i % 2).name);
+    std::ranges::sort(names);
+    return names;
+  }
+  void move_all(const std::vector<std::string>& names) {
+    PathClient mover = client();
+    for (const std::string& name : names)
+      EXPECT_EQ(move(mover, graph_of_last_client(), name)->verdict, Verdict::moved);
+  }
+};
+
+TEST_F(MovedFiles, AreListedOnceWheneverTheyMigrate) {
+  for (int steps = 1; steps <= 8; ++steps)
+    with(2, [&] {
+      PathClient user = client();
+      const std::vector<std::string> names = make_files(user);
+      StepwiseReader reader{user};
+      for (int i = 0; i < steps; ++i) ASSERT_TRUE(reader.step());
+      move_all(names);
+      EXPECT_EQ(reader.finish(), names) << "after " << steps << " entries";
+    });
+}
+
+TEST_F(MovedFiles, AreNotLeftOutSilentlyByAnotherDescriptor) {
+  with(2, [&] {
+    PathClient user = client();
+    std::vector<std::string> names;
+    for (int i = 0; i < 4; ++i) names.push_back(make(user, "x", 1, 0).name);
+    ASSERT_TRUE(user.make_file(name_on(1, "", "staying"), "x"));
+    StepwiseReader reader{user};
+    while (reader.names.empty()) ASSERT_TRUE(reader.step());
+    move_all(names);
+    // By then, at least one of the migrated files was added, and at least one is still to come.
+    while (reader.names.size() < 3) ASSERT_TRUE(reader.step());
+    StepwiseReader other{.user = user, .offset = reader.offset};
+    EXPECT_EQ(other.step().error(), Errno::stale);
+
+    EXPECT_EQ(reader.finish().size(), 5u);
+    other.offset = reader.offset;
+    EXPECT_TRUE(other.step() && other.at_end);
+  });
+}
+
+TEST_F(MovedFiles, ABrickReportsHowFarBackItKnowsItsRemovals) {
+  using std::chrono::seconds;
+  with(1, [&] {
+    const Call migrator{.pid = pids::rebalance}, application{.pid = 1};
+    const Unlink removal{.loc = Loc::of(client().root(), "name")};
+    posix::RemovalLog log(seconds(10));
+    log.add_if_internal(application, removal, seconds(11));
+    log.add_if_internal(migrator, removal, seconds(12));
+    const std::string text = log.report(Gfid::root(), seconds(60), seconds(15)).encode();
+    const auto report = removed_names::Report::decode(text);
+    ASSERT_TRUE(report);
+    EXPECT_EQ(report->period, seconds(5));
+    ASSERT_EQ(report->removals.size(), 1u);
+    EXPECT_EQ(report->removals[0].age, seconds(3));
+    EXPECT_TRUE(log.report(Gfid::reserved(9), seconds(60), seconds(15)).removals.empty());
+    for (const char* damaged : {"", "5", "x/", "5/3/", "5/3//", "5/3/name"})
+      EXPECT_FALSE(removed_names::Report::decode(damaged)) << damaged;
+
+    for (std::size_t i = 0; i < posix::RemovalLog::names_max; ++i)
+      log.add_if_internal(migrator, removal, seconds(14));
+    EXPECT_LT(log.report(Gfid::reserved(9), seconds(60), seconds(15)).period, seconds(3));
+    EXPECT_LT(log.report(Gfid::root(), seconds(60), seconds(15)).period, seconds(1));
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute
