@@ -27,6 +27,12 @@ for line in sys.stdin:
         fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
         is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
         answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
+    elif verb == b"grow":  # creates the file, and writes that many MiB of the letter g
+        fd, block = c_void_p(lib.glfs_creat(fs, words[0], os.O_WRONLY, 0o644)), b"g" * (1 << 20)
+        left, written = int(words[1]) << 20, 0
+        while left and (written := lib.glfs_write(fd, block, c_size_t(min(left, len(block))), 0)) > 0:
+            left -= written
+        answer = outcome(-1 if written < 0 else lib.glfs_close(fd))
     elif verb == b"opendir":
         directory = c_void_p(lib.glfs_opendir(fs, words[0]))
         answer = outcome(0 if directory else -1)

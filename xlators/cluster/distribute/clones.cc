@@ -42,9 +42,10 @@ Result<CopyFileRange::Reply> Clones::copy(Call& call, const CopyFileRange& op) {
   Result<CopyFileRange::Reply> reply =
       is_single() ? at(child, call, request) : migration_.fop(call, request);
   if (!reply) {
-    // A file may have migrated. The caller's reads and writes follow it.
+    // A file may have migrated, or need to. The caller's reads and writes follow it.
     const bool may_be_gone = is_absent(reply.error().code) || reply.error() == Errno::badfd;
-    return may_be_gone ? raise(Errno::xdev) : std::move(reply);
+    const bool may_overflow = reply.error() == Errno::nospc && !is_single();
+    return may_be_gone || may_overflow ? raise(Errno::xdev) : std::move(reply);
   }
   if (!is_single()) migration_.record_write(*op.to->inode(), child);
   const std::uint64_t size_min = options_.clone_size_min.bytes;
@@ -92,18 +93,11 @@ Result<bool> Clones::bring_destination(Call& call, const CopyFileRange& op, Chil
 Result<bool> Clones::migrate(const InodePtr& file, Child from, Child to) {
   const Shield shield;  // an interrupted migration would be left to the next rebalance
   Call call = as_root({.pid = pids::rebalance});
-  TRY(std::vector<Loc> names, Migrator(parts_, call, {}).find_names(from, file->gfid()));
-  if (names.size() != 1) return false;
   Migrator::Policy policy{.even_to_fuller = true, .moves_clones = true, .target = to};
-  // Bricks record the real parent, which a mount of that subdirectory knows only as its root.
-  Lookup in_root{.loc = Loc::of(inodes().root(), names.front().name)};
-  if (!names.front().parent->is_root())
-    if (const auto found = at(from, call, in_root); found && found->stat.gfid == file->gfid()) {
-      policy.mounted_directory = names.front().pargfid();
-      names.front() = in_root.loc;
-    }
-  if (!may_join_source(call, names.front(), to, from)) return false;
-  TRY(const Migrator::Outcome outcome, Migrator(parts_, call, policy).migrate(names.front()));
+  TRY(const std::optional<Loc> name,
+      Migrator(parts_, call, {}).name_in_mount(from, file->gfid(), policy));
+  if (!name || !may_join_source(call, *name, to, from)) return false;
+  TRY(const Migrator::Outcome outcome, Migrator(parts_, call, policy).migrate(*name));
   return outcome.verdict == Verdict::moved;
 }
 

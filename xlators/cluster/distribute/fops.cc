@@ -12,6 +12,7 @@
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
+#include "xlators/cluster/distribute/migration/overflow.h"
 #include "xlators/cluster/distribute/quota.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
@@ -76,8 +77,11 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
       TRY(const Lookup::Reply found, parts_.lookup.discover(own, look));
       inode->set_type(found.stat.mode);
     }
-    return inode->is_dir() ? parts_.directory_fops.on_directory(call, op)
-                           : parts_.migration.on_file(call, op);
+    if (inode->is_dir()) return parts_.directory_fops.on_directory(call, op);
+    if constexpr (Allocates<F>)
+      return Overflow(migrator_parts(), parts_.migration).on_file(call, op);
+    else
+      return parts_.migration.on_file(call, op);
   }
 }
 

@@ -15,7 +15,7 @@ distribute_sources = files(
   'clones.cc',
   'locations.cc',
   'layout/classes.cc', 'rebalance/class_run.cc', 'rebalance/destinations.cc',
-  'rebalance/linked_files.cc', 'directory/moved_files.cc',
+  'rebalance/linked_files.cc', 'directory/moved_files.cc', 'migration/overflow.cc',
 )
 distribute_check_lib = static_library('distribute-check', 'check/diagnosis.cc', 'check/list.cc', 'check/repair.cc',
   dependencies: check_protocol_dep, override_options: off_data_path, cpp_args: xlator_cpp_args, pic: true)

@@ -34,6 +34,8 @@ inline constexpr std::chrono::milliseconds mkdir_pause_max{256};
 /// Following a file to its new subvolume: for open, and for every other fop.
 inline constexpr int open = 4;
 inline constexpr int file_fop = 8;
+/// Migrating a file off a full subvolume, and repeating the fop that needed the space.
+inline constexpr int overflow = 4;
 /// Copying one block while GlusterFS clients write to the file.
 inline constexpr int copy_block = 100;
 /// Changing the mode of a file while clients change it too.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "core/sync.h"
 #include "xlators/cluster/distribute/child.h"
 #include "xlators/cluster/distribute/directory/listed_names.h"
 #include "xlators/cluster/distribute/directory/read_ahead.h"
@@ -34,6 +35,8 @@ struct InodeState final : Slot {
     bool may_be_lost = false;  ///< The file has left it while they were in doubt.
   } writes;
   std::vector<Child> left_unsynced;  ///< Files: the subvolumes that it left with such writes.
+  Mutex overflowing;  ///< Files: held while this client migrates it off a full subvolume.
+  std::optional<std::uint64_t> size_after_append;  ///< Files: as of this client's last append.
 
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;

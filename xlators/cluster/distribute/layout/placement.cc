@@ -23,6 +23,10 @@ void Placement::refresh_space(Call& call, const InodePtr& parent) {
     if (const auto left = limits_.time_left(space))
       age_max = std::min(age_max, std::max(age_min, *left));
   if (space_is_read_ && lane().now() - space_read_at_ < age_max) return;
+  read_space(call, parent);
+}
+
+void Placement::read_space(Call& call, const InodePtr& parent) {
   space_is_read_ = true;
   space_read_at_ = lane().now();
   Statfs op{.loc = Loc::of(parent)};

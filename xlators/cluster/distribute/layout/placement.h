@@ -21,6 +21,8 @@ class Placement : Component {
   /// use the old values meanwhile.
   /// Suspends; cost 1 round trip per du-refresh-interval-sec, and near the limit per 20 ms
   void refresh_space(Call& call, const InodePtr& parent);
+  /// The same whatever the age of the cached values is. Suspends; cost 1 round trip
+  void read_space(Call& call, const InodePtr& parent);
   /// Where a file of `classes` belongs: on its hashed subvolume if that is of these classes, and
   /// otherwise where its name would hash to in a layout of these classes.
   Child home_of(const Loc& name, Child hashed, const ClassSet& classes) const;

@@ -46,6 +46,20 @@ Result<std::vector<Loc>> Migrator::find_names(Child child, const Gfid& gfid) {
   return existing_names(job, child, recorded);
 }
 
+Result<std::optional<Loc>> Migrator::name_in_mount(Child child, const Gfid& gfid, Policy& policy) {
+  Call call = call_;
+  TRY(const std::vector<Loc> names, find_names(child, gfid));
+  if (names.empty() || (names.size() > 1 && !policy.with_hard_links)) return std::nullopt;
+  const Loc& first = names.front();
+  if (std::ranges::any_of(names, [](const Loc& one) { return one.parent->is_root(); }))
+    return first;
+  // Bricks record the real parent, which a mount of that subdirectory knows only as its root.
+  Lookup in_root{.loc = Loc::of(inodes().root(), first.name)};
+  if (const auto found = at(child, call, in_root); !found || found->stat.gfid != gfid) return first;
+  policy.mounted_directory = first.pargfid();
+  return Loc::of(inodes().root(), first.name);
+}
+
 /// Parses the gfid2path xattrs, omitting the `known` names. Some names may no longer exist.
 std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
   std::vector<Loc> names;

@@ -79,6 +79,12 @@ class Migrator : Component {
   ///         names
   /// Suspends; cost 3 round trips
   Result<std::vector<Loc>> find_names(Child child, const Gfid& gfid);
+  /// For a client: one of those names, as its graph can reach it. Sets the policy's
+  /// `mounted_directory` if that is needed. Empty if the data is not on the subvolume, or if the
+  /// file has hard links and the policy excludes them.
+  /// errors  as find_names. Suspends; cost 4 round trips
+  Result<std::optional<Loc>> name_in_mount(Child child, const Gfid& gfid, Policy& policy);
+
   /// Undoes the migration of a migrator that died, if there is one. The caller holds the file lock
   /// and the namespace lock. Suspends
   Result<Void> undo_interrupted(const Loc& name, const Place& place, LockSet& file_lock);

@@ -23,6 +23,9 @@ ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
 /// object's state is not valid then, but one about the child itself is.
 template <Change F>
 std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
+  if constexpr (std::same_as<F, Write>)
+    if (failed(answers).empty() && full_successes<F>(answers) != succeeded(answers))
+      return group.raise(Errno::nospc, "the bricks have written different parts of the data");
   Error error = most_relevant_error(answers);
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
