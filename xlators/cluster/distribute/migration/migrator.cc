@@ -221,9 +221,10 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
     return raise(Errno::again, "it has more names than its link count showed");
   }
   if (now.stat.nlink != job.names.size())
-    return skip(now.stat.nlink > job.names.size() ? SkipReason::unknown_links : SkipReason::changing,
-                fmt::format("it has {} hard links, and {} of them were found", now.stat.nlink,
-                            job.names.size()));
+    return skip(
+        now.stat.nlink > job.names.size() ? SkipReason::unknown_links : SkipReason::changing,
+        fmt::format("it has {} hard links, and {} of them were found", now.stat.nlink,
+                    job.names.size()));
   if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0)
     return skip(SkipReason::locked, "an application has locked it");
   return space_objection(job, now.stat, job.target);
@@ -236,8 +237,9 @@ Result<bool> Migrator::has_ambiguous_mode(const Job& job) {
   if (phase_of(job.stat) == Phase::normal) return false;
   Call call = call_;
   TRY(const MigrationState state, steps_.read_state(call, job.inode, job.source));
-  return state.phase == Phase::linkto ? !state.has_linkto_xattr
-                                      : state.phase == Phase::migrating && !state.has_migration_xattrs();
+  return state.phase == Phase::linkto
+             ? !state.has_linkto_xattr
+             : state.phase == Phase::migrating && !state.has_migration_xattrs();
 }
 
 /// A clone that migrates becomes a full copy. A migration that was interrupted is completed.
@@ -397,10 +399,18 @@ Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
   return Void{};
 }
 
+/// A brick that has dropped data after a failed write-back returns older data until a sync reveals
+/// the failure. After this sync its set reads from other bricks, or the migration fails. The source
+/// must have S+T, so that clients copy their later changes themselves. Suspends; cost 1 round trip
+Result<Void> Migrator::sync_source(Job& job) {
+  return durability_.sync_file(call_, job.ends.from, job.source);
+}
+
 /// Copies the data.
 /// errors  again: a client cancelled the migration
 Result<Void> Migrator::copy(Job& job) {
   Call call = call_;
+  TRY_VOID(sync_source(job));
   for (std::uint64_t offset = 0;;) {
     job.copy_lock = LockSet(context_, call_);
     TRY_VOID(job.copy_lock.lock_inode(job.source, job.inode, dht_keys::copy_domain, Flock::write));

@@ -121,6 +121,7 @@ class Migrator : Component {
   Result<bool> drop_special_copies(Job& job);
   Result<Void> begin(Job& job);
   Result<Void> begin_source(Job& job, const MigrationState& before);
+  Result<Void> sync_source(Job& job);
   Result<Void> copy(Job& job);
   Result<Void> sync_target(Job& job);
   Result<Outcome> switch_over(Job& job);

@@ -33,7 +33,7 @@ bool has_holes(const Iatt& stat) { return stat.blocks * 512 < stat.size; }
 
 /// Returns no outcome if the file needs the general path; at most its linkto file was created then.
 /// The caller holds the file lock and the namespace lock.
-/// Suspends; cost 19 round trips
+/// Suspends; cost 20 round trips
 Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) {
   std::optional<Outcome> general_path;
   Call call = call_;
@@ -73,6 +73,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   TRY_VOID(begin_source(job, migration_state(*now)));
   if (Result<Void> locked = block_posix_locks(job); !locked)
     return skip_if_locked(job, locked.error());
+  TRY_VOID(sync_source(job));
   Lookup all{.loc = job.names[0]};
   for (const std::string& name : {xattrs_.linkto, xattrs_.move})
     all.xdata.set_int(DictKey(name), static_cast<std::int64_t>(256));

@@ -66,6 +66,18 @@ TEST_F(Durability, EachEndOfAMoveIsSyncedBeforeTheOtherDependsOnIt) {
     });
 }
 
+/// Only a sync makes a brick notice that it has dropped data after a failed write-back.
+TEST_F(Durability, TheSourceIsSyncedBeforeItsDataIsCopied) {
+  for (const std::string& content : {sparse_content(), std::string("small")})
+    with(2, [&] {
+      PathClient user = client();
+      const File file = make(user, content);
+      script.log.clear();
+      ASSERT_TRUE(move(user, graph_of_last_client(), file.name));
+      EXPECT_LT(script.find(file.source, "fsync"), script.find(file.target, "write"));
+    });
+}
+
 TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithWrites) {
   for (const bool is_synced_first : {false, true})
     for (const bool goes_down : {false, true})
