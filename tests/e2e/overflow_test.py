@@ -96,6 +96,23 @@ def a_file_outgrows_a_subvolume_of_a_volume_without_classes(box, kind):
     assert "file" in rebalance.data_files(volume.bricks[count]) and "file" not in rebalance.data_files(volume.brick)
 
 
+def test_an_append_that_reaches_only_some_replicas_is_in_the_file_once(box):
+    options = [("cluster.min-free-disk", "0"), ("storage.reserve", "0"), ("performance.write-behind", "off")]
+    volume = DiskVolume.on_disks(box.node(), "replica3", options=options)
+    top = mount(volume)
+    (top / "log").touch()
+    volume.add_disks(3)
+    volume.wait_for_bricks(top, 6)
+    for disk, left_mib in zip(volume.disks, (8, 8, 16)):
+        fill(disk.path, left_mib)
+    with open(top / "log", "ab", buffering=0) as file:
+        done = 0
+        while done < len(DATA):
+            done += file.write(DATA[done:done + MIB - 1000])
+    assert (mount(volume) / "log").read_bytes() == DATA
+    assert "log" in rebalance.data_files(volume.bricks[3])
+
+
 @timeout(120)
 def test_a_file_that_cannot_migrate_gets_enospc(box):
     volume, _ = small_class(box)

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <mutex>
 
+#include "protocol/cluster/partial_write.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/layout/placement.h"
 
@@ -21,8 +23,6 @@ bool Overflow::make_room(const InodePtr& file, Child full, const Growth& growth)
   for (int attempt = 1;
        attempt < retry_limits::overflow && !has_left && has_left.error() == Errno::again; ++attempt)
     has_left = migrate(file, full, growth);
-  if (has_left.value_or(false) && growth.is_append)
-    has_left = may_repeat_append(file, full, growth.offset);
   if (!has_left)
     log_.warning("<gfid:{}>: {} is full, and the file cannot go on elsewhere: {}",
                  file->gfid().text(), child_name(full), describe(has_left.error()));
@@ -70,16 +70,38 @@ Result<bool> Overflow::migrate(const InodePtr& file, Child full, const Growth& g
   return child != full;
 }
 
-/// An append that has failed on a set of bricks may have reached some of them, and must not be in
-/// the file twice. It has not if the file ends where this client expects it to.
-/// errors  nospc: that is uncertain. Suspends; cost 0, or 1 round trip
-Result<bool> Overflow::may_repeat_append(const InodePtr& file, Child full, std::uint64_t offset) {
-  if (xlator().children()[full]->children().empty()) return true;
+/// An append that has failed on a set of bricks may have reached some of them and have migrated
+/// with the file, and must not be there twice. Returns the reply for the part that the file has, or
+/// nothing if it has none.
+/// errors  nospc: that is uncertain. Suspends; cost 0 to 2 round trips
+Result<std::optional<Write::Reply>> Overflow::find_append(const Write& op, Child full,
+                                                          const Error& failure) {
+  if (xlator().children()[full]->children().empty()) return std::nullopt;
+  const InodePtr file = op.fd->inode();
   Call call = as_root({.pid = pids::rebalance});
   Stat ask{.loc = Loc::of(file)};
   TRY(const Stat::Reply now, migration_.on_file(call, ask));
-  if (now.stat.size == offset || now.stat.size == state_of(*file).size_after_append) return true;
-  return raise(Errno::nospc, "it has migrated, but may contain the append that has failed");
+  const std::uint64_t end = now.stat.size;
+  if (const std::optional<std::int64_t> before =
+          failure.xdata.get_int(partial_write::size_before)) {
+    const auto begin = static_cast<std::uint64_t>(*before);
+    if (end == begin) return std::nullopt;
+    if (end > begin && end - begin <= op.data.size()) {
+      const auto bytes = static_cast<std::uint32_t>(end - begin);
+      const Read whole{.fd = Fd::anonymous(file, O_RDONLY), .offset = begin, .size = bytes};
+      TRY(const Read::Reply tail, cluster::read_whole(whole, name(), [&](Read& part) {
+            return migration_.on_file(call, part);
+          }));
+      Write::Reply done{.written = bytes, .prestat = now.stat, .poststat = now.stat};
+      done.prestat.size = begin;
+      if (tail.data.to_string() == op.data.to_string().substr(0, bytes)) return done;
+    }
+  } else if (end == op.offset || end == state_of(*file).size_after_append) {
+    return std::nullopt;
+  }
+  return raise(Errno::nospc, fmt::format("<gfid:{}> has migrated off the full {}, and may have a "
+                                         "part of this append",
+                                         file->gfid().text(), child_name(full)));
 }
 
 }  // namespace ashlar::distribute

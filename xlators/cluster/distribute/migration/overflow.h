@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include <cstdint>
+#include <optional>
 
 #include "xlators/cluster/distribute/migration/client_fops.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
@@ -34,7 +35,8 @@ class Overflow : Component {
 
   bool make_room(const InodePtr& file, Child full, const Growth& growth);
   Result<bool> migrate(const InodePtr& file, Child full, const Growth& growth);
-  Result<bool> may_repeat_append(const InodePtr& file, Child full, std::uint64_t offset);
+  Result<std::optional<Write::Reply>> find_append(const Write& op, Child full,
+                                                  const Error& failure);
 
   const MigratorParts parts_;
   MigrationClient& migration_;
@@ -57,6 +59,11 @@ Result<typename F::Reply> Overflow::on_file(Call& call, F& op) {
     if (reply || reply.error() != Errno::nospc || attempt == retry_limits::overflow ||
         !make_room(file, child, growth))
       return reply;
+    if constexpr (std::same_as<F, Write>)
+      if (growth.is_append) {
+        TRY(std::optional<Write::Reply> done, find_append(op, child, reply.error()));
+        if (done) return *std::move(done);
+      }
   }
 }
 

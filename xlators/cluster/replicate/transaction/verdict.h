@@ -1,6 +1,7 @@
 // Derives the error of a failed change from the children's answers. Sends no fops.
 #pragma once
 
+#include "protocol/cluster/partial_write.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/replicate/group.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -23,10 +24,16 @@ ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
 /// object's state is not valid then, but one about the child itself is.
 template <Change F>
 std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
-  if constexpr (std::same_as<F, Write>)
-    if (failed(answers).empty() && full_successes<F>(answers) != succeeded(answers))
-      return group.raise(Errno::nospc, "the bricks have written different parts of the data");
   Error error = most_relevant_error(answers);
+  if constexpr (std::same_as<F, Write>) {
+    const ChildSet with_data = succeeded(answers) - group.arbiters();
+    const bool is_short = full_successes<F>(answers) != succeeded(answers);
+    if (!with_data.empty() && (failed(answers).empty() ? is_short : error == Errno::nospc)) {
+      error = group.raise(Errno::nospc, "too few bricks have room for all of the data").error();
+      error.xdata.set_uint(partial_write::size_before, (*answers[with_data.front()])->prestat.size);
+      return std::unexpected(std::move(error));
+    }
+  }
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
   const bool is_denied = error == Errno::acces || error == Errno::perm;
