@@ -89,6 +89,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'console/details.cc',
   'heal/copy_reader.cc', 'heal/giving_up.cc', 'heal/set_survey.cc', 'georep/losses.cc',
   'commands/checks/forced_removal.cc',
+  'doctor/check_migrations.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -6,7 +6,7 @@ PROGRAM = """
 import ctypes, errno, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
-lib.glfs_new.restype = lib.glfs_creat.restype = c_void_p
+lib.glfs_new.restype = lib.glfs_creat.restype = lib.glfs_opendir.restype = lib.glfs_readdir.restype = c_void_p
 def outcome(status):
     return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
 fs = c_void_p(lib.glfs_new(sys.argv[2].encode()))
@@ -31,6 +31,22 @@ for line in sys.stdin:
         answer = os.getpid()
     elif verb == b"truncate":
         answer = outcome(lib.glfs_truncate(fs, words[0], ctypes.c_long(0)))
+    elif verb == b"grow":  # creates the file, and writes that many MiB of the letter g
+        fd, block = c_void_p(lib.glfs_creat(fs, words[0], os.O_WRONLY, 0o644)), b"g" * (1 << 20)
+        left, written = int(words[1]) << 20, 0
+        while left and (written := lib.glfs_write(fd, block, c_size_t(min(left, len(block))), 0)) > 0:
+            left -= written
+        answer = outcome(-1 if written < 0 else lib.glfs_close(fd))
+    elif verb == b"opendir":
+        directory = c_void_p(lib.glfs_opendir(fs, words[0]))
+        answer = outcome(0 if directory else -1)
+    elif verb == b"readdir":  # up to that many names, or the error
+        names = []
+        ctypes.set_errno(0)
+        while len(names) < int(words[0]) and (entry := lib.glfs_readdir(directory)):
+            names.append(ctypes.string_at(entry + 19).decode())
+            ctypes.set_errno(0)
+        answer = outcome(-1) if ctypes.get_errno() else " ".join(["ok", *names])
     elif verb == b"rmdir":
         answer = outcome(lib.glfs_rmdir(fs, words[0]))
     elif verb == b"volfile-has":

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "core/sync.h"
 #include "xlators/cluster/distribute/child.h"
 #include "xlators/cluster/distribute/directory/listed_names.h"
 #include "xlators/cluster/distribute/directory/read_ahead.h"
@@ -34,6 +35,8 @@ struct InodeState final : Slot {
     bool may_be_lost = false;  ///< The file has left it while they were in doubt.
   } writes;
   std::vector<Child> left_unsynced;  ///< Files: the subvolumes that it left with such writes.
+  Mutex overflowing;  ///< Files: held while this client migrates it off a full subvolume.
+  std::optional<std::uint64_t> size_after_append;  ///< Files: as of this client's last append.
 
   void learn(const Layout& seen) {
     if (!layout || !layout->same_ranges(seen)) has_later_commit = has_all_subdirectories = false;
@@ -74,6 +77,7 @@ struct FdState final : Slot {
   LayoutPtr listed_by;
   std::vector<bool> was_up;
   ListedNames shown;
+  bool is_second_pass = false;  ///< Opened to complete another listing (directory/moved_files.cc).
   /// The copies of the directory, as the lookups that were attached to the listing have found them.
   std::map<Child, Lookup::Reply> copies;
   /// Why entries are missing from what was listed since the last start from the beginning.

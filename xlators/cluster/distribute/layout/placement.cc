@@ -8,6 +8,7 @@
 #include <climits>
 
 #include "core/report.h"
+#include "protocol/cluster/shard_directory.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 
@@ -22,6 +23,10 @@ void Placement::refresh_space(Call& call, const InodePtr& parent) {
     if (const auto left = limits_.time_left(space))
       age_max = std::min(age_max, std::max(age_min, *left));
   if (space_is_read_ && lane().now() - space_read_at_ < age_max) return;
+  read_space(call, parent);
+}
+
+void Placement::read_space(Call& call, const InodePtr& parent) {
   space_is_read_ = true;
   space_read_at_ = lane().now();
   Statfs op{.loc = Loc::of(parent)};
@@ -63,14 +68,27 @@ Result<Child> Placement::place_for(Call& call, const InodePtr& parent, const Lay
                                    Child home) {
   refresh_space(call, parent);
   if (!is_full(home) && !is_decommissioned_[home]) return home;
-  const auto is_usable = [&](Child child) {
-    return is_up_[child] && !is_decommissioned_[child] &&
-           layout[child].presence == Presence::present;
-  };
+  const auto is_usable = [&](Child child) { return can_take(child, layout, home); };
   const auto of_class = limits_.best(
       space_, [&](Child child) { return is_usable(child) && is_same_class(child, home); });
   if (of_class && !is_full(*of_class)) return *of_class;
   return limits_.best(space_, is_usable).value_or(home);
+}
+
+/// Whether `child` can take a file that belongs on `home`, in the directory that has `layout`.
+bool Placement::can_take(Child child, const Layout& layout, Child home) const {
+  return is_up_[child] && !is_decommissioned_[child] &&
+         layout[child].presence == Presence::present && may_replace(child, home);
+}
+
+std::optional<Child> Placement::place_with_room(const Layout& layout, Child home,
+                                                std::uint64_t bytes) const {
+  const auto fits = [&](Child child) {
+    return can_take(child, layout, home) && space_[child].available_bytes >= bytes;
+  };
+  const auto of_class =
+      limits_.best(space_, [&](Child child) { return fits(child) && is_same_class(child, home); });
+  return of_class ? of_class : limits_.best(space_, fits);
 }
 
 /// The option local-volume-name names a subvolume or a host. Suspends
@@ -135,7 +153,25 @@ void Placement::exclude_unusable(Layout& layout) const {
 }
 
 ClassSet Placement::classes_of(const Gfid& directory, const Layout& model) const {
-  return recycle::is_bin(directory) ? classes_.all() : classes_.of(model);
+  if (recycle::is_bin(directory)) return classes_.all();
+  const ClassSet classes = classes_.most_redundant(classes_.of(model));
+  return directory == shard::directory_gfid ? classes_of_shards(classes) : classes;
+}
+
+std::size_t Placement::highest_staying_redundancy() const {
+  ClassSet staying = is_decommissioned_;
+  staying.flip();
+  return classes_.redundancy_of(staying);
+}
+
+ClassSet Placement::classes_of_shards(const ClassSet& inherited) const {
+  const std::size_t highest = highest_staying_redundancy();
+  return classes_.redundancy_of(inherited) < highest ? classes_.with_at_least(highest) : inherited;
+}
+
+ClassSet Placement::successors_of(const ClassSet& classes) const {
+  return classes_.with_at_least(
+      std::min(classes_.redundancy_of(classes), highest_staying_redundancy()));
 }
 
 void Placement::exclude_other_classes(Layout& layout, const ClassSet& classes) const {
@@ -143,11 +179,19 @@ void Placement::exclude_other_classes(Layout& layout, const ClassSet& classes) c
     const Presence presence = layout[child].presence;
     return presence == Presence::no_range || presence == Presence::no_space;
   };
-  if (std::ranges::none_of(all_,
-                           [&](Child child) { return classes[child] && is_candidate(child); }))
-    return;
-  for (const Child child : all_)
-    if (!classes[child] && is_candidate(child)) layout[child].presence = Presence::excluded;
+  const auto has_candidate = [&](const ClassSet& some) {
+    return std::ranges::any_of(all_,
+                               [&](Child child) { return some[child] && is_candidate(child); });
+  };
+  const ClassSet kept =
+      has_candidate(classes) ? classes : classes_.with_at_least(classes_.redundancy_of(classes));
+  const bool needs_excluded = !has_candidate(kept);
+  for (const Child child : all_) {
+    Presence& presence = layout[child].presence;
+    if (!kept[child] && is_candidate(child)) presence = Presence::excluded;
+    if (needs_excluded && classes[child] && presence == Presence::excluded)
+      presence = Presence::no_range;
+  }
 }
 
 std::vector<LayoutGoal::Subvolume> Placement::subvolumes_for(const Layout& old,

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "protocol/names/reserved_names.h"
+#include "protocol/names/trash_directory.h"
 #include "protocol/quota_charge.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/layout/placement.h"
@@ -42,6 +43,8 @@ Destinations::Scope Destinations::enter(const Scope& parent, const Loc& name,
     scope.kind = shards;
   else if (recycle::is_bin(gfid))
     scope.kind = bin;
+  else if (gfid == ashlar::trash::folder_gfid)
+    scope.kind = Scope::Kind::trash;
   else if (is_reserved || parent.kind == shards)
     scope.kind = internal;
   return scope;
@@ -73,18 +76,20 @@ ClassSet Destinations::of_directory(const Scope& scope) const {
   const StorageClasses& known = placement_.classes();
   if (scope.kind == Scope::Kind::bin) return known.all();
   const std::string& set = scope.policy.class_name;
-  const ClassSet classes = set.empty() ? known.of_root() : known.named(set);
-  return has_staying_member(classes) ? classes : known.all();
+  ClassSet classes = set.empty() ? known.of_root() : known.named(set);
+  if (scope.kind == Scope::Kind::shards) classes = placement_.classes_of_shards(classes);
+  return has_staying_member(classes) ? classes : placement_.successors_of(classes);
 }
 
 ClassSet Destinations::of_resident(const Scope& scope, Child child) const {
-  const ClassSet classes = placement_.classes().of(child);
-  return has_staying_member(classes) ? classes : of_directory(scope);
+  ClassSet classes = placement_.classes().of(child);
+  if (has_staying_member(classes)) return classes;
+  return scope.has_deleted_files() ? placement_.successors_of(classes) : of_directory(scope);
 }
 
 Result<ClassSet> Destinations::of_file(Call& call, const Scope& scope, Child child,
                                        const DirEntry& entry) {
-  if (scope.kind == Scope::Kind::bin) return of_resident(scope, child);
+  if (scope.has_deleted_files()) return of_resident(scope, child);
   if (scope.kind == Scope::Kind::shards) return of_shard(call, scope, child, entry.name);
   if (scope.kind == Scope::Kind::internal || !entry.stat.is_regular()) return of_directory(scope);
   const classes::Rule* rule =
