@@ -122,10 +122,10 @@ class Surveyor {
 
   /// Returns one result for each kind of change: data, metadata and entries.
   std::vector<Behind> find_behind(const Sample& first, const Sample& latest) const {
-    std::vector<Behind> kinds;
-    for (std::size_t kind = 0; kind < (is_dispersed() ? 2U : 3U); ++kind)
-      kinds.push_back(is_dispersed() ? older_fragments(first, latest, kind)
-                                     : blamed_replicas(latest, kind));
+    std::vector<Behind> kinds(is_dispersed() ? 2 : 3);
+    for (std::size_t kind = 0; kind < kinds.size(); ++kind)
+      kinds[kind] =
+          is_dispersed() ? older_fragments(first, latest, kind) : blamed_replicas(latest, kind);
     return kinds;
   }
 

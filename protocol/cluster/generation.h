@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/fiber.h"
 #include "core/keys.h"
 
 namespace ashlar::generation {

@@ -11,6 +11,8 @@ from interop.handover_test import bring_up, shut_down
 from lib.case import timeout
 from lib.classes import add_class, command
 from lib.clients import Worker
+from lib.kinds import for_kinds
+from lib.missed_removal import check_missed_removal
 from lib.rebalance import add_brick, data_files, wait_until_theirs_is_done
 from lib.trees import assert_same, make_mixed_tree, make_tree, manifest
 from lib.volume import Volume
@@ -136,3 +138,8 @@ def test_their_client_keeps_the_files_of_a_redundant_volume_off_plain_bricks(box
             (top / f"new{number}" / name).write_text(name)
     (top / "scratch/temporary").write_text("x")
     assert list(data_files(volume.bricks[2])) == ["scratch/temporary"]
+
+
+@for_kinds("distribute", "2x3")
+def remove_brick_loses_no_file_of_their_client_that_missed_it(box, kind):
+    check_missed_removal(box, box.theirs, 1 if kind == "distribute" else 3)

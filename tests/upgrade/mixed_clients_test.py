@@ -8,6 +8,7 @@ from e2e.no_root_squash_test import ALICE, OPTIONS, fails, write
 from e2e.shard_mounts_test import FRESH, data
 from lib import kinds, rolling
 from lib.case import expect_errno, timeout
+from lib.missed_removal import check_missed_removal
 from lib.pool import connected, probe
 from lib.shell import wait_for
 from lib.volume import Volume
@@ -120,3 +121,8 @@ def test_a_previous_subdirectory_mount_finds_the_shards_in_the_root(box):
     (whole / "a" / "second").write_bytes(data(2))
     assert (whole / "a" / "first").read_bytes() == data(1) and (old / "second").read_bytes() == data(2)
     assert all((brick / ".shard").is_dir() for brick in volume.bricks)
+
+
+@kinds.for_kinds("distribute", "2x3")
+def remove_brick_loses_no_file_of_an_old_client_that_missed_it(box, kind):
+    check_missed_removal(box, previous_release(), 1 if kind == "distribute" else 3)

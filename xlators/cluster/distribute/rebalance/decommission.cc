@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "protocol/cluster/seal.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -89,16 +90,41 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
   return directories;
 }
 
-/// Counts the files that the decommissioned subvolumes hold now. It finds them by their handles and
+/// Makes the bricks of a subvolume refuse new files. Those that are down cannot form a quorum
+/// without one that refuses. Bricks of earlier releases do not know the request.
+/// errors  notconn: no brick is up · again: a creation has not ended. Suspends; cost 1 round trip
+Result<Void> Rebalance::seal_bricks(Child child) {
+  std::vector<Xlator*> bricks;
+  for (std::vector<Xlator*> ahead = {xlator().children()[child]}; !ahead.empty();) {
+    Xlator* next = ahead.back();
+    ahead.pop_back();
+    if (next->children().empty()) bricks.push_back(next);
+    ahead.insert(ahead.end(), next->children().begin(), next->children().end());
+  }
+  const auto replies = parallel(bricks, [&](Xlator* brick) {
+    Call call = call_;
+    Ipc request{.op = seal::set_ipc};
+    return brick->fop(call, request);
+  });
+  bool is_reached = false;
+  for (const Result<Ipc::Reply>& reply : replies) {
+    if (!reply && reply.error() == Errno::again) return std::unexpected(reply.error());
+    is_reached = is_reached || reply || reply.error() != Errno::notconn;
+  }
+  // A subvolume can answer for the inventory with too few bricks to know all of its files.
+  if (!is_reached || !is_up_[child])
+    return raise(Errno::notconn, fmt::format("subvolume {} is down", child_name(child)));
+  return Void{};
+}
+
+/// Seals the decommissioned subvolumes and counts their files. It finds them by their handles and
 /// asks no other subvolume, so it also finds those in directories that exist nowhere else.
-/// Suspends; cost 16 round trips for each subvolume, and 3 for each file
+/// Suspends; cost 17 round trips for each subvolume, and 3 for each file
 Result<Void> Rebalance::examine_decommissioned() {
   Migrator migrator(migrator_parts_, call_, {});
   for (const Child child : all_) {
     if (!is_decommissioned_[child]) continue;
-    // A subvolume can answer for the inventory with too few bricks to know all of its files.
-    if (!is_up_[child])
-      return raise(Errno::notconn, fmt::format("subvolume {} is down", child_name(child)));
+    TRY_VOID(seal_bricks(child));
     for (const char digit : inventory_keys::digits) {
       TRY(const std::vector<std::string> words,
           ask_bricks(child, std::string(inventory_keys::gfids) + digit));

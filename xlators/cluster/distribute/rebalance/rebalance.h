@@ -38,7 +38,7 @@ class Rebalance : Component {
     class_run = 16,      ///< Changes only the layouts and files that have the wrong storage class.
     class_dry_run = 17,  ///< Counts those files.
     class_directory = 18,  ///< Gives one directory the layout of its class, and migrates nothing.
-    examine = 19,          ///< Counts the files on decommissioned subvolumes, and changes nothing.
+    examine = 19,          ///< Seals the decommissioned subvolumes, and counts their files.
   };
   /// The numbers are those of glusterd's status replies.
   enum class Status { not_started = 0, in_progress = 1, stopped = 2, completed = 3, failed = 4 };
@@ -132,6 +132,7 @@ class Rebalance : Component {
   Result<ClassSet> classes_of_names(Child child, const Iatt& stat, const std::vector<Loc>& names);
 
   // decommission.cc
+  Result<Void> seal_bricks(Child child);
   Result<Void> examine_decommissioned();
   Result<Void> drain_decommissioned();
   Result<Void> crawl_by_handles();

@@ -146,6 +146,8 @@ Result<Void> extend_in_kernel(Request& request, fuse_ino_t id, std::uint64_t siz
   info.fh = reader->id;
   TRY(FdPtr fd, request.fd(&info));
   const std::uint64_t start = (size - 1) / block_bytes * block_bytes;
+  // A mapping may have changed the last byte. This makes the kernel write that page first.
+  bridge.invalidator_.at_once({{.node = id, .what = Invalidator::What::data, .offset = start}});
   Read op{.fd = std::move(fd), .offset = start, .size = block_bytes};
   Call own{.pid = pids::translator};  // which no mandatory lock or lease delays
   TRY(const Read::Reply reply, request.graph().top().fop(own, op));
