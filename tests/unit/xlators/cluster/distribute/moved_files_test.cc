@@ -35,8 +35,9 @@ class MovedFiles : public MoveTest {
  public:
   /// Three files that will migrate to the later subvolume, and three to the earlier one. Sorted.
   std::vector<std::string> make_files(PathClient& user) {
-    std::vector<std::string> names;
-    for (std::size_t i = 0; i < 6; ++i) names.push_back(make(user, "x", i % 2, 1 - i % 2).name);
+    std::vector<std::string> names(6);
+    for (std::size_t i = 0; i < names.size(); ++i)
+      names[i] = make(user, "x", i % 2, 1 - i % 2).name;
     std::ranges::sort(names);
     return names;
   }
@@ -62,8 +63,8 @@ TEST_F(MovedFiles, AreListedOnceWheneverTheyMigrate) {
 TEST_F(MovedFiles, AreNotLeftOutSilentlyByAnotherDescriptor) {
   with(2, [&] {
     PathClient user = client();
-    std::vector<std::string> names;
-    for (int i = 0; i < 4; ++i) names.push_back(make(user, "x", 1, 0).name);
+    std::vector<std::string> names(4);
+    for (std::string& name : names) name = make(user, "x", 1, 0).name;
     ASSERT_TRUE(user.make_file(name_on(1, "", "staying"), "x"));
     StepwiseReader reader{user};
     while (reader.names.empty()) ASSERT_TRUE(reader.step());
