@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "client/places.h"
 #include "protocol/mount/message.h"
 #include "protocol/mount/spawn.h"
 #include "protocol/mount/state_directory.h"
@@ -46,6 +47,8 @@ Result<int> run_umount(std::vector<std::string> words) {
 }
 
 int run(const std::vector<std::string>& words) {
+  if (words.size() == 1 && words.front() == "--version")
+    return std::puts(places::version_text) < 0 ? exit_failure : 0;
   if (words.empty() || words.front().starts_with('-')) {
     std::fputs("Usage: umount.fuse.glusterfs MOUNT-POINT [-flnrv]\n", stderr);
     return exit_usage;

@@ -390,7 +390,6 @@ def a_lock_invalidates_every_cache(box, kind):
             assert _by_read(new / "created") == b"new"
 
 
-@quick
 @_for_kinds(("single", "2x3", "stripe", "sharded-disperse"))
 def a_lock_makes_the_kernel_adopt_the_new_size(box, kind):
     """Statement 9, for the calls that use the kernel's size without asking for it."""
@@ -439,6 +438,22 @@ def a_lock_makes_the_kernel_adopt_the_new_size(box, kind):
                 lock(fd, fcntl.LOCK_UN)
 
 
+def test_a_lock_keeps_the_last_byte_that_a_mapping_has_changed(box):
+    """The mount passes a new size to the kernel together with the file's last byte."""
+    volume = _volume(box, "single")
+    here, there = _mount(volume), _mount(volume)
+    _write(there / "file", b"old")
+    with _opened(here / "file", os.O_RDWR) as fd:
+        _write(there / "file", b"longer")
+        time.sleep(3)  # only the pages of a file that has not changed lately survive a lock
+        with _opened(here / "file", os.O_RDONLY), mmap.mmap(fd, 6) as mapping:
+            mapping[5] = ord("!")
+            fcntl.lockf(fd, fcntl.LOCK_EX)
+            assert mapping[:] == b"longe!"
+    assert (there / "file").read_bytes() == b"longe!"
+
+
+@quick
 def test_a_lock_leaves_working_directories_and_mounts_alone(box):
     """Statement 9: names expire, but the kernel does not drop them."""
     mount = _mount(_volume(box, "single"))
