@@ -167,3 +167,16 @@ def test_a_stale_mode_permits_nothing_on_replica_2(box):
 
 def test_a_stale_mode_permits_nothing_on_replica_3(box):
     check_a_stale_mode_permits_nothing(box, ("replica", "3"), 3)
+
+
+def test_a_stray_file_does_not_block_the_heal_of_a_dispersed_directory(box):
+    volume, mount = mounted(box, DISPERSE, 3)
+    (mount / "d").mkdir()
+    (volume.bricks[1] / "d/stray").write_text("by hand")
+    volume.kill_brick(index=0)
+    time.sleep(1.1)  # a younger object without a gfid counts as being created
+    (mount / "d/file").write_text("data")
+    volume.start("force")
+    heal(volume)
+    assert [path.read_text() for path in volume.bricks[1].glob(".glusterfs/lost+found/*/stray")] == ["by hand"]
+    assert os.listdir(mount / "d") == ["file"]

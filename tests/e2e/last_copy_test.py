@@ -145,6 +145,48 @@ def test_a_dead_disk_can_be_replaced_and_its_files_give_errors(box):
     assert (node.mount(node, volume.name) / "dir/overwritten").read_bytes() == b"older" * 1000
 
 
+@for_kinds("root", "directory")
+def an_empty_disk_makes_disperse_remove_no_file(box, kind):
+    """Two failures make files unreadable, but they must stay, because the lost disk may return."""
+    volume = create(box, "disperse")
+    node = volume.node
+    mount = node.mount(node, volume.name)
+    (mount / "dir").mkdir()
+    top = "." if kind == "root" else "dir"
+    changed = [f"{top}/{name}" for name in ("overwritten", "created", "new/deep")]
+    for name in (f"{top}/untouched", changed[0]):
+        (mount / name).write_bytes(b"older" * 1000)
+    sync_tree(mount.path)
+    lose_brick(volume, 1)
+    (mount / top / "new").mkdir()
+    for name in changed:
+        (mount / name).write_bytes(NEWER)
+    sync_tree(mount.path)
+    mount.unmount()
+    lose_brick(volume, 0)
+    disk = volume.bricks[0].rename(volume.bricks[0].with_name("lost"))
+    volume.bricks[0].mkdir()
+    volume.start("force")
+
+    def are_all_listed():
+        node.gluster("volume", "heal", volume.name, "full", check=False)
+        return all((volume.bricks[0] / name).exists() for name in changed)
+
+    wait_for("the names on the empty disk", are_all_listed, timeout_s=40, poll_s=1)
+    mount = node.mount(node, volume.name)
+    assert (mount / top / "untouched").read_bytes() == b"older" * 1000
+    for name in changed:
+        expect_errno(errno.EIO, (mount / name).read_bytes)
+    mount.unmount()
+
+    destroy(volume)
+    disk.rename(volume.bricks[0])
+    volume.start("force")
+    heal(volume)
+    mount = node.mount(node, volume.name)
+    assert [(mount / name).read_bytes() for name in changed] == [NEWER] * len(changed)
+
+
 @timeout(240)
 def test_bricks_on_other_nodes_are_examined(box):
     nodes = make_pool(box, 3)

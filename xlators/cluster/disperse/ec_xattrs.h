@@ -37,6 +37,10 @@ std::string encode(const Counters& counters);
 /// not read from it.
 inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
 
+/// Set in the dirty data counter of a directory that heal has yet to fill after a disk was replaced.
+/// That the directory lacks a name there does not show that the name was removed or never created.
+inline constexpr std::uint64_t unfilled_bit = std::uint64_t{1} << 61;
+
 /// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have
 /// consistent fragments. See docs/internals/erasure-coding.md.
 struct EcXattrs {
@@ -48,6 +52,7 @@ struct EcXattrs {
   /// Adds the request for these xattrs to a lookup's xdata.
   static void request(Dict& xdata);
   bool is_healing() const { return (version.data & healing_bit) != 0; }
+  bool is_unfilled() const { return (dirty.data & unfilled_bit) != 0; }
   bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
 };
 

@@ -27,6 +27,18 @@ ChildSet with_null_gfid(const Answers<Lookup>& answers) {
   return found;
 }
 
+/// The bricks on which the locked directory is on a new disk, and may still lack any name.
+ChildSet unfilled_in(const HeldLock& held) {
+  ChildSet found;
+  for (const std::size_t child : held.locked() & held.answered()) {
+    const EcXattrs& xattrs = held.xattrs_of(child);
+    const bool is_new_root =
+        held.inode()->is_root() && xattrs.version.is_zero() && !held.version().is_zero();
+    if (is_new_root || xattrs.is_unfilled()) found.add(child);
+  }
+  return found;
+}
+
 }  // namespace
 
 Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
@@ -243,6 +255,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   const Gfid gfid = group_.is_enough(having) ? stat(having.front()).gfid : Gfid::null();
   for (const std::size_t child : gfidless)
     TRY_VOID(remove_without_gfid(call, child, place, stat(child), gfid));
+  const ChildSet unfilled = unfilled_in(held);
+  const ChildSet witnesses = (members - unfilled).empty() ? members : members - unfilled;
   ChildSet candidates = having & members, same;
   bool is_kept = false;
   // After an interrupted rename, the file that was to be replaced may already be lost. The other
@@ -251,7 +265,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     same = most_alike(candidates, [&](std::size_t child) { return identity_of(stat(child)); });
     candidates -= same;
     is_kept = true;
-    if (same == members) break;
+    if (same.contains(witnesses)) break;
     const InodePtr object = group_.inodes().intern(stat(same.front()));
     Holders holders{.all = same};
     if (!object->is_dir()) holders = find_holders(call, held, object, answers, same);
@@ -291,7 +305,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
     TRY(const bool has_room, drop_other_type(call, child, stat(same.front())));
     if (has_room)
-      TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object));
+      TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object,
+                    !unfilled.empty()));
     outcome = worse(outcome, has_room ? Healed::healed : Healed::incomplete);
   }
   return outcome;
@@ -317,9 +332,9 @@ Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& 
 }
 
 /// Removes what a creation left that was interrupted before it set the gfid, and so was never
-/// acknowledged. Data that was put on the brick by hand is no fragment. It stays, unless
-/// the name belongs to the object `gfid` on the other bricks; the brick then moves it aside.
-/// cost  1 round trip. Suspends. errors  io: the object holds data
+/// acknowledged. Data that was put on the brick by hand is no fragment, so the brick moves it aside.
+/// `gfid` is the object that has the name on the other bricks, or null.
+/// cost  1 or 2 round trips. Suspends. errors  io: an older brick cannot move the data
 Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                          const Iatt& stat, const Gfid& gfid) {
   if (!gfid.is_null() && group_.wind(child, call, strays::set_aside(place, gfid))) return Void{};
@@ -333,6 +348,7 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
     removed = std::unexpected(gone.error());
   }
   if (removed || removed.error() != Errno::notempty) return removed;
+  if (group_.wind(child, call, strays::set_aside(place))) return Void{};
   return group_.raise(Errno::io,
                       fmt::format("{}: {} has data under this name that was not made by the "
                                   "volume: move it away from the brick, and copy it to a mount",
@@ -343,7 +359,7 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
 /// object itself; the bricks in `having` list it in their heal index for that.
 /// cost  3 to 7 round trips. Suspends.
 Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                          const Lookup::Reply& right, ChildSet having) {
+                          const Lookup::Reply& right, ChildSet having, bool is_parent_unfilled) {
   const Iatt& stat = right.stat;
   const InodePtr object = group_.inodes().intern(stat);
   // If two directories give the file a name on this brick at once, the second must create a link.
@@ -375,6 +391,8 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
     xdata.set_bytes(keys::size, encode(std::uint64_t{0}));
   }
   if (!stat.is_link()) xdata.set_bytes(keys::version, encode(Counters{}));
+  if (stat.is_dir() && is_parent_unfilled)
+    xdata.set_bytes(keys::dirty, encode(Counters{.data = unfilled_bit, .metadata = 0}));
   xdata.set_gfid(ashlar::keys::gfid_req, stat.gfid);
   Call owner = cluster::as_owner(call, stat);
   if (stat.is_dir()) {

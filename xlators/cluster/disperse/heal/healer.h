@@ -124,7 +124,7 @@ class Healer final : public HealWork {
   Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                    const Iatt& stat, const Gfid& gfid);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                    const Lookup::Reply& right, ChildSet having);
+                    const Lookup::Reply& right, ChildSet having, bool is_parent_unfilled);
 
   // verify.cc
   Result<Void> add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found);

@@ -16,8 +16,8 @@ struct Healer::RecreatedObject {
 /// Whether the object is empty in its latest version and where heal created it; heal may have begun
 /// to fill a directory. If all bricks answered, the latest version of a directory may have entries:
 /// a brick removes a directory only when it is empty there, so entries that too few other bricks
-/// have were never acknowledged. The heal of those names decides by which bricks have their
-/// objects.
+/// have were never acknowledged, unless a disk was replaced (`unfilled_bit`). The heal of those
+/// names decides by which bricks have their objects.
 Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found) {
   // A brick that did not answer may have a later version.
   if (inode->type() == S_IFREG) return found.size == 0 && found.answered == group_.all();
@@ -80,9 +80,12 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
     TRY(const bool has_nothing, is_empty(call, inode, found));
     if (!has_nothing) return Void{};
     const std::size_t source = found.right.front();
-    Xattrop count{.loc = Loc::of(inode), .flags = XattropFlags::add64};
-    count.dict.set_bytes(keys::version, encode(latest.version));
     for (const std::size_t child : found.fresh) {
+      Xattrop count{.loc = Loc::of(inode), .flags = XattropFlags::add64};
+      count.dict.set_bytes(keys::version, encode(latest.version));
+      // Nothing removes the root, so it is empty only on a new disk.
+      if (inode->is_root() && !xattrs(child).is_unfilled())
+        count.dict.set_bytes(keys::dirty, encode(Counters{.data = unfilled_bit, .metadata = 0}));
       TRY_VOID(
           copy_all_attributes(group_, call, inode, **answers[source], child, **answers[child]));
       TRY_VOID(group_.wind(child, call, count));
