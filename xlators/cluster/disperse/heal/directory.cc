@@ -253,8 +253,11 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   const ChildSet gfidless = with_null_gfid(answers);
   having -= gfidless;
   const Gfid gfid = group_.is_enough(having) ? stat(having.front()).gfid : Gfid::null();
+  // Such an object must not keep a name of the volume or a directory from being healed.
+  const bool is_in_the_way = !gfid.is_null() || !held.is_complete() || held.has_doubt();
   for (const std::size_t child : gfidless)
-    TRY_VOID(remove_without_gfid(call, child, place, stat(child), gfid));
+    if (!is_in_the_way || !group_.wind(child, call, strays::set_aside(place, gfid)))
+      TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
   const ChildSet unfilled = unfilled_in(held);
   const ChildSet witnesses = (members - unfilled).empty() ? members : members - unfilled;
   ChildSet candidates = having & members, same;
@@ -332,12 +335,10 @@ Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& 
 }
 
 /// Removes what a creation left that was interrupted before it set the gfid, and so was never
-/// acknowledged. Data that was put on the brick by hand is no fragment, so the brick moves it aside.
-/// `gfid` is the object that has the name on the other bricks, or null.
-/// cost  1 or 2 round trips. Suspends. errors  io: an older brick cannot move the data
+/// acknowledged. Data that was put on the brick by hand is no fragment, and stays.
+/// cost  1 round trip. Suspends. errors  io: the object holds data
 Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Loc& place,
-                                         const Iatt& stat, const Gfid& gfid) {
-  if (!gfid.is_null() && group_.wind(child, call, strays::set_aside(place, gfid))) return Void{};
+                                         const Iatt& stat) {
   Result<Void> removed = Void{};
   if (stat.is_dir()) {
     if (const auto gone = group_.wind(child, call, Rmdir{.loc = place}); !gone)
@@ -348,7 +349,6 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
     removed = std::unexpected(gone.error());
   }
   if (removed || removed.error() != Errno::notempty) return removed;
-  if (group_.wind(child, call, strays::set_aside(place))) return Void{};
   return group_.raise(Errno::io,
                       fmt::format("{}: {} has data under this name that was not made by the "
                                   "volume: move it away from the brick, and copy it to a mount",

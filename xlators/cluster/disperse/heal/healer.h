@@ -122,7 +122,7 @@ class Healer final : public HealWork {
                        const Lookup::Reply& directory);
   Result<bool> drop_other_type(Call& call, std::size_t child, const Iatt& right);
   Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
-                                   const Iatt& stat, const Gfid& gfid);
+                                   const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having, bool is_parent_unfilled);
 
