@@ -163,26 +163,26 @@ Json warning_of_copies(const Services& services, Json done, const Brick& old) {
 
 /// Returns a warning if changes are lost with the brick. A brick without redundancy that still has
 /// its files is only restarted.
-Outcome<std::string> check_may_be_emptied(Services& services, const Volume& volume,
+Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volume,
                                           const Brick& old) {
   if (!geometry_of(volume, old).is_redundant()) {
     const CopyState state = state_of_brick(services.bricks, old);
     if (state == CopyState::present || (state == CopyState::unknown && is_claimed(services, old)))
-      return std::string();
+      return LossWarning{};
   }
   const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
   return check_may_give_up(services.bricks, volume, is_old, Occasion::command);
 }
 
 /// Calls put_in_place(), and returns all warnings about `loss`, that of check_may_be_emptied().
-Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, std::string loss) {
-  if (!loss.empty()) {
+Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, LossWarning loss) {
+  if (loss.is_evident) {
     TRY(const std::string sessions, record_loss_of_files(services, command.volume));
-    if (!sessions.empty()) loss += "; " + sessions;
+    if (!sessions.empty()) loss.text += "; " + sessions;
   }
   TRY_VOID(services.cluster.preview(command));  // the checks have suspended
   TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
-  return loss;
+  return loss.text;
 }
 
 // The node that has coordinated the last rebalance stores its result.
@@ -236,6 +236,12 @@ Outcome<Void> check_has_source(Services& services, const Volume& volume, const s
       return !named(one) && has_it && services.bricks.is_online(volume.name, one);
     });
     if (has_source) return Void{};
+    if (wants_data &&
+        std::ranges::any_of(group, [&](const Brick& one) { return is_arbiter(volume, one); }))
+      return refuse(fmt::format(
+          "the other data brick of the group of {} is offline, and the arbiter stores no data, so "
+          "a new brick could not be healed; bring that brick up first (volume start {} force)",
+          brick, volume.name));
   }
   return refuse(
       fmt::format("no other brick of the group of {} is online, so a new brick could not be "
@@ -272,14 +278,14 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   command.target = bricks.front();
   if (command.node_names.empty())
     TRY_VOID(check_connected(services, services.pool.find_host(command.target.host)));
-  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY_VOID(services.cluster.preview(command));
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
   const Volume before = services.cluster.state().find(command.volume)->volume;
-  TRY_VOID(check_has_source(services, next.find(command.volume)->volume, target));
+  TRY_VOID(check_has_source(services, before, brick_name(old)));
   TRY_VOID(check_can_be_stopped(services, before, old));
-  TRY(const std::string loss, check_may_be_emptied(services, before, old));
+  TRY(const LossWarning loss, check_may_be_emptied(services, before, old));
   TRY(const std::string warning, give_up_source(services, command, loss));
   return with_warning(replaced_with(services, "replace-brick commit force", old, command.target),
                       warning);
@@ -306,7 +312,7 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volu
         "<dst-brick> start.");
   }
   // This comes first, because the next refusal recommends `force`.
-  TRY(const std::string loss, check_may_be_emptied(services, volume, old));
+  TRY(const LossWarning loss, check_may_be_emptied(services, volume, old));
   if (!force && is_claimed(services, brick)) {
     return refuse(
         "Brick not available.It may be containing or be contained by an existing "
@@ -349,9 +355,10 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
         "<volname> <src-brick> <dst-brick> commit force");
   }
   // The administrator takes the disk out next, and `commit` could then only report the loss.
-  TRY_VOID(check_may_be_emptied(services, volume, *found));
+  TRY(const LossWarning loss, check_may_be_emptied(services, volume, *found));
   services.bricks.stop(volume, {*found});
-  return warning_of_copies(services, done_with("reset-brick start"), *found);
+  return with_warning(warning_of_copies(services, done_with("reset-brick start"), *found),
+                      loss.text);
 }
 
 template <Handler handler>

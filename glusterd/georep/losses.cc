@@ -55,10 +55,10 @@ Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volu
     return Void{};
   });
   const auto is_blank = [&](const Brick& brick) { return blank.contains(brick_name(brick)); };
-  TRY(const std::string loss,
+  TRY(const LossWarning loss,
       check_may_give_up(services.bricks, volume, is_blank, Occasion::command));
-  if (loss.empty()) return Void{};
-  Log("management").warning("volume {} starts empty bricks: {}", volume.name, loss);
+  if (!loss.is_evident) return Void{};
+  Log("management").warning("volume {} starts empty bricks: {}", volume.name, loss.text);
   TRY_VOID(record_loss_of_files(services, volume.name));
   return Void{};
 }

@@ -10,6 +10,7 @@
 
 #include "glusterd/heal/set_survey.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -33,7 +34,7 @@ class SetVerdict {
   SetVerdict(Bricks& bricks, const Volume& volume, Occasion occasion, const Snapshot* snapshot)
       : bricks_(bricks), volume_(volume), occasion_(occasion), snapshot_(snapshot) {}
 
-  Outcome<std::string> judge(std::span<const Brick> set, const BrickFilter& is_leaving) {
+  Outcome<LossWarning> judge(std::span<const Brick> set, const BrickFilter& is_leaving) {
     const Nanos began = Lane::current().now();
     const auto is_decided = [&](const SetSurvey& so_far) {
       if (!so_far.at_risk.empty()) return true;
@@ -48,7 +49,7 @@ class SetVerdict {
     if (obstacle.empty() && (!survey_.at_risk.empty() || survey_.has_fault_mark) &&
         occasion_ == Occasion::spare)
       obstacle = "a file has unreadable blocks and needs heal";
-    if (obstacle.empty()) return std::string();
+    if (obstacle.empty()) return LossWarning{};
     return refuse(fmt::format("{}; see 'gluster volume heal {} info'", obstacle, volume_.name));
   }
 
@@ -96,8 +97,48 @@ class SetVerdict {
     return copy.state == CopyState::present;
   }
 
-  Outcome<std::string> judge_command() const {
-    if (survey_.at_risk.empty() && survey_.has_read_leaving) return std::string();
+  /// Whether a leaving replica that was not read can have acknowledged changes of which no other
+  /// replica has a record. That takes a write quorum of replicas without reliable records. A stale
+  /// replica counts among those, because it may be a replacement that heal has not filled yet.
+  /// Fragments need no such rule: too few current ones put the root at risk. Suspends.
+  bool may_hide_changes() const {
+    const Brick& first = survey_.copies.front().brick;
+    const Volume part = part_with(volume_, geometry_of(volume_, first));
+    if (part.type != VolumeType::replicate) return false;
+    const auto is_unreliable = [&](const SurveyedCopy& copy) {
+      const bool is_read =
+          copy.state == CopyState::present ||
+          (copy.state == CopyState::unknown && (!copy.is_leaving || is_available(copy)));
+      return !is_read || copy.is_stale || copy.is_unverified;
+    };
+    const auto is_unread_data = [&](const SurveyedCopy& copy) {
+      return copy.is_leaving && !copy.is_arbiter && copy.state != CopyState::present &&
+             is_unreliable(copy);
+    };
+    if (std::ranges::none_of(survey_.copies, is_unread_data)) return false;
+    const std::int64_t count = std::ranges::count_if(survey_.copies, is_unreliable);
+    const bool wins_tie = effective_value(part, "cluster.quorum-type") == "auto" &&
+                          2 * count == std::ssize(survey_.copies) &&
+                          is_unreliable(survey_.copies.front());
+    return wins_tie || count >= write_quorum(part);
+  }
+
+  LossWarning unchecked_warning() const {
+    const std::string causes = shortcomings(survey_);
+    return {.text = fmt::format(
+                "could not check {} for changes that the other bricks lack: it cannot be read, and "
+                "{}. Keep the old disk until you have checked your files",
+                leaving_names(),
+                causes.empty() ? "the volume's quorum lets clients write without the other bricks"
+                               : causes)};
+  }
+
+  Outcome<LossWarning> judge_command() {
+    if (survey_.at_risk.empty() && survey_.has_read_leaving) {
+      if (!may_hide_changes()) return LossWarning{};
+      if (survey_.awaiting_heal.empty()) return unchecked_warning();
+      survey_.at_risk = survey_.awaiting_heal;
+    }
     bool has_lost_one = false, has_data_left = false;
     for (const SurveyedCopy& copy : survey_.copies) {
       if (!copy.is_leaving) continue;
@@ -106,13 +147,15 @@ class SetVerdict {
       has_data_left = has_data_left || (is_there && !copy.is_arbiter);
     }
     if (has_lost_one && !has_data_left)
-      return survey_.copies.size() == 1
-                 ? fmt::format("the files of {} are lost", leaving_names())
-                 : fmt::format(
-                       "changes may be lost with {}: {}. Keep the old disk, and see 'gluster "
-                       "volume heal {} info'",
-                       leaving_names(), survey_.at_risk.empty() ? "heal was pending" : risk(),
-                       volume_.name);
+      return LossWarning{
+          .text = survey_.copies.size() == 1
+                      ? fmt::format("the files of {} are lost", leaving_names())
+                      : fmt::format(
+                            "changes may be lost with {}: {}. Keep the old disk, and see 'gluster "
+                            "volume heal {} info'",
+                            leaving_names(), survey_.at_risk.empty() ? "heal was pending" : risk(),
+                            volume_.name),
+          .is_evident = true};
     return refuse(fmt::format(
         "the other bricks cannot do without {} yet: {}. {}", leaving_names(),
         survey_.at_risk.empty() ? "its heal index has too many entries to check" : risk(),
@@ -133,7 +176,7 @@ class SetVerdict {
   }
 
   /// The only record that a replica is stale can be on the copy that is gone.
-  Outcome<std::string> judge_restore() const {
+  Outcome<LossWarning> judge_restore() const {
     bool is_any_gone = false, is_any_current = false;
     for (const SurveyedCopy& copy : survey_.copies) {
       const bool is_read = copy.state == CopyState::present;
@@ -142,7 +185,7 @@ class SetVerdict {
           is_any_current || (!copy.is_leaving && !copy.is_arbiter &&
                              !snapshot_->stale_bricks.contains(brick_name(copy.brick)));
     }
-    if (survey_.at_risk.empty() && (is_any_current || !is_any_gone)) return std::string();
+    if (survey_.at_risk.empty() && (is_any_current || !is_any_gone)) return LossWarning{};
     return refuse(fmt::format(
         "snapshot {0} is incomplete without its copy on {1}: {2}. The volume is unchanged. {3}",
         snapshot_->name, leaving_names(),
@@ -163,21 +206,22 @@ class SetVerdict {
 
 }  // namespace
 
-Outcome<std::string> check_may_give_up(Bricks& bricks, const Volume& volume,
+Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,
                                        const Snapshot* snapshot) {
-  if (volume.status == VolumeStatus::created) return std::string();
+  if (volume.status == VolumeStatus::created) return LossWarning{};
   std::vector<std::span<const Brick>> sets = brick_sets(volume);
   std::erase_if(sets, [&](const auto& set) { return std::ranges::none_of(set, is_leaving); });
   const auto judge = [&](std::span<const Brick> set) {
     return SetVerdict(bricks, volume, occasion, snapshot).judge(set, is_leaving);
   };
-  std::vector<std::string> warnings;
-  for (Outcome<std::string>& verdict : parallel(sets, judge)) {
-    TRY(std::string warning, std::move(verdict));
-    if (!warning.empty()) warnings.push_back(std::move(warning));
+  LossWarning all;
+  for (Outcome<LossWarning>& verdict : parallel(sets, judge)) {
+    TRY(const LossWarning warning, std::move(verdict));
+    all.text += (all.text.empty() || warning.text.empty() ? "" : ". ") + warning.text;
+    all.is_evident = all.is_evident || warning.is_evident;
   }
-  return fmt::format("{}", fmt::join(warnings, ". "));
+  return all;
 }
 
 CopyState state_of_brick(Bricks& bricks, const Brick& brick) {

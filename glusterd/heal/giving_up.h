@@ -24,11 +24,18 @@ enum class Occasion : std::uint8_t {
   restore,
 };
 
-/// Checks each set of `volume` that has a leaving brick. Returns a warning that names what is lost
-/// with bricks that have failed, or an empty text. Suspends; for a command, up to 45 s for a set.
+/// What the administrator must be told about bricks that are given up and cannot be read.
+struct LossWarning {
+  std::string text = {};  ///< Empty if the other bricks certainly have every change.
+  /// The other bricks show which files are at risk. Otherwise they merely cannot rule a loss out.
+  bool is_evident = false;
+};
+
+/// Checks each set of `volume` that has a leaving brick. Suspends; for a command, up to 45 s for a
+/// set.
 /// snapshot  for a restore; `volume` is then its origin
 /// errors    the files and bricks at risk, and what the administrator can do
-Outcome<std::string> check_may_give_up(Bricks& bricks, const Volume& volume,
+Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,
                                        const Snapshot* snapshot = nullptr);
 

@@ -117,7 +117,8 @@ class Surveyor {
       second = read(gfids);
     }
     for (std::size_t i = 0; i < gfids.size(); ++i)
-      if (!suffices(first[i], second ? (*second)[i] : first[i], gfids[i])) name_object(gfids[i]);
+      if (!suffices(first[i], second ? (*second)[i] : first[i], gfids[i]))
+        name_object(gfids[i], at_risk_, survey.at_risk);
   }
 
   /// Returns one result for each kind of change: data, metadata and entries.
@@ -178,6 +179,7 @@ class Surveyor {
       for (std::size_t i = 0; i < behind.size(); ++i) {
         SurveyedCopy& copy = survey.copies[i];
         copy.is_stale = copy.is_stale || behind[i];
+        if (behind[i] && is_read(i)) name_object(gfid, awaiting_heal_, survey.awaiting_heal);
         const bool has_it = copy.state == CopyState::unknown || !latest[i].empty() ||
                             (is_dispersed() && is_read(i));
         if (has_it && !behind[i] && !copy.is_leaving && !copy.is_arbiter && !copy.is_unverified)
@@ -188,9 +190,10 @@ class Surveyor {
     return are_enough;
   }
 
-  void name_object(const Json& gfid) {
-    if (named_.size() == named_max || std::ranges::count(named_, gfid) > 0) return;
-    named_.push_back(gfid);
+  /// Adds the object to `gfids` and its path to `paths`, unless these are full or have it.
+  void name_object(const Json& gfid, std::vector<Json>& gfids, std::vector<std::string>& paths) {
+    if (gfids.size() == named_max || std::ranges::count(gfids, gfid) > 0) return;
+    gfids.push_back(gfid);
     std::string path = gfid == Json(Gfid::root()) ? "/" : "";
     for (SurveyedCopy& copy : survey.copies) {
       if (!path.empty()) break;
@@ -200,13 +203,13 @@ class Surveyor {
     }
     if (path.empty())
       path = fmt::format("<gfid:{}>", value_of_json<std::string>(gfid, "gfid").value_or(""));
-    survey.at_risk.push_back(name_text::for_terminal(path));
+    paths.push_back(name_text::for_terminal(path));
   }
 
   const Geometry geometry_;
   const AskCopy& ask_;
   std::vector<std::string> names_;
-  std::vector<Json> named_;
+  std::vector<Json> at_risk_, awaiting_heal_;
 };
 
 }  // namespace

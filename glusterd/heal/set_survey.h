@@ -27,6 +27,8 @@ struct SetSurvey {
   std::vector<SurveyedCopy> copies;
   /// The paths of the first few objects for which the copies that stay do not suffice.
   std::vector<std::string> at_risk = {};
+  /// The same for objects of which a copy that was read lacks a change.
+  std::vector<std::string> awaiting_heal = {};
   bool has_fault_mark = false;  ///< A replica could not read a part of some file.
   /// The heal indices of the leaving copies have been read to their ends. They list every object
   /// with a change that the other copies lack.

@@ -114,15 +114,15 @@ std::unexpected<CommandError> already_in_a_pool() {
 }
 
 /// Lists the ways in which `host` can consent to a probe from the address `caller`.
-std::string ways_to_consent(const std::string& host, const std::string& caller) {
+std::string ways_to_consent(const std::string& host, const std::string& caller, bool has_token) {
   return fmt::format(
-      "{0} has not agreed. Do one of the following:\n"
+      "{0} has not agreed{2}. Do one of the following:\n"
       "- Run 'gluster peer accept {1}' on {0}, and repeat this command.\n"
       "- Run 'gluster peer accept' on {0}, then 'gluster peer probe {0} token TOKEN' here.\n"
       "- For Ansible and scripts, put one secret of 16 or more letters and digits into "
       "/var/lib/glusterd/pool/token (mode 600) on all nodes.\n" ASHLAR_DOC_DIR
       "docs/guide/security.md compares these methods, and describes certificate authorities",
-      host, caller);
+      host, caller, has_token ? ": the token is wrong, has expired or has already been used" : "");
 }
 
 }  // namespace
@@ -335,7 +335,8 @@ Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transpor
                     "on {0}, then 'gluster peer probe {0} token TOKEN' here",
                     host),
         EACCES);
-  return refuse(ways_to_consent(host, from.host.substr(from.host.starts_with("::ffff:") ? 7 : 0)),
+  return refuse(ways_to_consent(host, from.host.substr(from.host.starts_with("::ffff:") ? 7 : 0),
+                                !text_in(args, "proof").empty()),
                 EACCES);
 }
 

@@ -115,7 +115,7 @@ Outcome<Void> SnapshotNodes::check_complete(const Snapshot& capture) {
   if (capture.missing_bricks.empty()) return Void{};
   const auto is_missing = [&](const Brick& brick) { return !has_captured(capture, brick); };
   if (pool_version(cluster_.state()) < heal_survey_version) return ask_heal_daemons(capture);
-  const Outcome<std::string> checked =
+  const Outcome<LossWarning> checked =
       check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
   if (checked) return Void{};
   return cannot_do_without(capture, checked.error().text);

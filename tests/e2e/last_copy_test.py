@@ -120,6 +120,55 @@ def test_a_lower_replica_count_keeps_a_good_copy(box):
     assert_complete(volume)
 
 
+@for_kinds("replica3", "arbiter")
+def a_replacement_that_is_not_filled_does_not_vouch_for_a_stale_brick(box, kind):
+    volume = create(box, kind)
+    node, first = volume.node, volume.brick_name(0)
+    fall_behind(volume)
+    destroy(volume, 2)
+    node.gluster(*replace_words(volume, 2))
+    destroy(volume)  # no brick is left that knows what brick 1 has missed
+    lower = ("volume", "remove-brick", volume.name, "replica", "2", first, "force")
+    warning = node.gluster(*(lower if kind == "replica3" else replace_words(volume))).stderr
+    assert f"may be lost with {first}" in warning and "at risk include /" in warning, warning
+
+
+def test_a_dead_brick_is_reported_as_unchecked_only_if_it_could_write_alone(box):
+    volume = create(box, "replica3")
+    node, first = volume.node, volume.brick_name(0)
+    node.mount(node, volume.name).unmount()
+    destroy(volume)
+    start = ("volume", "reset-brick", volume.name, first, "start")
+    assert node.gluster(*start).stderr == ""
+    volume.set("cluster.quorum-type", "none")
+    assert f"could not check {first}" in node.gluster(*start).stderr
+
+
+def test_a_lower_replica_count_reports_the_brick_that_it_could_not_check(box):
+    volume = create(box, "replica2")
+    first = volume.brick_name(0)
+    fall_behind(volume)
+    destroy(volume)
+    warning = volume.node.gluster("volume", "remove-brick", volume.name, "replica", "1", first, "force").stderr
+    assert f"could not check {first}" in warning, warning
+
+
+@for_kinds("arbiter", "disperse")
+def reset_brick_warns_before_the_disk_is_exchanged(box, kind):
+    volume = create(box, kind)
+    fall_behind(volume)
+    destroy(volume)
+    warning = volume.node.gluster("volume", "reset-brick", volume.name, volume.brick_name(0), "start").stderr
+    assert "Keep the old disk" in warning and volume.brick_name(1) in warning, warning
+
+
+def test_an_arbiter_is_no_source_for_a_new_brick(box):
+    volume = create(box, "arbiter")
+    lose_brick(volume, 1)
+    text = refusal(volume.node, *replace_words(volume))
+    assert f"{volume.brick_name(0)} is offline, and the arbiter stores no data" in text, text
+
+
 def test_a_dead_disk_can_be_replaced_and_its_files_give_errors(box):
     volume = create(box, "arbiter")
     node = volume.node

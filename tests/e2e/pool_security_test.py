@@ -173,7 +173,7 @@ def test_what_shows_a_token_is_good_for_one_connection(box):
     prober.gluster("peer", "detach", wanted.address)
     wait_for("two nodes alone", lambda: "Number of Peers: 0" in wanted.gluster("peer", "status").stdout)
     used = prober.gluster("peer", "probe", wanted.address, "token", token, check=False)
-    assert used.returncode != 0 and "has not agreed" in used.stderr, used
+    assert used.returncode != 0 and "has not agreed: the token is wrong" in used.stderr, used
 
 
 def is_asleep(pid):

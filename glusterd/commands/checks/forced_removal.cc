@@ -17,8 +17,10 @@ Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBric
   const auto leaves_whole = [&](const auto& set) { return std::ranges::all_of(set, is_leaving); };
   std::string warning;
   if (std::ranges::none_of(brick_sets(volume), leaves_whole)) {
-    TRY(warning, check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
-    if (warning.empty()) return warning;
+    TRY(const LossWarning loss,
+        check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+    warning = loss.text;
+    if (!loss.is_evident) return warning;
   }
   TRY(const std::string sessions, record_loss_of_files(services, command.volume));
   return warning + (warning.empty() || sessions.empty() ? "" : "; ") + sessions;
