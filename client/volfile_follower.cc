@@ -33,6 +33,19 @@ void await_new_bricks(const GraphSpec& before, Graph& next) {
   }
 }
 
+/// Keeps `graph` from waiting for bricks that have left the volume, which would delay the switch to
+/// `next` and with it every request.
+Result<Void> mark_superseded(Graph& graph, const GraphSpec& next) {
+  GraphSpec spec = graph.spec();
+  for (XlatorSpec& one : spec) {
+    if (one.type == "performance/write-behind") one.options["ashlar.is-superseded"] = "on";
+    if (one.type == "protocol/client" && !has_brick(next, one))
+      one.options["ashlar.reconnect-wait"] = "0";
+  }
+  TRY_VOID(graph.reconfigure(spec));
+  return Void{};
+}
+
 /// Logs the changed options. Both graphs have the same translators.
 void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after) {
   for (std::size_t i = 0; i < after.size(); ++i) {
@@ -214,6 +227,8 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
     log_.info("the volfile has another structure now; it comes into force with the next start");
     return Void{};
   }
+  if (generation_of(before).is_superseded_by(generation_of(spec)))
+    TRY_VOID(mark_superseded(*graph_, spec));
   set_leaf_option(generation::is_switching_option, true);
   set_leaf_option(generation::keeps_sets_option, keeps_sets(before, spec));
   Result<Void> switched = switch_to(spec);

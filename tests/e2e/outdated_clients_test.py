@@ -4,6 +4,7 @@ import contextlib
 import errno
 import fcntl
 import os
+import pathlib
 import signal
 import subprocess
 
@@ -132,6 +133,52 @@ def test_a_new_replica_misses_no_write_of_a_client_that_has_not_heard_of_it(box)
     with contextlib.suppress(OSError):  # it may report the failed write again
         os.close(fd)
     assert {(brick / "file").read_text() for brick in volume.bricks} == {"old"}
+
+
+def buffer_write(writer, data):
+    """Has dd write `data`. The test holds no descriptor itself, because its child processes would flush that."""
+    info = pathlib.Path(f"/proc/{writer.pid}/fdinfo/1")
+    before = info.read_text().split()[1]
+    writer.stdin.write(data)
+    wait_for("the write", lambda: info.read_text().split()[1] != before, timeout_s=90)
+
+
+def lose_bricks_with_buffered_writes(box, form, count):
+    server = box.node()
+    volume = Volume.create(server, form=form, bricks=count)
+    client = box.node(glusterd=False)
+    mount = client.mount(server, "vol")
+    removal = ("remove-brick", "vol", *(volume.brick_name(index) for index in range(count)))
+    with contextlib.ExitStack() as stack:
+        writers = {}
+        for name, words in (("synced", ["conv=fsync"]), ("closed", [])):
+            command = ["dd", f"of={mount / name}", "bs=3", *words]
+            writers[name] = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0))
+            writers[name].stdin.write(b"old")
+            wait_for("the file", lambda name=name: (mount / name).exists() and (mount / name).read_text() == "old")
+        with without_glusterd(client, server, "REJECT"):
+            rebalance.add_brick(volume, count)
+            server.gluster("volume", *removal, "start")
+            rebalance.wait_until_done(volume, *removal)
+            server.gluster("volume", *removal, "commit")
+            for writer in writers.values():
+                buffer_write(writer, b"new")
+        wait_for("the graph switch", lambda: "switched to graph" in mount.log(), timeout_s=90)
+        assert "have not reached the bricks after" not in mount.log(), "the switch has waited for the removed bricks"
+    assert "acknowledged bytes at offset 3 could not be written" in mount.log()
+    for name, writer in writers.items():
+        assert writer.returncode != 0, f"the loss of a write to '{name}' was not reported"
+        assert (mount / name).read_text() == "old"
+
+
+@timeout(180)
+def test_writes_for_removed_replicas_fail_without_stalling_the_graph_switch(box):
+    lose_bricks_with_buffered_writes(box, ("replica", "2"), 2)
+
+
+@timeout(180)
+def test_writes_for_a_removed_single_brick_fail_without_stalling_the_graph_switch(box):
+    lose_bricks_with_buffered_writes(box, (), 1)
 
 
 @timeout(180)

@@ -119,6 +119,7 @@ Result<Void> flush(Request& request, const glfs_fd& file) {
   const Result<Flush::Reply> flushed = request.send(op);
   request.volume().drop_locks(fd->gfid(), owner);
   if (!flushed) return std::unexpected(flushed.error());
+  if (file.has_lost_writes) return request.volume().sync_errors.take(fd->gfid());
   return Void{};
 }
 

@@ -169,6 +169,7 @@ void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
     front::Handover handover(from, next, sync_errors, log_);
     Result<FdPtr> fd = handover.file(old, file.is_dir, locks);
     if (!files_.contains(&file) || file.fd != old) return;  // closed meanwhile
+    if (handover.has_lost_writes()) file.has_lost_writes = true;
     if (fd) {
       file.fd = *std::move(fd);
       return;

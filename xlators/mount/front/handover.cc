@@ -3,10 +3,12 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
+#include "protocol/mount/unwritten.h"
 
 namespace ashlar::front {
 namespace {
@@ -65,6 +67,17 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
   return std::move(reply.fd);
 }
 
+bool has_unwritten_changes(Graph& graph, const Gfid& file) {
+  const NoSuspend here;
+  Call call;
+  Ipc op = unwritten::request(file);
+  return std::ranges::any_of(graph.xlators(), [&](const std::unique_ptr<Xlator>& xlator) {
+    if (std::ranges::count(unwritten::xlator_types, xlator->type()) == 0) return false;
+    const Result<Ipc::Reply> reply = xlator->fop(call, op);
+    return !reply || reply->xdata.contains(unwritten::file_key);
+  });
+}
+
 Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd) {
   Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
   Fsync sync{.fd = fd};
@@ -101,10 +114,15 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
   const InodePtr inode = next_.inodes().intern(old->gfid(), old->inode()->type());
   Call call = caller_flags::for_housekeeping({.pid = old->pid()});
   if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
+    const bool had_changes = has_unwritten_changes(from_, old->gfid());
     if (const Result<Void> synced = sync_for_handover(from_, old); !synced) {
       log_.warning("fsync of {} before the graph switch: {}", old->gfid().text(),
                    describe(synced.error()));
-      sync_errors_.record(old->gfid(), synced.error().code);
+      // An unreachable brick matters only if acknowledged writes have not reached it.
+      has_lost_writes_ = had_changes;
+      const Errno code = synced.error().code;
+      sync_errors_.record(old->gfid(),
+                          had_changes && !SyncErrors::is_disk_error(code) ? Errno::io : code);
     }
   }
   Result<FdPtr> fd = open_by_gfid(next_, call, inode, old->flags(), is_dir);

@@ -17,6 +17,10 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
 
 // The steps of a transfer. A restart of a mount takes them in two processes.
 
+/// Whether `graph` has acknowledged a change of the file that the bricks do not have, and whose
+/// loss it has not reported.
+bool has_unwritten_changes(Graph& graph, const Gfid& file);
+
 /// Syncs what was written through `fd`, for the last time on its graph. Suspends.
 Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd);
 /// Returns the value with which the bricks move the locks of `fd`, or nothing if they cannot.
@@ -42,6 +46,9 @@ class Handover {
   /// errors  those of OPEN, OPENDIR or LK, which are also logged. The caller must fail every later
   ///         request on the file, or the application would go on without its locks
   Result<FdPtr> file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks);
+  /// Whether file() could not deliver acknowledged writes. `sync_errors` then has an error for the
+  /// next fsync, and the caller must also fail the descriptor's close.
+  bool has_lost_writes() const { return has_lost_writes_; }
 
  private:
   Result<Void> move_locks(const FdPtr& old, const FdPtr& fd, const std::vector<LockRecord>& locks);
@@ -50,6 +57,7 @@ class Handover {
   Graph& next_;
   SyncErrors& sync_errors_;
   const Log& log_;
+  bool has_lost_writes_ = false;
 };
 
 }  // namespace ashlar::front

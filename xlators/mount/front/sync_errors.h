@@ -15,11 +15,13 @@ namespace ashlar::front {
 
 class SyncErrors {
  public:
+  static bool is_disk_error(Errno code) {
+    return code == Errno::io || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
+  }
   /// Keeps `code` if it means that data of the file may be lost. Other errors only mean that the
   /// old graph no longer reaches the file.
   void record(const Gfid& file, Errno code) {
-    if (code == Errno::io || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs)
-      errors_.emplace(file, code);
+    if (is_disk_error(code)) errors_.emplace(file, code);
   }
   /// Returns one of the file's errors, if it has any, and forgets it.
   Result<Void> take(const Gfid& file) {

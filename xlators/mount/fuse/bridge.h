@@ -53,7 +53,7 @@ struct Handle {
   Errno broken = Errno::ok;
   bool has_lost_writes = false;  ///< It is broken because a crash may have lost changes.
   bool awaits_brick = false;     ///< It is broken until its brick is back, see Takeover.
-  /// An error that the sync before a restart has received in place of the application.
+  /// An error that the sync before a restart or graph switch has received for the application.
   Errno write_error = Errno::ok;
   bool has_failed_write = false;  ///< With that error, which fsync or close must still report.
 

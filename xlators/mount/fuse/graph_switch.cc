@@ -100,6 +100,10 @@ void Bridge::move_handle(Graph& from, Handle& handle) {
   if (handle.broken == Errno::ok) {
     front::Handover handover(from, *next_graph_, sync_errors_, log_);
     Result<FdPtr> fd = handover.file(old, handle.is_dir, locks_of(handle));
+    if (handover.has_lost_writes()) {
+      handle.write_error = Errno::io;
+      recorder_.handle_changed(handle);
+    }
     if (fd) {
       handle.fd = *std::move(fd);
       return;

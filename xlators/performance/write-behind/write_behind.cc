@@ -49,6 +49,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
     bool strict_order = false;
     bool resync_after_fsync = false;
     bool pass_through = false;
+    bool is_superseded = false;
     static constexpr auto keys = std::tuple{
         key("flush-behind", &Options::flush_behind, "Closing does not wait for writes"),
         key("cache-size", &Options::window, "Unwritten bytes a file may have")
@@ -61,7 +62,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
         key("strict-write-ordering", &Options::strict_order, "No write passes another one"),
         key("resync-failed-syncs-after-fsync", &Options::resync_after_fsync,
             "Data that an fsync could not write is kept and tried again"),
-        key("pass-through", &Options::pass_through, "Do nothing")};
+        key("pass-through", &Options::pass_through, "Do nothing"),
+        key("ashlar.is-superseded", &Options::is_superseded,
+            "Set by the client: the volume's bricks have changed since this graph was built")};
   };
   WriteBehind(Setup setup, Options options) : EveryFopXlator<WriteBehind>(std::move(setup)) {
     use(options);
@@ -432,10 +435,21 @@ Result<Ipc::Reply> WriteBehind::fop(Call& call, Ipc& op) {
   return unwritten::reply((queue && !queue->empty()) || losses_.contains(file));
 }
 
+/// The bricks of a superseded graph may never return, and all requests wait for the graph switch.
+/// Such a graph therefore retries failed writes only until it has had time to reconnect. It then
+/// discards them as an fsync would, and their writers get the error.
 void WriteBehind::catch_up() {
-  constexpr Nanos timeout = std::chrono::seconds(30);
+  constexpr Nanos timeout = std::chrono::seconds(30), reconnect_time = std::chrono::seconds(3),
+                  pause = std::chrono::milliseconds(10);
+  const Nanos end = lane().now() + timeout;
   const auto is_idle = [this] { return active_fibers_ == 0; };
-  if (idle_.wait_until(is_idle, lane().now() + timeout) != Wake::signaled)
+  Wake wake =
+      idle_.wait_until(is_idle, options_.is_superseded ? lane().now() + reconnect_time : end);
+  while (wake == Wake::timed_out && lane().now() < end) {
+    for (WriteQueue* queue : queues_) queue->give_up_failed();
+    wake = idle_.wait_until(is_idle, lane().now() + pause);
+  }
+  if (wake != Wake::signaled)
     log_.error("{} acknowledged writes or flushes have not reached the bricks after {} s",
                active_fibers_, timeout / std::chrono::seconds(1));
 }

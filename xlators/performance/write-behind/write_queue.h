@@ -104,6 +104,8 @@ class WriteQueue final : public Slot {
   /// Waits until everything is written, and discards the writes that have failed. Suspends.
   /// errors  that of the first discarded write · canceled
   Result<Void> drain();
+  /// Discards the writes that have failed, and reports the loss to their descriptors.
+  void give_up_failed();
   bool has_failed() const { return failures_ > 0; }
   /// Called after a truncation, which may have made the file shorter.
   void forget_size() { known_size_ = 0; }
@@ -155,7 +157,6 @@ class WriteQueue final : public Slot {
   Result<Void> write_out(Chunk& chunk);
   void learn_size(const Chunk& chunk, std::uint64_t size);
   void finish(Chunks::iterator chunk);
-  void give_up_failed();
 
   Outlet& outlet_;
   const Policy& policy_;

@@ -143,13 +143,19 @@ Result<ConnectionPtr> ProtocolClient::usable(const Call& call) {
   if (rpc_ && rpc_->connection() && rpc_->connection()->is_open()) return rpc_->connection();
   // The connection may have been lost just now, before went_down() has ended the session.
   const Nanos lost_at = session_ ? lane().now() : lost_at_;
-  const Nanos until = std::min(lost_at + reconnect_wait(), call.deadline);
   const bool never_was_there = !was_ever_up_ && reported_down_;
-  if (!rpc_ || rpc_->gave_up() || never_was_there || until <= lane().now()) return not_connected();
-  Result<ConnectionPtr> connection = rpc_->wait_usable(until);
-  if (connection) return connection;
-  if (connection.error() != Errno::notconn) return raise(connection.error().code);
-  return not_connected();
+  if (!rpc_ || never_was_there) return not_connected();
+  // A graph switch waits for this request, and can show meanwhile that the brick will not return.
+  constexpr Nanos recheck_interval = std::chrono::seconds(1);
+  for (;;) {
+    const Nanos until = std::min(lost_at + reconnect_wait(), call.deadline);
+    const bool stays_away = options_.is_switching && !check_may_connect();
+    if (rpc_->gave_up() || stays_away || until <= lane().now()) return not_connected();
+    Result<ConnectionPtr> connection =
+        rpc_->wait_usable(std::min(until, lane().now() + recheck_interval));
+    if (connection) return connection;
+    if (connection.error() != Errno::notconn) return raise(connection.error().code);
+  }
 }
 
 std::unexpected<Error> ProtocolClient::not_connected() const {

@@ -29,8 +29,8 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
   return Void{};
 }
 
-constexpr const char* restart_write_failure =
-    "earlier writes failed while the client was being restarted";
+constexpr const char* earlier_write_failure =
+    "earlier writes failed during a restart of the client or a graph switch";
 
 /// Returns Handle::write_error for one write, and keeps it: the kernel splits a large write, and
 /// turns the error of a later part into a short count.
@@ -38,7 +38,7 @@ Result<Void> show_write_error(Bridge& bridge, const fuse_file_info& info) {
   Handle* handle = bridge.find_handle(info.fh);
   if (!handle || handle->write_error == Errno::ok || std::exchange(handle->has_failed_write, true))
     return Void{};
-  return fail(handle->write_error, "fuse", restart_write_failure);
+  return fail(handle->write_error, "fuse", earlier_write_failure);
 }
 
 /// Returns Handle::write_error, if the handle has one, and clears it.
@@ -48,7 +48,7 @@ Result<Void> take_write_error(Bridge& bridge, const fuse_file_info& info) {
   const Errno code = std::exchange(handle->write_error, Errno::ok);
   handle->has_failed_write = false;
   bridge.recorder_.handle_changed(*handle);
-  return fail(code, "fuse", restart_write_failure);
+  return fail(code, "fuse", earlier_write_failure);
 }
 
 /// The records are dropped before the bricks are told, so that no later client of the mount

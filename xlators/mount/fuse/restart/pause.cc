@@ -203,7 +203,7 @@ void Pause::complete_writes(Work& work) {
   run_in_parallel(files.size(), [&](std::size_t index) {
     const OpenFile& file = files[index];
     if (!work.is_abandoned && is_open_for_writing(file.fd)) {
-      const bool had_changes = has_unwritten_changes(graph, file.fd->gfid());
+      const bool had_changes = front::has_unwritten_changes(graph, file.fd->gfid());
       if (const Result<Void> synced = front::sync_for_handover(graph, file.fd); !synced)
         keep_sync_error(file, synced.error(), had_changes);
     }

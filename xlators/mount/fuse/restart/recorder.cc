@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "protocol/mount/unwritten.h"
+#include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
 
@@ -28,17 +29,6 @@ void await_written(Graph& graph, Gfid file, Nanos deadline) {
 }
 
 }  // namespace
-
-bool has_unwritten_changes(Graph& graph, const Gfid& file) {
-  const NoSuspend here;
-  Call call;
-  Ipc op = unwritten::request(file);
-  return std::ranges::any_of(graph.xlators(), [&](const std::unique_ptr<Xlator>& xlator) {
-    if (std::ranges::count(unwritten::xlator_types, xlator->type()) == 0) return false;
-    const Result<Ipc::Reply> reply = xlator->fop(call, op);
-    return !reply || reply->xdata.contains(unwritten::file_key);
-  });
-}
 
 Result<Void> Recorder::start(int directory) {
   TRY(std::unique_ptr<TableFile> table, TableFile::create(directory));
@@ -166,7 +156,7 @@ void Recorder::locks_changed(const Node& node) {
 }
 
 void Recorder::update_dirty(Graph& graph, Node& node) {
-  const bool is_dirty = node.inode && has_unwritten_changes(graph, node.inode->gfid());
+  const bool is_dirty = node.inode && front::has_unwritten_changes(graph, node.inode->gfid());
   if (std::exchange(node.is_dirty, is_dirty) != is_dirty) node_changed(node);
   if (is_dirty && watched_.insert(node.id).second)
     nursery_.spawn([this, id = node.id] { clean_when_written(id); });

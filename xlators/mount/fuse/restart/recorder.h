@@ -16,10 +16,6 @@ namespace ashlar::fuse {
 class Bridge;
 struct Handle;
 
-/// Whether `graph` has acknowledged a change of the file that the bricks do not have, and whose
-/// loss it has not reported.
-bool has_unwritten_changes(Graph& graph, const Gfid& file);
-
 /// Does nothing until start() is called. The bridge records a new reference, handle or lock before
 /// the reply that grants it. A crash can then leak one, but never leaves the kernel with a number
 /// that the table lacks. Only close() suspends.
