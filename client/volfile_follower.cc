@@ -7,6 +7,7 @@
 
 #include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/s3/access_key.h"
 #include "protocol/s3/status.h"
 
@@ -38,7 +39,8 @@ void await_new_bricks(const GraphSpec& before, Graph& next) {
 Result<Void> mark_superseded(Graph& graph, const GraphSpec& next) {
   GraphSpec spec = graph.spec();
   for (XlatorSpec& one : spec) {
-    if (one.type == "performance/write-behind") one.options["ashlar.is-superseded"] = "on";
+    if (one.type == "performance/write-behind")
+      one.options[std::string(generation::is_superseded_option)] = "on";
     if (one.type == "protocol/client" && !has_brick(next, one))
       one.options["ashlar.reconnect-wait"] = "0";
   }
