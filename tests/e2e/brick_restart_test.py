@@ -139,7 +139,11 @@ def test_a_restart_does_not_initialize_an_empty_directory(box):
     disk = volume.brick.rename(volume.brick.with_name("unmounted"))
     volume.brick.mkdir()
     crash(volume)
-    await_problem(node, "because it crashed with SIGSEGV", "trusted.glusterfs.volume-id")
+    await_problem(node, "because it crashed with SIGSEGV")
+    # The cause is in the brick's remedy, or in a problem of its own once the node has checked the directory.
+    wait_for("the cause", lambda: "trusted.glusterfs.volume-id" in str(health(node)[1]["problems"]), poll_s=0.3)
+    log = node.file("/var/log/glusterfs/glusterd.log")
+    wait_for("the refused restart", lambda: "cannot start brick" in log.read_text())
     volume.brick.rmdir()  # fails unless it is still empty
     disk.rename(volume.brick)
     await_restart(volume)
