@@ -90,8 +90,11 @@ std::vector<Brick> leaving_bricks(const Volume& volume, const RemoveBricks& comm
 
 /// Checks that the removal is valid and that the resulting graphs can be built.
 Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
-  TRY(const ClusterState next, services.cluster.preview(command));
   const Volume before = services.cluster.state().find(command.volume)->volume;
+  for (const std::string& brick : command.bricks)
+    if (find_brick(before, brick) == nullptr)
+      return refuse(fmt::format("Incorrect brick {} for volume {}", brick, before.name));
+  TRY(const ClusterState next, services.cluster.preview(command));
   return services.graph_check.check_change(before, next.find(command.volume)->volume);
 }
 
@@ -135,6 +138,22 @@ bool repeats_removal(Services& services, const Volume& volume, const RemoveBrick
                                  task->counts.failures > 0 || task->counts.skipped > 0);
 }
 
+/// Checks that the files of a leaving brick can migrate. Suspends.
+Outcome<Void> check_online(Services& services, const Volume& volume, const Brick& brick) {
+  if (services.bricks.is_online(volume.name, brick)) return Void{};
+  const std::optional<Pool::Node> node = services.pool.find(brick.node);
+  if (!services.bricks.is_local(brick) && node && !node->is_connected)
+    return refuse(fmt::format(
+        "Found stopped brick {}, because node {} is down or unreachable. Start that node and its "
+        "glusterd first. If the node is lost and the brick has redundancy, move the brick to "
+        "another node with 'gluster volume replace-brick'",
+        brick_name(brick), node->name()));
+  return refuse(
+      fmt::format("Found stopped brick {}. Its files cannot migrate while it is offline; run "
+                  "'gluster volume start {} force' first",
+                  brick_name(brick), volume.name));
+}
+
 Outcome<Json> start_removal(Services& services, const Volume& volume, const RemoveBricks& command) {
   const std::string name = volume.name;
   if (command.replica > 0 && command.replica < volume.replica && !has_several_geometries(volume)) {
@@ -160,12 +179,8 @@ Outcome<Json> start_removal(Services& services, const Volume& volume, const Remo
                     "migrate",
                     name));
   }
-  for (const std::string& brick : command.bricks)
-    if (!services.bricks.is_online(name, *find_brick(volume, brick)))
-      return refuse(
-          fmt::format("Found stopped brick {}. Its files cannot migrate while it is offline; run "
-                      "'gluster volume start {} force' first",
-                      brick, name));
+  for (const Brick& brick : leaving_bricks(volume, command))
+    TRY_VOID(check_online(services, volume, brick));
   const Decommission leaving{.volume = name, .bricks = command.bricks, .is_on = true};
   if (!is_again) TRY_VOID(services.cluster.commit(leaving));
   RebalanceTask task{.op = RebalanceOp::remove_brick,

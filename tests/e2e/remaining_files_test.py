@@ -8,6 +8,7 @@ import uuid
 from lib import classes, kinds, rebalance
 from lib.classes import add_class, class_of, command
 from lib.kinds import for_kinds
+from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
 from lib.xxh64 import xxh64
@@ -151,6 +152,27 @@ def test_commit_needs_only_the_leaving_bricks(box):
     volume.start("force")
     volume.kill_brick(index=1)
     removal.commit()
+
+
+def test_a_repeated_commit_says_that_the_bricks_have_left(box):
+    volume = kinds.create(box.node(), "2x3")
+    removal = Removal(volume, range(3, 6))
+    removal.migrate()
+    removal.commit()
+    assert f"Incorrect brick {volume.brick_name(3)} for volume {volume.name}" in removal.refusal()
+
+
+def test_start_names_the_node_that_is_down(box):
+    nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes)
+    kill_host(nodes[2])
+    wait_for("the loss of the node", lambda: connected(nodes[0]) == 1)
+
+    def refusal():
+        brick = f"{nodes[2].address}:{volume.bricks[2]}"
+        return nodes[0].gluster("volume", "remove-brick", volume.name, brick, "start", check=False).stderr
+    wait_for("the refusal", lambda: "Found stopped brick" in refusal())
+    assert f"node {nodes[2].address} is down" in refusal() and "force" not in refusal(), refusal()
 
 
 def test_a_rebalance_migrates_files_with_hard_links_once(box):
