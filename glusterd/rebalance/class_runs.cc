@@ -8,6 +8,7 @@
 #include <set>
 
 #include "glusterd/state/apply.h"
+#include "protocol/cluster/remaining_files.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -217,8 +218,14 @@ Outcome<Void> ClassRuns::lay_out(const std::string& volume, const Gfid& director
   TRY_VOID(or_refuse(process.run_to_end([this] { return is_closing_; })));
   const RebalanceProgress& progress = process.progress();
   if (progress.status == RebalanceStatus::completed && progress.counts.failures == 0) return Void{};
-  return refuse(fmt::format("writing the layout of the directory {}; see {}-classes.log",
-                            progress.is_running() ? "did not end" : "has failed", volume));
+  const bool lacks_room =
+      remaining_files::decode(progress.counts.remaining).contains(remaining_files::Reason::no_room);
+  return refuse(fmt::format("writing the layout of the directory {}{}; see {}-classes.log",
+                            progress.is_running() ? "did not end" : "has failed",
+                            lacks_room ? ", because a subvolume has no room for it or for a "
+                                         "subdirectory. Add bricks, or delete files"
+                                       : "",
+                            volume));
 }
 
 // --- Background work -----------------------------------------------------------------------------

@@ -59,7 +59,7 @@ struct Options {
       key("directory-layout-spread", &Options::spread,
           "Number of subvolumes that get a range of each directory; 0: all"),
       key("readdir-optimize", &Options::readdir_optimize,
-          "Only the first subvolume is asked for the names of directories"),
+          "No effect: a listing asks all subvolumes for the names of directories"),
       key("rsync-hash-regex", &Options::rsync_hash_regex,
           "Which part of the temporary names of rsync is hashed; none: the whole"),
       key("extra-hash-regex", &Options::extra_hash_regex,

@@ -1,6 +1,9 @@
 // Directory self-heal: missing copies, owner, mode, xattrs and ranges.
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/directory/view.h"
 
@@ -92,6 +95,15 @@ class DirectoryHeal : Component {
   /// Suspends; cost 2 round trips each, and their heal, 16 at a time
   Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
                                     const std::set<std::string>& wanted);
+  /// The attributes of the directory under this name, even if its hashed subvolume lacks it. Copies
+  /// that an rmdir or a rename has left behind do not count. Unlike a lookup, this changes no copy.
+  /// errors  those of subvolumes. Suspends; cost 1 round trip, 4 or more without the hashed copy
+  Result<std::optional<Iatt>> find_without_heal(Call& call, const Loc& loc);
+  /// A subdirectory that is on its hashed subvolume under the ranges `old`, but not under `fresh`.
+  /// Suspends; cost a listing of names
+  Result<std::optional<std::string>> subdirectory_hidden_by(const Call& caller,
+                                                            const InodePtr& parent,
+                                                            const Layout& old, const Layout& fresh);
   /// Completes the subdirectories of a directory whose ranges heal has changed. A rebalance does
   /// this before it writes ranges; heal cannot, because it holds locks then.
   /// In the trash, any deletion can add a subdirectory, so each listing completes them.
@@ -111,6 +123,9 @@ class DirectoryHeal : Component {
   Result<std::optional<Loc>> other_name(Call& call, Child child, const InodePtr& inode);
   static std::uint32_t common_commit(const DirectoryView& view);
   bool is_spare(const Result<Lookup::Reply>& copy) const;
+  Result<bool> is_in_use(Call& call, Child child, const Result<Lookup::Reply>& copy);
+  Result<std::map<std::string, std::set<Child>>> subdirectory_copies(const Call& caller,
+                                                                     const InodePtr& parent);
   Result<bool> exists_elsewhere(Call& call, const InodePtr& directory);
   Result<Void> remove_spare_tree(Call& call, const Loc& top, Child child);
 

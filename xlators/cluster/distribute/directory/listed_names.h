@@ -12,7 +12,8 @@
 namespace ashlar::distribute {
 
 /// Keeps a listing from returning a file twice, and collects the names of files that may have moved
-/// to a subvolume that was already read. It needs about 100 bytes for each name until the directory
+/// to a subvolume that was already read, and of directories that their hashed subvolume may lack.
+/// It needs about 100 bytes for each name until the directory
 /// is closed or rewound.
 class ListedNames {
  public:
@@ -46,16 +47,19 @@ class ListedNames {
     returned_.push_back({.offset = offset, .name = &known});
     return true;
   }
-  void add_directory(std::uint64_t offset) { returned_.push_back({.offset = offset}); }
+  /// Records a directory as returned, even if a leftover file of that name was returned already.
+  void add_directory(const std::string& name, std::uint64_t offset) {
+    if (!add_file(name, offset)) returned_.push_back({.offset = offset});
+  }
   std::size_t returned() const { return returned_.size(); }
 
   /// A file may have this name, although the subvolume that is being read does not return it.
-  void suspect(const std::string& name) {
-    auto& entry = *names_.try_emplace(name).first;
-    if (!std::exchange(entry.second.is_suspect, true)) suspects_.push_back(&entry);
-    if (std::exchange(entry.second.is_absent, false)) settled_ = 0;
-  }
-  /// A lookup has shown that no file has the name of this suspect.
+  void suspect(const std::string& name) { add_suspect(name).may_be_file = true; }
+  /// A subvolume has a directory of this name, but another subvolume is to return it.
+  void suspect_directory(const std::string& name) { add_suspect(name).may_be_directory = true; }
+  bool may_be_file(const std::string& name) { return names_[name].may_be_file; }
+  bool may_be_directory(const std::string& name) { return names_[name].may_be_directory; }
+  /// A lookup has shown that nothing has the name of this suspect.
   void set_absent(const std::string& name) { names_[name].is_absent = true; }
   /// Up to `count` suspects that are neither returned nor absent.
   std::vector<std::string> missing(std::size_t count) {
@@ -80,12 +84,20 @@ class ListedNames {
 
  private:
   struct Name {
-    bool is_returned = false, is_suspect = false, is_absent = false;
+    bool is_returned = false, is_absent = false;
+    bool may_be_file = false, may_be_directory = false;  ///< Either makes the name a suspect.
   };
   struct Returned {
     std::uint64_t offset = 0;
-    Name* name = nullptr;  ///< Null for a directory.
+    Name* name = nullptr;  ///< Null if an earlier entry has the same name.
   };
+
+  Name& add_suspect(const std::string& name) {
+    auto& entry = *names_.try_emplace(name).first;
+    if (!entry.second.may_be_file && !entry.second.may_be_directory) suspects_.push_back(&entry);
+    if (std::exchange(entry.second.is_absent, false)) settled_ = 0;
+    return entry.second;
+  }
 
   std::unordered_map<std::string, Name> names_;
   std::vector<Returned> returned_;  ///< In the order of the listing.

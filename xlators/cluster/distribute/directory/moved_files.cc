@@ -5,6 +5,9 @@
 // reports that with the last entries. Both kinds of names are suspects. When all subvolumes have
 // been read, the suspects that were not returned are looked up, and those that exist are returned.
 //
+// A subdirectory is a suspect as well if any subvolume has it, because the subvolume that is to
+// return it may lack it, for example for lack of space.
+//
 // Migrations do not wait for listings, and a listing that meets none needs no further request.
 #include <dirent.h>
 #include <fmt/format.h>
@@ -13,6 +16,7 @@
 
 #include "protocol/cluster/removed_names.h"
 #include "protocol/s3/keys.h"
+#include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/readdir.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 
@@ -102,7 +106,21 @@ Result<Void> ReaddirFops::suspect_all_names(Call& call, const FdPtr& fd) {
   return Void{};
 }
 
-/// Returns the next of the missed files, without attributes.
+/// The attributes of a suspect, if the listing must return it. Suspends; cost that of a lookup
+Result<std::optional<Iatt>> ReaddirFops::find_suspect(const Call& call, const Loc& loc,
+                                                      ListedNames& shown) {
+  Call own = as_root(call);
+  const std::string entry(loc.name);
+  if (shown.may_be_directory(entry)) {
+    TRY(const std::optional<Iatt> directory, heal_.find_without_heal(own, loc));
+    if (directory || !shown.may_be_file(entry)) return directory;
+  }
+  TRY(const Place place, lookup_.find(own, loc, {}));
+  if (!place.exists() || place.is_dir()) return std::nullopt;
+  return place.stat;
+}
+
+/// Returns the next of the missed entries, without attributes.
 /// Suspends; cost a parallel lookup of each, and see suspect_all_names
 Result<Readdirp::Reply> ReaddirFops::read_moved_files(Call& call, const Readdirp& op) {
   constexpr std::size_t entry_bytes_max = 208 + 256, lookups_max = 64;
@@ -119,18 +137,17 @@ Result<Readdirp::Reply> ReaddirFops::read_moved_files(Call& call, const Readdirp
   Readdirp::Reply reply;
   while (reply.entries.empty() && !reply.at_end) {
     const std::vector<std::string> names = shown.missing(count);
-    const auto places = parallel(names, [&](const std::string& entry) {
-      Call own = as_root(call);
-      return lookup_.find(own, Loc::of(directory, entry), {});
+    const auto found = parallel(names, [&](const std::string& entry) {
+      return find_suspect(call, Loc::of(directory, entry), shown);
     });
     for (std::size_t i = 0; i < names.size(); ++i) {
-      if (!places[i]) return std::unexpected(places[i].error());
-      if (!places[i]->exists() || places[i]->is_dir()) {
+      if (!found[i]) return std::unexpected(found[i].error());
+      const std::optional<Iatt>& stat = *found[i];
+      if (!stat) {
         shown.set_absent(names[i]);
         continue;
       }
-      reply.entries.push_back(
-          {.d_ino = places[i]->stat.ino, .d_type = IFTODT(places[i]->stat.mode), .name = names[i]});
+      reply.entries.push_back({.d_ino = stat->ino, .d_type = IFTODT(stat->mode), .name = names[i]});
     }
     reply.at_end = shown.missing(reply.entries.size() + 1).size() == reply.entries.size();
   }

@@ -7,7 +7,8 @@
 // An unreachable subvolume leaves a gap. The listing returns the entries of the other subvolumes
 // and then ends with that subvolume's error: a program that copies or deletes what it sees must not
 // mistake a partial listing for a complete one. Only a missing copy of the directory counts as
-// empty. moved_files.cc adds the files that migrate during the listing.
+// empty. moved_files.cc adds the files that migrate during the listing, and the subdirectories
+// that their hashed subvolume lacks.
 #include "xlators/cluster/distribute/directory/readdir.h"
 
 #include <dirent.h>
@@ -44,6 +45,15 @@ std::size_t cost_of(const std::vector<DirEntry>& entries) {
   std::size_t sum = 0;
   for (const DirEntry& entry : entries) sum += cost_of(entry);
   return sum;
+}
+
+/// Records one copy of a subdirectory as returned or as a suspect, and returns `is_shown`.
+bool record_directory(ListedNames& names, const DirEntry& entry, bool is_shown) {
+  if (is_shown)
+    names.add_directory(entry.name, entry.d_off);
+  else if (!is_dot(entry.name))
+    names.suspect_directory(entry.name);
+  return is_shown;
 }
 
 }  // namespace
@@ -189,9 +199,6 @@ Result<Readdirp::Reply> ReaddirFops::send(Call& call, Readdirp op, Child child,
     if (!request->lookup.empty()) request->lookup = with_own_keys(request->lookup);
     request->add_to(one.xdata);
   }
-  const auto first_up = std::ranges::find(is_up_, true) - is_up_.begin();
-  if (options_.readdir_optimize && static_cast<Child>(first_up) != child)
-    one.xdata.set_int(keys::readdir_filter_directories, static_cast<std::int64_t>(1));
   Call own = call;
   return at(child, own, one);
 }
@@ -229,11 +236,9 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
     const Result<bool> is_left = is_pending_link(call, directory, child, entry);
     if (!is_left) state.missed = is_left.error();
     if (!is_left || *is_left) return true;
-    if (entry.d_type == DT_DIR || entry.stat.is_dir()) {
-      if (!shows_directory(is_up, layout, entry.name, child)) return true;
-      state.shown.add_directory(entry.d_off);
-      return false;
-    }
+    if (entry.d_type == DT_DIR || entry.stat.is_dir())
+      return !record_directory(state.shown, entry,
+                               shows_directory(is_up, layout, entry.name, child));
     if (state.shown.add_file(entry.name, entry.d_off)) return false;
     // The file has migrated, or a rename has left the name on two subvolumes and needs repair.
     hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);
@@ -268,9 +273,8 @@ void ReaddirFops::filter_names(const FdPtr& fd, Child child, std::vector<DirEntr
   const LayoutPtr layout = is_known ? state.listed_by : state_of(*fd->inode()).layout;
   std::erase_if(entries, [&](const DirEntry& entry) {
     if (entry.d_type != DT_DIR) return !state.shown.add_file(entry.name, entry.d_off);
-    if (!shows_directory(is_known ? state.was_up : is_up_, layout, entry.name, child)) return true;
-    state.shown.add_directory(entry.d_off);
-    return false;
+    const std::vector<bool>& is_up = is_known ? state.was_up : is_up_;
+    return !record_directory(state.shown, entry, shows_directory(is_up, layout, entry.name, child));
   });
 }
 
@@ -309,12 +313,12 @@ Result<bool> ReaddirFops::is_pending_link(const Call& call, const InodePtr& dire
   return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
 }
 
-/// Whether `child` lists this subdirectory. Every subvolume has it; the hashed one lists it or, if
-/// that is down, the first one that is up.
+/// Whether `child` lists this subdirectory. The hashed subvolume lists it or, if that is down, the
+/// first one that is up.
 bool ReaddirFops::shows_directory(const std::vector<bool>& is_up, const LayoutPtr& layout,
                                   std::string_view name, Child child) const {
   const Child first = static_cast<Child>(std::ranges::find(is_up, true) - is_up.begin());
-  if (is_dot(name) || options_.readdir_optimize) return child == first;
+  if (is_dot(name)) return child == first;
   const auto hashed = layout ? layout->child_at(rules_.hash(name)) : std::nullopt;
   return child == (hashed && is_up[*hashed] ? *hashed : first);
 }

@@ -65,6 +65,7 @@ class ReaddirFops : Component {
   static bool is_offset_of_moved_file(std::uint64_t offset);
   static bool may_have_missed_files(ListedNames& shown);
   Result<Readdirp::Reply> read_moved_files(Call& call, const Readdirp& op);
+  Result<std::optional<Iatt>> find_suspect(const Call& call, const Loc& loc, ListedNames& shown);
   Result<Void> suspect_all_names(Call& call, const FdPtr& fd);
 
   Directories& directories_;

@@ -27,6 +27,7 @@ Result<Void> Rebalance::drain_decommissioned() {
       counters_.failures = counters_.skipped = 0;
       remaining_.clear();
       counted_links_.clear();
+      failed_directories_.clear();
     }
     found_on_decommissioned_ = 0;
     is_repeat_crawl_ = true;

@@ -1,4 +1,6 @@
 // The part of a rebalance that decides on the new layout of a directory and writes it.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "protocol/cluster/shard_directory.h"
@@ -97,16 +99,18 @@ Histogram Rebalance::survey(const InodePtr& directory) {
 }
 
 /// Writes the directory's new ranges under write locks on all subvolumes. Returns false if nothing
-/// changed. Suspends
+/// changed.
+/// errors  nospc, io: a subdirectory would hash to a subvolume that lacks it. Suspends
 Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classes) {
   Call call = call_;
   Histogram files;
+  Result<Void> complete = Void{};
   // Without the locks, a directory that is being created looks broken.
   const auto first_look = plan_layout(inode, classes, files);
   if (!first_look || *first_look) {
     if (first_look && !options_.equal_ranges) files = survey(inode);
     // A sub-directory that is broken counts as a failure when the crawl comes to it.
-    const Result<Void> complete = heal_.complete_subdirectories(call, inode);
+    complete = heal_.complete_subdirectories(call, inode);
     if (!complete && complete.error() == Errno::notconn) return std::unexpected(complete.error());
   } else if (is_node_job() || is_class_task()) {
     return false;
@@ -117,6 +121,15 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classe
     TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
   TRY(const std::optional<LayoutChange> planned, plan_layout(inode, classes, files));
   if (!planned) return false;
+  if (!complete) {
+    TRY(const std::optional<std::string> hidden,
+        heal_.subdirectory_hidden_by(call, inode, planned->old, planned->fresh));
+    if (hidden)
+      return raise(complete.error() == Errno::nospc ? Errno::nospc : Errno::io,
+                   fmt::format("the layout stays, because the subdirectory \"{}\" cannot be "
+                               "created on its new hashed subvolume",
+                               *hidden));
+  }
   if (is_node_job()) TRY_VOID(stop_if_superseded());
   if (is_stopping_) return false;
   if (inode->is_root()) TRY_VOID(heal_.heal_root(call, inode));

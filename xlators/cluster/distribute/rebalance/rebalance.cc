@@ -7,6 +7,7 @@
 // lets clients treat a miss on the hashed subvolume as final.
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
+#include <dirent.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -39,6 +40,11 @@ std::vector<std::string> words_of(std::string_view text) {
     text.remove_prefix(std::min(blank + 1, text.size()));
   }
   return words;
+}
+
+SkipReason reason_for(const Error& error) {
+  if (error == Errno::nospc) return SkipReason::no_room;
+  return error == Errno::again ? SkipReason::changing : SkipReason::error;
 }
 
 }  // namespace
@@ -178,8 +184,7 @@ Result<Void> Rebalance::crawl(const InodePtr& top) {
     Result<Void> visited = visit(next, ahead);
     if (visited || is_absent(visited.error().code)) continue;
     if (visited.error() == Errno::notconn) return visited;
-    ++counters_.failures;
-    log_.error("{}: not rebalanced: {}", describe(next.name), describe(visited.error()));
+    count_failed_directory(next.name, visited.error());
   }
   return Void{};
 }
@@ -198,8 +203,13 @@ Result<Void> Rebalance::prepare_directory(const Loc& name, Directory& directory)
   placement_.refresh_space(call, inode);
   const ClassSet classes = destinations_.of_directory(directory.scope);
   await_resume();
+  TRY(directory.layout, directories_.layout_of(call, inode));
+  if (directory.layout->has(Presence::missing) && command_ != Command::class_dry_run) {
+    // The lookup only logs why its heal has failed. plan_layout() reports the other causes.
+    const Result<Void> healed = heal_.heal_path(call, inode);
+    if (!healed && healed.error() == Errno::nospc) return healed;
+  }
   if (is_class_task()) {
-    TRY(directory.layout, directories_.layout_of(call, inode));
     if (directory.layout->has(Presence::down))
       return raise(Errno::notconn, "a subvolume is down; bring its bricks up and start again");
   }
@@ -233,7 +243,12 @@ Result<Void> Rebalance::visit(const Unvisited& next, std::vector<Unvisited>& fou
   }
   directory.scope = destinations_.enter(next.parent_scope, name, directory.inode->gfid());
   if (is_class_task() && directory.scope.kind == Destinations::Scope::Kind::bin) return Void{};
-  TRY_VOID(prepare_directory(name, directory));
+  if (const Result<Void> prepared = prepare_directory(name, directory); !prepared) {
+    if (is_absent(prepared.error().code) || prepared.error() == Errno::notconn) return prepared;
+    // The crawl goes on below the directory, where migrations may free the space that it lacks.
+    count_failed_directory(name, prepared.error());
+    return find_subdirectories(directory, found);
+  }
   // The previous crawl may have left files that a lookup which trusts the commit hash would miss.
   const bool lacks_commit_hash = commit_hash() && !directory.has_commit_hash;
   const bool reads_all = !is_repeat_crawl_ || directory.is_new || lacks_commit_hash;
@@ -261,6 +276,24 @@ Result<Void> Rebalance::visit(const Unvisited& next, std::vector<Unvisited>& fou
     TRY_VOID(sync_all(directory.inode));
     write_commit_hash(directory.inode, *directory.layout);
   }
+  return Void{};
+}
+
+/// Adds the subdirectories of a directory whose files cannot migrate to `found`. Suspends
+Result<Void> Rebalance::find_subdirectories(const Directory& directory,
+                                            std::vector<Unvisited>& found) {
+  std::set<std::string> names;
+  for (const Child child : all_) {
+    Call call = call_;
+    const Result<Void> listed =
+        directories_.for_each_name(call, child, directory.inode, [&](const DirEntry& entry) {
+          if (entry.d_type == DT_DIR) names.insert(entry.name);
+        });
+    if (!listed && !is_absent(listed.error().code)) return listed;
+  }
+  if (directory.inode->is_root() && !removes_bricks_) names.erase(root_names::trash);
+  for (const std::string& subdirectory : std::views::reverse(names))
+    found.push_back({Loc::of(directory.inode, subdirectory), directory.scope});
   return Void{};
 }
 
@@ -395,9 +428,12 @@ void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child
   if (place) return;
   directory.is_consistent = false;
   if (stat.size == 0 || is_absent(place.error().code)) return;
-  counters_.failures += !removes_bricks_ || is_leaving;
-  log_.error("{}: its linkto file on {} holds data and cannot be checked: {}", describe(name),
-             child_name(child), describe(place.error()));
+  const std::string why = fmt::format("its linkto file on {} holds data and cannot be checked: {}",
+                                      child_name(child), describe(place.error()));
+  if (!removes_bricks_ || is_leaving)
+    count_remaining(SkipReason::error, child, name, stat, why);
+  else
+    log_.error("{}: {}", describe(name), why);
 }
 
 /// Whether the subvolume still has the file under that name. Suspends; cost 1 round trip
@@ -467,7 +503,7 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
     // After a lost connection the file may be half migrated, and its xattrs name subvolumes, which
     // are renamed when one is removed.
     if (counts || outcome.error() == Errno::notconn)
-      count_remaining(is_busy ? SkipReason::changing : SkipReason::error, child, name, stat, why);
+      count_remaining(reason_for(outcome.error()), child, name, stat, why);
     else
       log_.warning("{}: stays on {}: {}", describe(name), child_name(child), why);
     return;
@@ -488,6 +524,25 @@ void Rebalance::count_remaining(SkipReason reason, Child child, const Loc& name,
   if (++remaining_[reason].files > remaining_files::Group::paths_max) return;
   std::string path = path_of(child, name);
   remaining_[reason].paths.push_back(std::move(path));
+}
+
+/// Logs a directory that was not rebalanced, and counts it as failed, once for all crawls. Its
+/// path in the report ends with a slash. Suspends; cost 2 round trips or more
+void Rebalance::count_failed_directory(const Loc& name, const Error& error) {
+  Call call = call_;
+  const InodePtr known = name.is_named() ? name.parent : name.inode;
+  const Result<Child> child = heal_.any_copy(call, known);
+  const Result<std::vector<std::string>> steps = heal_.path_on(call, child.value_or(0), known);
+  std::string path = steps ? "/" : describe(Loc::of(known)) + "/";
+  if (steps)
+    for (const std::string& step : *steps) path.append(step).append("/");
+  if (name.is_named()) path.append(name.name).append("/");
+  path = name_text::for_terminal(path);
+  if (!failed_directories_.insert(path).second) return;
+  log_.error("{}: not rebalanced: {}", path, describe(error));
+  ++counters_.failures;
+  remaining_files::Group& group = remaining_[reason_for(error)];
+  if (++group.files <= remaining_files::Group::paths_max) group.paths.push_back(std::move(path));
 }
 
 /// The path for a report. It begins with the directory's gfid if the subvolume cannot tell more.
@@ -518,9 +573,9 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
   for (const Child child : order) {
     if (view.layout[child].presence != Presence::present) return;
     if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
-      ++counters_.failures;
-      log_.error("<gfid:{}>: its layout changed while its files migrated; start the task again",
-                 inode->gfid().text());
+      const Result<Void> changed =
+          raise(Errno::io, "its layout changed while its files migrated; start the task again");
+      count_failed_directory(Loc::of(inode), changed.error());
       return;
     }
     if (view.layout[child].range.commit != *hash) behind.push_back(child);

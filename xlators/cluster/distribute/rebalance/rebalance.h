@@ -102,6 +102,8 @@ class Rebalance : Component {
                                            const Loc& name, Child child, const Iatt* listed);
   void count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
                        std::string_view why);
+  void count_failed_directory(const Loc& name, const Error& error);
+  Result<Void> find_subdirectories(const Directory& directory, std::vector<Unvisited>& found);
   std::string path_of(Child child, const Loc& name);
   Migrator::Policy policy_for(Child child, ClassSet classes);
   void write_commit_hash(const InodePtr& directory, const Layout& crawled);
@@ -166,6 +168,7 @@ class Rebalance : Component {
   Counters counters_;
   remaining_files::Groups remaining_;
   std::set<Gfid> counted_links_;  ///< Files with several names that are counted already.
+  std::set<std::string> failed_directories_;  ///< The paths of those that are counted already.
   Nanos began_at_{0}, ended_at_{0};
   std::uint64_t files_expected_ = 0;
   double files_of_volume_ = 0;
