@@ -300,16 +300,25 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
       TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
     return (having | gfidless).empty() ? Healed::clean : Healed::healed;
   }
+  return propagate_name(call, held, place, answers, same.front());
+}
+
+/// Makes the name lead to the object of `source` on all locked bricks. `answers` are those of the
+/// name's lookup; objects without a gfid are already removed. Suspends.
+Result<Healed> Healer::propagate_name(Call& call, const HeldLock& held, const Loc& place,
+                                      const Answers<Lookup>& answers, std::size_t source) {
+  const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
+  const ChildSet having = succeeded(answers) - with_null_gfid(answers);
   ChildSet with_object;
   for (const std::size_t child : having)
-    if (identity_of(stat(child)) == identity_of(stat(same.front()))) with_object.add(child);
+    if (identity_of(stat(child)) == identity_of(stat(source))) with_object.add(child);
   Healed outcome = Healed::clean;
   for (const std::size_t child : held.locked() - with_object) {
     if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
-    TRY(const bool has_room, drop_other_type(call, child, stat(same.front())));
+    TRY(const bool has_room, drop_other_type(call, child, stat(source)));
     if (has_room)
-      TRY_VOID(make(call, child, place, same.front(), **answers[same.front()], with_object,
-                    !unfilled.empty()));
+      TRY_VOID(make(call, child, place, source, **answers[source], with_object,
+                    !unfilled_in(held).empty()));
     outcome = worse(outcome, has_room ? Healed::healed : Healed::incomplete);
   }
   return outcome;

@@ -120,6 +120,8 @@ class Healer final : public HealWork {
   std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders);
   bool is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
                        const Lookup::Reply& directory);
+  Result<Healed> propagate_name(Call& call, const HeldLock& held, const Loc& place,
+                                const Answers<Lookup>& answers, std::size_t source);
   Result<bool> drop_other_type(Call& call, std::size_t child, const Iatt& right);
   Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                    const Iatt& stat);
