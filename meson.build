@@ -29,10 +29,16 @@ if cpp.get_id() == 'gcc'
     project_args += ['-fno-tree-pta', '-fno-tree-dse', '-fno-dse', '-fno-ipa-modref', '-fno-tree-dominator-opts']
   endif
 endif
+# The development build (tools/build --develop) optimizes only the targets that use `simulated`, below.
+is_development = cpp.get_id() == 'clang' and get_option('optimization') == '0'
+if is_development
+  # Inline only functions that are smaller than a call, and generate code quickly. This saves a third of the time at -O1.
+  project_args += ['-mllvm=-inline-threshold=0', '-mllvm=-inlinehint-threshold=0', '-mllvm=-fast-isel', '-fno-unroll-loops']
+endif
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
-  # Fibers have small stacks; sanitizers' red zones make every frame larger.
-  add_project_arguments('-Wframe-larger-than=8192', language: 'cpp')
+  # Fibers have small stacks. Frames are larger without optimization, and with the red zones of the sanitizers.
+  add_project_arguments(is_development ? [] : '-Wframe-larger-than=8192', language: 'cpp')
   # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
   add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
 endif
@@ -69,9 +75,11 @@ boost_context_dep = dependency('boost', modules: ['context'])
 jumbo = get_option('jumbo') ? ['unity=on', 'unity_size=24'] : []
 # For code that is not on the data path: -O1 compiles in two thirds of the time. Do not use it for code that is linked into
 # the glusterfs program or libgfapi, because the linker could choose its copies of inline functions for the data path too.
-# The quick build of the demo and the tests (tools/build --quick) has -O1 on the data path, and -Og here.
+# The quick build of the demo (tools/build --quick) has -O1 on the data path, and -Og here.
 is_optimized = get_option('optimization') in ['1', '3']
 off_data_path = jumbo + {'3': ['optimization=1'], '1': ['optimization=g']}.get(get_option('optimization'), [])
+# For the code in which the simulators spend their time.
+simulated = jumbo + (is_development ? ['optimization=1'] : [])
 
 subdir('core')
 subdir('volfiles')

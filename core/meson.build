@@ -12,7 +12,7 @@ core_sources = files(
   'name_text.cc', 'units.cc', 'units_time.cc', 'files.cc', 'exit_cause.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,
-  override_options: jumbo,
+  override_options: simulated,
   include_directories: root_inc,
   dependencies: [pch_dep, threads_dep, fmt_dep, libevent_dep, libevent_pthreads_dep, boost_context_dep],
   install: true)

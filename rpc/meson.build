@@ -9,7 +9,7 @@ rpc_lib = shared_library('ashlar-rpc',
   'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc',
   'transport/transport.cc',
   protocol_sources,
-  override_options: jumbo,
+  override_options: simulated,
   dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)
 if not minimal

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Precompiles a header with the command that Meson uses for an ordinary source file.
 
-    compile.py PROBE HEADER OUTPUT DEPFILE
+    compile.py PROBE HEADER OUTPUT DEPFILE [FLAG...]
 
 Runs in the build directory, and reads the command for the source file PROBE from compile_commands.json.
 GCC rejects a precompiled header whose flags differ, and the flags that Meson adds depend on its version.
@@ -42,8 +42,11 @@ def checksum(command: list[str], depfile: Path) -> str:
 
 
 def main() -> int:
-    probe, header, output, depfile = sys.argv[1:]
-    command = command_for(Path(probe))
+    probe, header, output, depfile, *flags = sys.argv[1:]
+    command = [*command_for(Path(probe)), *flags]
+    # clang's header names its inputs by absolute paths, so that of another checkout is of no use.
+    if "-fpch-instantiate-templates" in flags:
+        command = [word for word in command if Path(word).name != "ccache"]
     files = ["-MQ", output, "-MF", depfile, "-o", output, "-x", "c++-header", "-c", header]
     status = subprocess.run([*command, *files]).returncode
     if status == 0:

@@ -10,7 +10,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'cluster.cc', 'copies.cc', '
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
-  override_options: jumbo, link_with: disperse_codec_lib, link_whole: system_calls,
+  override_options: simulated, link_with: disperse_codec_lib, link_whole: system_calls,
   dependencies: [rpc_dep, check_dep, class_protocol_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])
 foreach volume, seeds : {'replica3': 300, 'arbiter': 120, '2x3': 100, 'distribute': 100, 'disperse3': 150, 'disperse6': 150,

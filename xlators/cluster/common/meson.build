@@ -7,4 +7,4 @@ cluster_common_sources = files(
   'heal/lost_names.cc',
 )
 cluster_common_lib = static_library('cluster_common', cluster_common_sources,
-  dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
+  dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: simulated)
