@@ -101,6 +101,8 @@ if get_option('tests')
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.
   test_args = pic_args + ['-Wno-shadow', '-fmacro-prefix-map=' + meson.project_source_root() + '/=']
   test_args += is_optimized ? ['-Og', '-Wno-frame-larger-than'] : []
+  # The precompiled header has defined GTEST_HAS_PTHREAD, and other fibers change the conditions of loops.
+  test_args += is_development ? ['-Wno-macro-redefined', '-Wno-for-loop-analysis', '-Wno-unused-lambda-capture'] : []
   subdir('tests/pch')
   gtest_dep = declare_dependency(dependencies: [dependency('gtest'), test_pch_dep], compile_args: test_args)
   gmock_dep = dependency('gmock')

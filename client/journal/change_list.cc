@@ -32,15 +32,15 @@ Result<Void> examine_all(const Items& items, const Examine& examine) {
 }  // namespace
 
 void ChangeList::add(const Batch& batch) {
-  using Fop = NameChange::Fop;
   for (const NameChange& change : batch.names) {
     if (change.pid == pids::rebalance) continue;
     // The entries of a renamed directory have no records. After a failure the type is unknown.
     const bool moves_tree =
-        change.fop == Fop::rename && (change.is_directory || change.error != Errno::ok);
-    names_[change.name] |= moves_tree || change.fop == Fop::unlink || change.fop == Fop::rmdir;
-    if (change.fop == Fop::rename) names_[change.old_name] = true;
-    if (change.fop == Fop::rmdir) removed_directories_[change.gfid] = change.name;
+        change.fop == NameChange::Fop::rename && (change.is_directory || change.error != Errno::ok);
+    names_[change.name] |=
+        moves_tree || change.fop == NameChange::Fop::unlink || change.fop == NameChange::Fop::rmdir;
+    if (change.fop == NameChange::Fop::rename) names_[change.old_name] = true;
+    if (change.fop == NameChange::Fop::rmdir) removed_directories_[change.gfid] = change.name;
   }
   for (const auto& [gfid, change] : batch.objects)
     if (has_modifications_ && !change.is_migration) objects_.insert(gfid);
