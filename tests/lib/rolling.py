@@ -47,7 +47,8 @@ class SteadyClient:
         (self._folder / "old").write_text("as it was" * 1000)
         self.written, self.read, self.problems = {}, 0, []
         self._is_over = threading.Event()
-        self._worker = threading.Thread(target=self._work)
+        # A test that fails does not call finish(), and its process must end all the same.
+        self._worker = threading.Thread(target=self._work, daemon=True)
         self._worker.start()
 
     def _work(self):
