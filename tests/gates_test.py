@@ -127,11 +127,11 @@ class UnitCounts(unittest.TestCase):
 
 
 class Runner(unittest.TestCase):
-    def outcomes(self, names, outcome_of, retry=False):
+    def outcomes(self, names, outcome_of):
         def run_isolated(_options, _path, names):
             return [{"name": names[0], "label": names[0], "outcome": outcome_of(names[0]), "text": "", "seconds": 0}]
 
-        options = argparse.Namespace(jobs=2, quick=True, product="ashlar", retry=retry)
+        options = argparse.Namespace(jobs=2, quick=True, product="ashlar", retry=False)
         with mock.patch.multiple(run, run_isolated=run_isolated, must_run_alone=lambda _, names: names == ["alone"]):
             with contextlib.redirect_stdout(io.StringIO()):
                 return list(run.run_all(options, [("x", [name]) for name in names]))
@@ -149,10 +149,53 @@ class Runner(unittest.TestCase):
     def test_an_unexpected_skip_fails(self):
         self.assertEqual(self.outcomes(["a"], lambda _: "skipped")[0]["outcome"], "failed")
 
-    def test_a_test_that_passes_its_retry_is_unsteady(self):
-        results = iter(["failed", "passed"])
-        records = self.outcomes(["a"], lambda _: next(results), retry=True)
-        self.assertEqual([(record["outcome"], record["is_unsteady"]) for record in records], [("passed", True)])
+
+class Retries(unittest.TestCase):
+    """Runs a test in a real sandbox. It does something wrong in its first run, and passes in any later one."""
+
+    MODULE = """
+import os, pathlib, signal, subprocess
+from lib.shell import wait_for, wait_for_daemon
+
+def time_out():
+    wait_for_daemon("a daemon", lambda: False, timeout_s=0)
+
+def end_a_daemon(number):
+    pid = int(subprocess.check_output("ulimit -c 0; sleep 60 >/dev/null & echo $!", shell=True))
+    os.kill(pid, number)
+    wait_for("its end", lambda: not os.path.exists(f"/proc/{{pid}}"))
+
+def test_it(box):
+    ran = pathlib.Path(__file__).with_suffix(".ran")
+    if not ran.exists():
+        ran.touch()
+        exec({code!r})
+"""
+
+    def is_retried(self, code):
+        path = Path(self.enterContext(tempfile.TemporaryDirectory())) / "x_test.py"
+        path.write_text(self.MODULE.format(code=code))
+        options = argparse.Namespace(jobs=1, quick=False, product="gluster10", retry=True, bricks="dir", prefix="/usr",
+                                     image=None, logs="", show_output=False)
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            (record,) = run.run_all(options, [(path, ["test_it"])])
+        self.assertRegex(output.getvalue(), r"\n +(AssertionError|OSError|lib.shell.DaemonTimeout)")
+        self.assertEqual(record["outcome"], "passed" if record.get("is_unsteady") else "failed")
+        return record["outcome"] == "passed"
+
+    def test_a_slow_daemon_is_retried_and_counts_as_unsteady(self):
+        self.assertTrue(self.is_retried("end_a_daemon(signal.SIGKILL); time_out()"))
+
+    def test_wrong_data_and_errors_are_not_retried(self):
+        for code in ("assert b'old' == b'new'", "raise OSError(5, 'EIO')",
+                     "wait_for('the new data', lambda: False, timeout_s=0)",
+                     "try: assert b'old' == b'new'\nfinally: time_out()"):
+            self.assertFalse(self.is_retried(code), code)
+
+    def test_a_timeout_after_a_crash_is_not_retried(self):
+        for code in ("end_a_daemon(signal.SIGSEGV)",
+                     "(box.node(glusterd=False).logs / 'm.log').write_text('the client of m has ended unexpectedly')"):
+            self.assertFalse(self.is_retried(f"{code}; time_out()"), code)
 
 
 class NewFiles(unittest.TestCase):

@@ -10,9 +10,12 @@ Each test gets namespaces of its own (lib/isolate.py) and a Sandbox as its argum
 SHARED = True runs as a whole in one sandbox; its tests get (volume, mount, an own directory in the
 mount); PAIR = (server, client) chooses products for these. A module with RDMA = True is skipped but on a
 machine with RDMA devices, whose own network it uses (lib/rdma.py). The last line is "N passed, N failed",
-with ", N skipped" when there are such. With --retry a test that failed runs once more, alone, and counts
-as passed if it passes then; its name is printed as unsteady. With --quick a skip counts as a failure
-unless lib/skips.py lists it. --jobs N runs N sandboxes at a time; tests marked @alone run afterwards.
+with ", N skipped" when there are such. With --quick a skip counts as a failure unless lib/skips.py lists it.
+--jobs N runs N sandboxes at a time; tests marked @alone run afterwards.
+
+With --retry, a test runs once more, alone, if it has only timed out in lib.shell.wait_for_daemon and no
+process has crashed. If it passes then, it counts as passed and its name is printed as unsteady. Any other
+failure is final, because it may be wrong data that a second run would not show.
 """
 
 import argparse
@@ -34,9 +37,10 @@ TESTS = Path(__file__).resolve().parent
 sys.path[:0] = [str(TESTS), str(TESTS / "posix")]
 sys.dont_write_bytecode = True
 
-from lib import isolate, product, rdma, skips  # noqa: E402
+from lib import crashes, isolate, product, rdma, skips  # noqa: E402
 from lib.case import Skipped, timeout_of  # noqa: E402
 from lib.sandbox import Sandbox  # noqa: E402
+from lib.shell import DaemonTimeout  # noqa: E402
 
 _SETUP_GRACE_S = 60  # what a sandbox may take to come up and to be taken down
 
@@ -52,7 +56,7 @@ def parse_arguments():
     parser.add_argument("--logs", default="", help="where logs of failed tests go")
     parser.add_argument("--summary", help="also write the counts to this JSON file")
     parser.add_argument("--quick", action="store_true", help="only tests marked @quick")
-    parser.add_argument("--retry", action="store_true", help="run a failed test once more")
+    parser.add_argument("--retry", action="store_true", help="run a test once more if a daemon was too slow")
     parser.add_argument("--jobs", type=int, default=1, help="how many sandboxes run at a time")
     parser.add_argument("--show-output", action="store_true", help="also print the output of tests that pass")
     parser.add_argument("--list", action="store_true", help="only list the tests")
@@ -94,8 +98,10 @@ def _attempt(test, arguments):
         test(*arguments)
     except Skipped as reason:
         record.update(outcome="skipped", text=str(reason))
-    except (Exception, Alarm):
-        record.update(outcome="failed", text=traceback.format_exc())
+    except Exception as error:
+        # A timeout during the cleanup after another failure has that failure as its context.
+        may_retry = isinstance(error, DaemonTimeout) and error.__context__ is None
+        record.update(outcome="failed", text=traceback.format_exc(), may_retry=may_retry)
     finally:
         signal.alarm(0)
     record["seconds"] = time.monotonic() - start
@@ -183,6 +189,10 @@ def run_isolated(options, path, names):
         records.append({"name": name, "outcome": "failed", "seconds": 0, "text": "did not finish"})
     for record in records:
         record["label"] = f"{label}:{record['name']}"
+    if any(record.get("may_retry") for record in records):
+        if child.returncode != 0 or crashes.of_daemons(scratch) or crashes.of_supervised_clients(scratch):
+            for record in records:
+                record["may_retry"] = False
     if child.returncode != 0 and all(record["outcome"] != "failed" for record in records):
         records[-1].update(outcome="failed", text=f"taking the sandbox down: exit {child.returncode}")
     if options.show_output:
@@ -232,7 +242,7 @@ def run_all(options, sandboxes):
             for results in pool.imap_unordered(run_one, group):
                 for path, record in results:
                     report(record)
-                    if record["outcome"] == "failed" and options.retry:
+                    if options.retry and record.get("may_retry"):
                         retries.append((path, [record["name"]]))
                     else:
                         yield record

@@ -14,6 +14,9 @@ import sys
 import tempfile
 
 _PR_SET_PDEATHSIG = 1
+# Tests and daemons end processes with these signals on purpose.
+_ORDERLY_SIGNALS = (signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGPIPE)
+CRASH_NOTE = "a daemon has crashed"
 
 
 def command(argv, own_network=True):
@@ -44,7 +47,7 @@ def run_again(name, folder, *more):
 
 
 def _init(argv):
-    """Runs `argv`, reaps orphaned daemons meanwhile, and ends with its status."""
+    """Runs `argv`, reaps orphaned daemons meanwhile and reports their crashes, and ends with its status."""
     for signum in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signum, signal.SIG_IGN)  # the test itself gets Ctrl-C too, and tidies up
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
@@ -53,6 +56,8 @@ def _init(argv):
         pid, status = os.wait()
         if pid == child.pid:
             return os.waitstatus_to_exitcode(status) & 0xFF
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) not in _ORDERLY_SIGNALS:
+            print(f"{CRASH_NOTE}: process {pid}, {signal.strsignal(os.WTERMSIG(status))}", flush=True)
 
 
 if __name__ == "__main__":

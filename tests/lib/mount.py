@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-from lib.shell import is_alive, run, wait_for
+from lib.shell import is_alive, run, wait_for_daemon
 
 _MNT_FORCE, _MNT_DETACH = 1, 2
 
@@ -66,7 +66,7 @@ class Mount:
         run(["umount", self.path])
         self.node.sandbox.mounts.remove(self)
         if pid:
-            wait_for("the client's end after umount", lambda: not is_alive(pid))
+            wait_for_daemon("the client's end after umount", lambda: not is_alive(pid))
 
     def abandon(self):
         """Takes the mount away whatever its state: for cleaning up."""

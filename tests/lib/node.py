@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from lib.mount import Mount
-from lib.shell import CommandFailed, is_alive, run, wait_for
+from lib.shell import CommandFailed, is_alive, run, wait_for_daemon
 
 
 class Node:
@@ -34,7 +34,7 @@ class Node:
         self._holder = subprocess.Popen(
             ["unshare", "-m", *self._net, "-u", "--propagation", "unchanged", "sleep", "infinity"]
         )
-        wait_for("a node's namespaces", self._has_own_namespaces)
+        wait_for_daemon("a node's namespaces", self._has_own_namespaces)
         self._connect()
         self._mount_state()
 
@@ -98,7 +98,7 @@ class Node:
     def start_glusterd(self, arguments=()):
         """Starts the management daemon and waits until its CLI gets answers."""
         self.run([self.product.program("glusterd"), "-p", "/run/glusterd.pid", *arguments])
-        wait_for("glusterd's answers", lambda: self.gluster("volume", "list", check=False).returncode == 0)
+        wait_for_daemon("glusterd's answers", lambda: self.gluster("volume", "list", check=False).returncode == 0)
 
     def glusterd_pid(self):
         return int(self.file("/run/glusterd.pid").read_text())
@@ -108,7 +108,7 @@ class Node:
         pid = self.glusterd_pid()
         os.kill(pid, signum)
         # Its pid file stays locked until its last thread has left the kernel.
-        wait_for("glusterd's end", lambda: not is_alive(pid) and len(glob.glob(f"/proc/{pid}/task/*")) <= 1)
+        wait_for_daemon("glusterd's end", lambda: not is_alive(pid) and len(glob.glob(f"/proc/{pid}/task/*")) <= 1)
 
     def gluster(self, *words, check=True, stdin="", timeout_s=130, options=("--mode=script",)):
         """Runs the operator's command; returns the CompletedProcess."""

@@ -3,7 +3,7 @@
 import os
 import signal
 
-from lib.shell import wait_for
+from lib.shell import wait_for_daemon
 from lib.volume import Volume
 
 
@@ -19,7 +19,7 @@ def make_pool(box, count):
     nodes = [box.node() for _ in range(count)]
     for other in nodes[1:]:
         assert "success" in probe(nodes[0], other).stdout
-    wait_for("a pool that is connected", lambda: all(connected(node) == count - 1 for node in nodes))
+    wait_for_daemon("a pool that is connected", lambda: all(connected(node) == count - 1 for node in nodes))
     return nodes
 
 

@@ -17,6 +17,10 @@ class CommandFailed(AssertionError):
         )
 
 
+class DaemonTimeout(AssertionError):
+    """A daemon has not started, ended or connected in time. A busy machine can cause this."""
+
+
 def run(argv, *, check=True, timeout_s=120, cwd=None, env=None, stdin=""):
     """Runs `argv` to its end and returns the CompletedProcess with text output.
 
@@ -48,7 +52,7 @@ def unshare_descriptors():
     assert ctypes.CDLL(None).unshare(clone_files) == 0
 
 
-def wait_for(what, condition, *, timeout_s=30, poll_s=0.05):
+def wait_for(what, condition, *, timeout_s=30, poll_s=0.05, failure=AssertionError):
     """Polls until `condition()` is truthy and returns that value; fails naming `what`.
 
     An OSError of the condition counts as "not yet" (files that are still to appear).
@@ -64,8 +68,13 @@ def wait_for(what, condition, *, timeout_s=30, poll_s=0.05):
             last_error = error
         if time.monotonic() > deadline:
             reason = f" (last error: {last_error})" if last_error else ""
-            raise AssertionError(f"waited {timeout_s} s for {what}{reason}")
+            raise failure(f"waited {timeout_s} s for {what}{reason}")
         time.sleep(poll_s)
+
+
+def wait_for_daemon(what, condition, **options):
+    """As wait_for, but the runner may retry a test that times out here. The condition must not depend on any data."""
+    return wait_for(what, condition, failure=DaemonTimeout, **options)
 
 
 def is_alive(pid):

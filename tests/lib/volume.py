@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 from xml.etree import ElementTree
 
-from lib.shell import is_alive, wait_for
+from lib.shell import is_alive, wait_for_daemon
 
 
 class Volume:
@@ -45,7 +45,7 @@ class Volume:
     def start(self, *words):
         self.node.gluster("volume", "start", self.name, *words)
         for index in range(len(self.bricks)):
-            wait_for("the brick's start", lambda index=index: self.is_brick_up(index))
+            wait_for_daemon("the brick's start", lambda index=index: self.is_brick_up(index))
 
     def stop(self):
         self.node.gluster("volume", "stop", self.name)
@@ -91,12 +91,12 @@ class Volume:
         """Kills the brick process and waits until it is gone."""
         pid = self.brick_pid(index)
         os.kill(pid, signum)
-        wait_for("the brick's end", lambda: not is_alive(pid))
+        wait_for_daemon("the brick's end", lambda: not is_alive(pid))
 
     def restart_brick(self):
         """Brings a killed brick back, whether or not the product does so by itself."""
         self.node.gluster("volume", "start", self.name, "force")
-        wait_for("the brick's return", self.is_brick_up)
+        wait_for_daemon("the brick's return", self.is_brick_up)
 
     def statedump(self, pid, marker="DUMP-END-TIME", ask=lambda pid: os.kill(pid, signal.SIGUSR1)):
         """Asks `pid` for a statedump and returns its text once it is complete."""
@@ -111,7 +111,7 @@ class Volume:
                     return text
             return None
 
-        return wait_for(f"a complete statedump of {pid}", complete, timeout_s=10)
+        return wait_for_daemon(f"a complete statedump of {pid}", complete, timeout_s=10)
 
     def wait_for_bricks(self, mount, count):
         """Waits until the mount is connected to exactly `count` bricks."""
@@ -120,4 +120,4 @@ class Volume:
         def connected():
             return sum("\nconnected = 1\n" in path.read_text() for path in graph.glob("*-client-*/private"))
 
-        wait_for(f"{count} connected bricks", lambda: connected() == count)
+        wait_for_daemon(f"{count} connected bricks", lambda: connected() == count)
