@@ -34,6 +34,8 @@ is_development = cpp.get_id() == 'clang' and get_option('optimization') == '0'
 if is_development
   # Inline only functions that are smaller than a call, and generate code quickly. This saves a third of the time at -O1.
   project_args += ['-mllvm=-inline-threshold=0', '-mllvm=-inlinehint-threshold=0', '-mllvm=-fast-isel', '-fno-unroll-loops']
+  # Otherwise the optimized libraries would call a program's unoptimized copies of inline functions.
+  add_project_link_arguments('-Wl,-Bsymbolic-functions', language: 'cpp')
 endif
 add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'

@@ -56,6 +56,8 @@ class VolfileFollower {
   Result<Void> look_up_root(Graph& graph);
   /// Applies every later volfile of `source`, which must be stopped before stop() is called.
   void follow(VolfileSource& source);
+  /// Applies a volfile, as follow() does with each one of its source. Suspends.
+  void on_new_volfile(const std::string& volfile);
   /// Applies the current volfile again, after the overrides in the arguments have changed. If a
   /// new volfile is being applied, this is deferred until that has ended. Suspends.
   void reapply();
@@ -69,7 +71,6 @@ class VolfileFollower {
  private:
   Result<GraphSpec> spec_of(const std::string& volfile) const;
   Result<Void> start_next(const GraphSpec& spec);
-  void on_new_volfile(const std::string& volfile);
   Result<Void> apply(const std::string& volfile);
   Result<Void> switch_to(const GraphSpec& spec);
   Result<Void> move_to(Graph& next);

@@ -9,7 +9,7 @@ core_sources = files(
   'network_transfers.cc', 'real_lane_threads.cc', 'report.cc',
   'xlator.cc',
   'xfs_xattrs.cc',
-  'name_text.cc', 'units.cc', 'units_time.cc', 'files.cc', 'exit_cause.cc',
+  'name_text.cc', 'units.cc', 'units_time.cc', 'files.cc', 'exit_cause.cc', 'reached.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,
   override_options: simulated,

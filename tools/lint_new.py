@@ -5,14 +5,17 @@
 
 Python files get flake8, and mypy unless they are tests. Shell scripts get shellcheck. C++ sources and headers, tests
 included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case. The C++
-files in the folder that --except names are left out. Prints one PASS or FAIL line for each linter.
+files in the folder that --except names are left out. If build/ was compiled with clang, GCC also checks the product's
+units that have changed since the base, because the packages are built with it. Prints one PASS or FAIL line for each linter.
 """
 
 import functools
 import hashlib
 import itertools
+import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -25,6 +28,8 @@ BASELINE = "efa68597a70b0d3ab9f1f667012a433ecd53e900"
 # Precompiling these headers costs as much as it saves on about four runs of clang-tidy.
 LIBRARY_HEADERS = ("bits/stdc++.h", "fmt/format.h", "fmt/ranges.h", "nlohmann/json.hpp", "gmock/gmock.h")
 PRECOMPILE_RUNS_MIN = 6
+GCC_WARNINGS = ("-Werror", "-Wall", "-Wextra", "-Wconversion", "-Wshadow", "-Wno-missing-field-initializers",
+                "-Wno-subobject-linkage")
 STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\\n])*"|'\\?.'|//.*NOLINT.*)|//.*""")
 
 
@@ -175,6 +180,28 @@ class ClangTidy:
         return report(f"clang-tidy on {len(files)} new files", all(outcomes))
 
 
+def check_with_gcc(base: str) -> bool:
+    """Parses the changed sources with GCC and the flags of their units. A header stands for the source of its name."""
+    listed = Path("build/compile_commands.json")
+    entries = json.loads(listed.read_text()) if listed.exists() else []
+    changed = {re.sub(r"\.h$", ".cc", path) for path in output_of("git", "diff", "--name-only", base).splitlines()}
+    commands = []
+    for entry in entries:
+        words = shlex.split(entry["command"])
+        if "-include-pch" not in words or entry["output"].startswith("tests/"):
+            continue
+        unit = Path("build", entry["file"])
+        names = re.findall(r"#include\s*<(.+)>", unit.read_text()) if "-unity" in unit.name else [str(unit)]
+        sources = [os.path.abspath(name) for name in names if os.path.relpath(name) in changed]
+        flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std=")) and "__cpp_" not in word]
+        if sources:
+            commands.append(["g++", *flags, *GCC_WARNINGS, "-fsyntax-only", "-xc++", "-c", os.devnull,
+                             *(word for source in sources for word in ("-include", source))])
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        statuses = list(pool.map(lambda command: subprocess.run(command, cwd="build").returncode, commands))
+    return not commands or report(f"GCC on {len(commands)} changed units", not any(statuses))
+
+
 def main() -> int:
     options = list(itertools.takewhile(lambda word: word.startswith("--"), sys.argv[1:]))
     words = sys.argv[1 + len(options):]
@@ -199,6 +226,7 @@ def main() -> int:
         lint(["mypy", "--strict", "--cache-dir=/dev/null"], [path for path in python if not path.startswith("tests/")]),
         lint(["shellcheck"], [path for path in new if is_script(path, ".sh", "(ba)?sh")]),
         ClangTidy(command, flags, cpp).check(cpp if wants_all else changed_code(base, cpp)),
+        check_with_gcc(base),
     ]
     return 0 if all(outcomes) else 1
 

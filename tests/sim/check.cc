@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <cstring>
+#include <filesystem>
 #include <optional>
 
 #include "protocol/recycle.h"
@@ -195,14 +196,16 @@ class Check {
     if (group == *hashed) return;
     const auto linkto = first_of(*hashed).find(path);
     const bool is_clone = copy.looks.contains("dht.clone");
-    if (copy.links < 2 && !is_clone && !shape_.has_classes)
+    if (copy.links <= 2 && !is_clone && !shape_.has_classes)
       wrong("{} is in group {}, and belongs to {}", path, group, *hashed);
     if (linkto == first_of(*hashed).end())
       wrong("{} is in group {}, and there is no linkto file in {}", path, group, *hashed);
   }
-  /// A shard is in the class of its file, and any other file in that of its rule or directory.
+  /// A shard is in the class of its file, and any other file in that of its rule or directory. Files in the recycle bin stay in their class.
   void class_of(const std::string& path, const Copy& copy, std::size_t group) {
-    if (is_internal(path) || path.starts_with(".shard/.remove_me")) return;
+    if (is_internal(path) || path.starts_with(".shard/.remove_me") ||
+        path.starts_with(recycle::root_name))
+      return;
     const std::optional<bool> is_cold =
         is_shard(path) ? is_file_of_shard_cold(path) : belongs_to_cold(path, copy, group);
     if (is_cold && *is_cold != shape_.is_cold(group))
@@ -239,8 +242,17 @@ class Check {
     std::erase(gfid, '-');
     for (const auto& [brick, copies] : bricks_)
       for (const auto& [other, copy] : copies)
-        if (copy.gfid == gfid && copy.is_file()) return;
+        if (copy.gfid == gfid && copy.is_file()) return within_file(path, copy);
     wrong("{} belongs to no file", path);
+  }
+  /// Data beyond the end would reappear when the file grows. Only a failed change may leave some.
+  void within_file(const std::string& shard, const Copy& file) {
+    const std::size_t begin = std::stoul(shard.substr(shard.rfind('.') + 1)) * Volume::shard_bytes;
+    if (begin < file.sharded_bytes || cluster_.interrupted_files.contains(*gfid_of(file))) return;
+    for (const auto& [brick, copies] : bricks_)
+      if (const auto copy = copies.find(shard);
+          copy != copies.end() && copy->second.data.find_first_not_of('\0') != std::string::npos)
+        return wrong("{} has data beyond the {} bytes of its file", shard, file.sharded_bytes);
   }
   const Copies& first_of(std::size_t group) const { return bricks_.at(group * shape_.replica); }
   static bool is_shard(const std::string& path) {
@@ -290,6 +302,23 @@ bool is_heal_due(Cluster& cluster) {
     if (cluster.shape().has_redundancy() && cluster.is_unverified(brick)) return true;
   }
   return false;
+}
+
+bool is_quiet(Cluster& cluster) {
+  return std::ranges::none_of(cluster.volume().bricks(), [&](std::size_t brick) {
+    std::error_code is_absent;
+    const std::filesystem::directory_iterator markers(cluster.path(brick) + "/.shard/.remove_me",
+                                                      is_absent);
+    return markers != std::filesystem::directory_iterator() ||
+           cluster.locks(brick) + cluster.open_fds(brick) > 0;
+  });
+}
+
+void check_copies(Cluster& cluster) {
+  Check check(cluster);
+  for (const std::size_t brick : cluster.volume().bricks())
+    if (cluster.shape().has_redundancy()) check.replica(brick);
+  check.fragments();
 }
 
 void check_bricks(Cluster& cluster, const std::set<std::string>& seen) {

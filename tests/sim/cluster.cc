@@ -2,21 +2,23 @@
 
 #include <filesystem>
 
+#include "core/reached.h"
 #include "protocol/recovery_keys.h"
 #include "tests/sim/tap.h"
-#include "tests/unit/sim/sim_graph.h"
 
 namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
-Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& trace,
-                 XlatorLoader& loader)
+Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection& selection,
+                 Trace& trace, XlatorLoader& loader)
     : network(lane, streams.network),
       progress(lane),
       journal(lane, trace),
+      lock_model(trace),
       lane_(lane),
       streams_(streams),
+      selection_(selection),
       trace_(trace),
       loader_(loader),
       volume_(shape, streams.options) {
@@ -34,6 +36,8 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& tra
   loader_.add(audit);
   loader_.add(tap);
   loader_.add(disk);
+  Tap::connect = [this](Tap& one) { connect(one); };
+  JournalTap::check = &journal;
   for (std::size_t i = 0; i < volume_.bricks().size(); ++i)
     bricks_.push_back(std::make_unique<Brick>());
 }
@@ -42,48 +46,44 @@ bool Cluster::start() {
   start_new_bricks(0, 01777);
   for (std::size_t i = 0; i < clients; ++i)
     clients_.push_back(start_process("c" + std::to_string(i), Volume::User::client));
-  daemon_ = start_process("shd", Volume::User::healer);
+  if (shape().has_redundancy()) daemon_ = start_process("shd", Volume::User::healer);
   this_fiber::sleep_for(2s);
   return trace_.problems().empty();
 }
 
 void Cluster::stop() {
   end(clients_);
-  end(*daemon_);
+  if (daemon_) daemon_->end();
   for (const auto& brick : bricks_) brick->file_system.reset();
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) kill_brick(brick);
 }
 
-/// `is_up` becomes true when the graph has reached what is below it.
-std::unique_ptr<Graph> Cluster::start_graph(const GraphSpec& spec, bool* is_up) {
-  auto built = Graph::build(spec, loader_, lane_, 0, 1024);
-  if (!built) {
-    trace_.wrong("{}", describe(built.error()));
-    return nullptr;
-  }
-  if (is_up)
-    (*built)->on_event(
-        [is_up](const Event& event) { *is_up |= std::holds_alternative<ChildUp>(event); });
-  if (Result<Void> up = (*built)->start(); !up) {
-    trace_.wrong("{}", describe(up.error()));
-    return nullptr;
-  }
-  return *std::move(built);
-}
-
 // --- Bricks -------------------------------------------------------------------------------------
+
+GraphSpec Cluster::brick_spec(std::size_t brick) const {
+  GraphSpec spec =
+      volume_.brick_graph(brick, path(brick), "boot-" + std::to_string(bricks_[brick]->boot));
+  if (!shape().has_delegations()) return spec;
+  insert_above(spec, "vol-index", {.name = "audit-below", .type = "test/delegation-audit"});
+  insert_above(spec, "vol-delegations", {.name = "audit-above", .type = "test/delegation-audit"});
+  return spec;
+}
 
 void Cluster::start_brick(std::size_t brick) {
   Brick& one = *bricks_[brick];
   one.changing.lock();
-  if (!one.graph) {
-    const std::string boot_id = "boot-" + std::to_string(one.boot);
-    booting_.lock();
-    lane_.set_boot_id(boot_id);
-    one.graph = start_graph(volume_.brick_graph(brick, path(brick), boot_id));
-    booting_.unlock();
-    if (one.graph && !shape().delegations.empty()) audit(one);
+  booting_.lock();
+  if (!one.graph && volume_.has_brick(brick)) {
+    lane_.set_boot_id("boot-" + std::to_string(one.boot));
+    Result<std::unique_ptr<Graph>> graph = Graph::build(brick_spec(brick), loader_, lane_, 0, 1024);
+    const Result<Void> started = graph ? (*graph)->start() : std::unexpected(graph.error());
+    if (started)
+      one.graph = *std::move(graph);
+    else
+      trace_.wrong("brick {} does not start: {}", brick, describe(started.error()));
+    if (one.graph && shape().has_delegations()) audit(one);
   }
+  booting_.unlock();
   if (one.graph) static_cast<Disk&>(*one.graph->find("disk")).faults = &one.disk;
   one.directory.forget_times();
   one.changing.unlock();
@@ -92,16 +92,17 @@ void Cluster::start_brick(std::size_t brick) {
 void Cluster::audit(Brick& brick) {
   if (!brick.ledger) brick.ledger = std::make_unique<DelegationLedger>(lane_, trace_, is_calm);
   brick.ledger->restarted();
-  auto& above = static_cast<DelegationAudit&>(*brick.graph->find("/brick"));
+  auto& above = static_cast<DelegationAudit&>(*brick.graph->find("audit-above"));
   above.is_above = true;
-  above.ledger = static_cast<DelegationAudit&>(*brick.graph->find("audit")).ledger =
+  above.ledger = static_cast<DelegationAudit&>(*brick.graph->find("audit-below")).ledger =
       brick.ledger.get();
 }
 
 /// All from `first` on. The mode of their roots matters only where they check permissions.
 void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) {
-    if (shape().user != 0)
+    check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
+    if (shape().is_unprivileged)
       std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
     if (shape().has_disk_faults())
       bricks_[brick]->file_system =
@@ -141,7 +142,7 @@ void Cluster::cut_power(std::size_t brick) {
   one.file_system->restore_power();
   ++one.boot;
   // Bricks honor the leases of an earlier process only within one boot. A reboot outlasts them.
-  if (!shape().delegations.empty()) this_fiber::sleep_for(delegation::lease_time);
+  if (shape().has_delegations()) this_fiber::sleep_for(delegation::lease_time);
   one.changing.unlock();
 }
 
@@ -177,6 +178,7 @@ bool Cluster::renew_brick(std::size_t brick) {
   }
   for (const auto& entry : std::filesystem::directory_iterator(path(brick)))
     std::filesystem::remove_all(entry.path());
+  check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
   start_brick(brick);
   if (shape().is_dispersed()) return true;
   const Using process(clients_.front());
@@ -184,15 +186,20 @@ bool Cluster::renew_brick(std::size_t brick) {
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     this_fiber::sleep_for(1s);
     Call call{.pid = pids::add_replica_mount};
-    Setxattr mark{.loc = Loc::of(process->graph->inodes().root())};
+    Setxattr mark{.loc = Loc::of(process->graph()->inodes().root())};
     mark.dict.set_text(DictKey("trusted.replace-brick"), Volume::child(brick));
-    if (process->graph->top().fop(call, mark)) return true;
+    if (process->graph()->top().fop(call, mark)) return true;
   }
   return false;
 }
 
 std::size_t Cluster::locks(std::size_t brick) const {
-  return locks_of(*bricks_[brick]->graph->find("locks"));
+  StateDump dump;
+  bricks_[brick]->graph->find("vol-locks")->dump(dump);
+  std::size_t count = 0;
+  for (const std::string_view state : {"(ACTIVE)", "(BLOCKED)"})
+    for (std::size_t at = 0; (at = dump.text().find(state, at + 1)) != std::string::npos;) ++count;
+  return count;
 }
 
 std::size_t Cluster::open_fds(std::size_t brick) const {
@@ -203,61 +210,73 @@ std::size_t Cluster::open_fds(std::size_t brick) const {
 
 // --- Clients and daemons ------------------------------------------------------------------------
 
-std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume::User user) {
-  auto process = std::make_shared<Process>();
-  process->name = name + "." + std::to_string(++processes_);
-  process->bricks = volume_.bricks();
-  process->graph = start_graph(volume_.graph_for(user, process->name), &process->is_up);
-  if (!process->graph) return process;
-  if (Xlator* tap = process->graph->find("journal-tap"))
-    static_cast<JournalTap*>(tap)->check = &journal;
-  for (const std::size_t brick : process->bricks) {
-    auto& tap = static_cast<Tap&>(*process->graph->find(Volume::child(brick)));
-    tap.trace = &trace_;
-    tap.label = process->name + ">b" + std::to_string(brick);
+/// The volume's graph, with the translators through which the simulator watches.
+GraphSpec Cluster::process_spec(const Process& process) const {
+  GraphSpec spec;
+  for (XlatorSpec& one : volume_.graph_for(process.user, process.arguments(), process.name)) {
+    if (one.type != "protocol/client") {
+      spec.push_back(std::move(one));
+      continue;
+    }
+    XlatorSpec tap{.name = one.name, .type = "test/tap", .children = {"leaf-of-" + one.name}};
+    for (const char* key : {"remote-host", "remote-subvolume"}) tap.options[key] = one.options[key];
+    one.name = tap.children.front();
+    spec.push_back(std::move(one));
+    spec.push_back(std::move(tap));
   }
+  if (shape().has_journal && process.user == Volume::User::client)
+    insert_above(spec, "vol-dht", {.name = "journal-tap", .type = "test/journal-tap"});
+  return spec;
+}
+
+void Cluster::connect(Tap& tap) {
+  const auto own = std::ranges::find(tap.graph().spec(), tap.name(), &XlatorSpec::name);
+  const std::string& link = own->options.at("remote-host");
+  Process& process = *processes_.at(link.substr(link.find('@') + 1));
+  tap.process = &process;
+  tap.brick = std::stoul(link.substr(link.find_first_of("0123456789")));
+  tap.trace = &trace_;
+  tap.requests = &trace_.requests[process.name.substr(0, process.name.find('.'))];
+  tap.on_change = [this, &process, brick = tap.brick] {
+    if (on_change) on_change(process, brick);
+  };
+}
+
+std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume::User user) {
+  auto process = std::make_shared<Process>(name + "." + std::to_string(processes_.size() + 1), user,
+                                           volume_.arguments_for(user), lane_, loader_);
+  processes_[process->name] = process.get();
+  const Result<Void> started = process->start(process_spec(*process), volume_.version());
+  if (!started) fmt::print(stderr, "{}: {}\n", process->name, describe(started.error()));
+  check(started.has_value(), "the graph of a simulated process starts");
   return process;
 }
 
 void Cluster::kill(Process& process) {
-  if (!process.graph || std::exchange(process.is_killed, true)) return;
-  for (const std::size_t brick : process.bricks) {
-    const std::string link = host(brick) + "@" + process.name;
-    static_cast<Tap&>(*process.graph->find(Volume::child(brick))).is_killed = true;
-    network.refuse(link, true);
-    network.cut(link);
+  if (std::exchange(process.is_killed, true)) return;
+  lock_model.forget(process);
+  for (std::size_t brick = 0; brick < bricks_.size(); ++brick) {
+    network.refuse(link(process, brick), true);
+    network.cut(link(process, brick));
   }
 }
 
-void Cluster::end(Process& process) {
-  if (!process.graph) return;
-  process.is_killed = true;
-  process.idle.wait_until([&] { return process.users == 0; });
-  process.graph->stop();
-  process.graph.reset();
-}
-
 void Cluster::end(const Processes& processes) {
-  for (const auto& process : processes) end(*process);
+  for (const auto& process : processes) process->end();
 }
 
-void Cluster::replace_client(std::size_t number) {
+void Cluster::crash(Process& process) {
+  if (process.is_killed) return;
+  const std::shared_ptr<Process> old = process.shared_from_this();
+  kill(process);
+  if (old != daemon_ && std::ranges::count(clients_, old) == 0) return;
   renewing_.lock();
-  const std::shared_ptr<Process> old = clients_[number];
-  clients_[number] = start_process("c" + std::to_string(number), Volume::User::client);
-  has_lost_client_ = true;
+  const std::shared_ptr<Process> fresh =
+      start_process(old->name.substr(0, old->name.find('.')), old->user);
+  std::ranges::replace(clients_, old, fresh);
+  if (old == daemon_) daemon_ = fresh;
   renewing_.unlock();
-  kill(*old);
-  end(*old);
-}
-
-void Cluster::replace_daemon() {
-  renewing_.lock();
-  const std::shared_ptr<Process> old = daemon_;
-  daemon_ = start_process("shd", Volume::User::healer);
-  renewing_.unlock();
-  kill(*old);
-  end(*old);
+  old->end();
 }
 
 // --- A volume that grows and shrinks ------------------------------------------------------------
@@ -265,44 +284,53 @@ void Cluster::replace_daemon() {
 void Cluster::add_group() {
   const std::size_t first = bricks_.size();
   for (std::size_t i = 0; i < shape().replica; ++i) bricks_.push_back(std::make_unique<Brick>());
-  start_new_bricks(first, 0755);
+  renewing_.lock();
   volume_.add(first / shape().replica);
+  start_new_bricks(first, 0755);
+  renewing_.unlock();
+  announce();
 }
 
 void Cluster::let_leave(std::size_t group) {
   volume_.let_leave(group);
-  tell_options();
+  announce();
 }
 
 void Cluster::let_stay() {
   volume_.let_stay();
-  tell_options();
+  announce();
 }
 
-/// Clients get the volume's new options into the graphs that they have.
-void Cluster::tell_options() {
+void Cluster::remove_leaving() {
+  const std::size_t first = *volume_.leaving() * shape().replica;
+  volume_.remove_leaving();
+  announce();
+  for (std::size_t brick = first; brick < first + shape().replica; ++brick) kill_brick(brick);
+}
+
+/// Gives every process its new volfile, as glusterd does. While processes and connections fail, a
+/// client sometimes gets its own so late that it has disconnected from the bricks.
+void Cluster::announce() {
+  for (const std::size_t brick : volume_.bricks())
+    with_running_brick(brick, [&](Graph& graph) {
+      if (!graph.reconfigure(brick_spec(brick)).value_or(false))
+        trace_.wrong("brick {} does not accept its new volfile", brick);
+    });
   renewing_.lock();
+  RandomStream random = streams_.commands.fork();
   for (const auto& client : clients_) {
-    if (!client->graph) continue;
-    const auto told =
-        client->graph->reconfigure(volume_.graph_for(Volume::User::client, client->name));
-    if (!told || !*told) trace_.wrong("{} does not take the volume's options", client->name);
+    const bool is_late = on_change && !shape().has_disk_faults() && random.one_in(8);
+    if (is_late) reached("a client gets its volfile late");
+    client->follow(process_spec(*client), volume_.version(),
+                   std::chrono::milliseconds(random.below(is_late ? 20'000 : 20)));
   }
+  if (daemon_) daemon_->follow(process_spec(*daemon_), volume_.version(), Nanos(0));
   renewing_.unlock();
-}
-
-Cluster::Processes Cluster::renew() {
-  renewing_.lock();
-  Processes old = clients_, fresh;
-  old.push_back(daemon_);
-  for (std::size_t i = 0; i < clients; ++i)
-    fresh.push_back(start_process("c" + std::to_string(i), Volume::User::client));
-  daemon_ = start_process("shd", Volume::User::healer);
-  for (int i = 0; i < 30 && !std::ranges::all_of(fresh, &Process::is_up); ++i)
-    this_fiber::sleep_for(100ms);
-  clients_ = std::move(fresh);
-  renewing_.unlock();
-  return old;
+  const auto is_current = [&](const auto& one) { return one->version() == volume_.version(); };
+  for (Nanos pause = 10ms; !std::ranges::all_of(clients_, is_current); pause += pause / 4) {
+    if (pause > 10min) return trace_.wrong("a client does not switch to its new volfile");
+    this_fiber::sleep_for(pause);
+  }
 }
 
 std::shared_ptr<Process> Cluster::start_mover(Volume::User user) {
@@ -313,10 +341,6 @@ std::shared_ptr<Process> Cluster::start_mover(Volume::User user) {
 }
 
 // --- The net ------------------------------------------------------------------------------------
-
-std::string Cluster::link(std::size_t number, std::size_t brick) const {
-  return host(brick) + "@" + clients_[number]->name;
-}
 
 void Cluster::part(const std::string& link, bool is_silent) {
   network.refuse(link, true);

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,52 +15,27 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"
 #include "tests/sim/journal_check.h"
+#include "tests/sim/lock_model.h"
+#include "tests/sim/process.h"
 #include "tests/sim/progress.h"
+#include "tests/sim/selection.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/volume.h"
 
 namespace ashlar::sim {
 
-/// A process that uses the volume. Its fops fail once it is killed; whoever uses it lets go of its
-/// fds soon then.
-struct Process {
-  std::string name;
-  std::unique_ptr<Graph> graph;
-  std::vector<std::size_t> bricks;  ///< That it knows of.
-  bool is_up = false;               ///< It has reached the volume once.
-  bool is_killed = false;
-  std::size_t users = 0;
-  Condition idle;
-};
+class Tap;
 
-/// Keeps a process's graph from being torn down.
-class Using {
- public:
-  explicit Using(std::shared_ptr<Process> process) : process_(std::move(process)) {
-    ++process_->users;
-  }
-  ~Using() {
-    if (--process_->users == 0) process_->idle.notify_all();
-  }
-  Using(const Using&) = delete;
-  Using& operator=(const Using&) = delete;
-  Process& operator*() const { return *process_; }
-  Process* operator->() const { return process_.get(); }
-
- private:
-  std::shared_ptr<Process> process_;
-};
-
-/// The bricks of a volume (protocol/server, index, locks, posix on real directories), its clients,
-/// its self-heal daemon and who moves its files: one process each, all on one simulated lane and
-/// network.
+/// The bricks of a volume, its clients, its self-heal daemon and the processes that migrate its
+/// files, all on one simulated lane and network.
 class Cluster {
  public:
   static constexpr std::size_t clients = 2;
   using Processes = std::vector<std::shared_ptr<Process>>;
 
-  Cluster(SimLane& lane, const Shape& shape, Streams& streams, Trace& trace, XlatorLoader& loader);
+  Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection& selection, Trace& trace,
+          XlatorLoader& loader);
 
   bool can_run() const { return bricks_.front()->directory.exists(); }
   /// Suspends, as do all that start and kill. False, and noted in the trace, when a graph fails.
@@ -70,6 +46,7 @@ class Cluster {
   const Volume& volume() const { return volume_; }
   SimLane& lane() const { return lane_; }
   Streams& streams() const { return streams_; }
+  Selection& selection() const { return selection_; }
   Trace& trace() const { return trace_; }
   const std::string& path(std::size_t brick) const { return bricks_[brick]->directory.path(); }
   static std::string host(std::size_t brick) { return Volume::host(brick); }
@@ -94,23 +71,20 @@ class Cluster {
   std::size_t open_fds(std::size_t brick) const;
 
   std::shared_ptr<Process> client(std::size_t number) const { return clients_[number]; }
-  bool may_kill_clients() const { return volume_.may_kill_clients(); }
-  /// As kill -9, and another one is started.
-  void replace_client(std::size_t number);
-  bool has_lost_client() const { return has_lost_client_; }
-  void replace_daemon();
+  /// As kill -9. A client or the self-heal daemon is started again.
+  void crash(Process& process);
+  /// Null on a volume without redundancy.
+  std::shared_ptr<Process> daemon() const { return daemon_; }
 
-  /// The volume gets one more group, whose bricks run when this returns. Clients and daemon know of
-  /// it after renew().
+  // These change the volume, and return when the clients have its new volfile.
+  /// The volume gets one more group.
   void add_group();
-  /// No new names come to the last group, or one before it, from now on.
+  /// The group gets no new files from now on.
   void let_leave(std::size_t group);
   void let_stay();
-  /// It has left; clients and daemon know after renew().
-  void remove_leaving() { volume_.remove_leaving(); }
-  /// Clients and daemon that know the volume as it is now take the place of the others, which are
-  /// returned, to be ended.
-  Processes renew();
+  /// Removes the leaving group, and stops its bricks.
+  void remove_leaving();
+
   void end(const Processes& processes);
 
   void set_policy(classes::Policy policy) { volume_.policy = std::move(policy); }
@@ -121,8 +95,10 @@ class Cluster {
   /// From now on it changes nothing any more, anywhere. Does not suspend.
   void kill(Process& process);
 
-  /// The name that the client's connections to the brick have, see SimNetwork::connect.
-  std::string link(std::size_t number, std::size_t brick) const;
+  /// The name that the process's connections to the brick have, see SimNetwork::connect.
+  static std::string link(const Process& process, std::size_t brick) {
+    return host(brick) + "@" + process.name;
+  }
   /// From now on nothing passes there. `is_silent`: nobody is told.
   void part(const std::string& link, bool is_silent);
   void reunite(const std::string& link);
@@ -130,6 +106,12 @@ class Cluster {
   SimNetwork network;
   Progress progress;
   JournalCheck journal;
+  LockModel lock_model;
+  /// Is called before a process sends a change to a brick. It must not suspend.
+  std::function<void(Process&, std::size_t brick)> on_change;
+  /// A fault has occurred since heal last finished, so a brick may lack a change.
+  bool may_be_behind = false;
+  std::size_t fault_phases = 0;  ///< That have begun.
   /// A link was cut silently, so a brick may keep the locks of a client that cannot release them.
   bool had_silent_cut = false;
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
@@ -137,6 +119,8 @@ class Cluster {
   bool must_serve_reads = false;
   /// How many entries the recycle bin must have, by the end of their names.
   std::map<std::string, std::size_t> deletions;
+  /// Files with a change of data that has failed.
+  std::set<Gfid> interrupted_files;
 
  private:
   struct Brick {
@@ -152,23 +136,24 @@ class Cluster {
   void audit(Brick& brick);
   void stop_graph(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
-  std::unique_ptr<Graph> start_graph(const GraphSpec& spec, bool* is_up = nullptr);
+  GraphSpec brick_spec(std::size_t brick) const;
+  GraphSpec process_spec(const Process& process) const;
   std::shared_ptr<Process> start_process(const std::string& name, Volume::User user);
-  void end(Process& process);
-  void tell_options();
+  void connect(Tap& tap);
+  void announce();
 
   SimLane& lane_;
   Streams& streams_;
+  Selection& selection_;
   Trace& trace_;
   XlatorLoader& loader_;
   Volume volume_;
   std::vector<std::unique_ptr<Brick>> bricks_;
+  std::map<std::string, Process*> processes_;  ///< By name; only those that run may be used.
   Processes clients_;
   std::shared_ptr<Process> daemon_;
   Mutex renewing_;
   Mutex booting_;  ///< A brick reads its boot ID from the lane, which all bricks share.
-  std::size_t processes_ = 0;
-  bool has_lost_client_ = false;
 };
 
 }  // namespace ashlar::sim

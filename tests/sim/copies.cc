@@ -31,12 +31,15 @@ Copy copy_at(const std::string& path) {
     const bool is_counter = name.starts_with("trusted.afr.") || name == "trusted.ec.dirty";
     if (is_counter && value.find_first_not_of('\0') == std::string::npos) continue;
     if (name == "trusted.glusterfs.mdata" || name == "trusted.glusterfs.volume-id" ||
-        name == "trusted.ashlar.posix-locks" || name == "trusted.ec.synced")
+        name == "trusted.ashlar.posix-locks" || name == "trusted.ec.synced" ||
+        name == "trusted.glusterfs.sums.stime")
       continue;  // each brick's own
     if (name == "trusted.gfid") copy.gfid = hex(value);
     // A file that has moved may keep the xattr, when who moved it died at the end.
     const bool is_empty_of_rights = S_ISREG(st.st_mode) && (st.st_mode & 07777) == S_ISVTX;
     if (name == "trusted.glusterfs.dht.linkto" && is_empty_of_rights) copy.linkto = value.c_str();
+    if (name == "trusted.glusterfs.shard.file-size")
+      copy.sharded_bytes = std::stoull(hex(value.substr(0, 8)), nullptr, 16);
     if (name == "trusted.glusterfs.dht") copy.layout = value;
     copy.looks += fmt::format(" {}={}", name, hex(value));
   }

@@ -14,7 +14,8 @@ namespace ashlar::sim {
 /// One object as it lies on a brick.
 struct Copy {
   bool is_dir = false, is_regular = false;
-  std::size_t links = 0;  ///< Of a file.
+  std::size_t links = 0;            ///< Of a file.
+  std::uint64_t sharded_bytes = 0;  ///< The size of a file that has shards.
   std::string gfid;
   std::string linkto;  ///< Where a linkto file points; empty for all else.
   std::string layout;  ///< A directory's range of names, as distribute has it.

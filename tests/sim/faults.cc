@@ -1,10 +1,19 @@
 #include "tests/sim/faults.h"
 
+#include <array>
+
+#include "core/reached.h"
+
 namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
 void Faults::begin(std::size_t count, std::uint64_t spacing) {
+  phase_ = ++cluster_.fault_phases;
+  cluster_.may_be_behind = true;
+  cluster_.lock_model.expect_losses();
+  aim_odds_ = std::array{12, 24, 48}[aim_.below(3)] * cluster_.shape().replica;
+  cluster_.on_change = [this](Process& process, std::size_t brick) { aim(process, brick); };
   left_ = count;
   plan(spacing);
 }
@@ -12,26 +21,53 @@ void Faults::begin(std::size_t count, std::uint64_t spacing) {
 void Faults::plan(std::uint64_t spacing) {
   constexpr std::uint64_t switches_max = 500;  // about those of one or two operations
   if (left_ == 0 || is_over_) return;
-  --left_;
   const std::uint64_t operations = schedule_.below(spacing);
   const std::uint64_t switches = 1 + schedule_.below(switches_max);
-  auto fault = [self = self_, spacing, random = schedule_.fork()]() mutable {
+  auto fault = [self = self_, spacing, number = left_--, random = schedule_.fork()]() mutable {
     Faults* faults = *self;
     if (!faults || faults->is_over_) return;
     faults->plan(spacing);
-    ++faults->under_way_;
-    faults->strike(random);
-    --faults->under_way_;
-    faults->changed_.notify_all();
+    const Cluster& cluster = faults->cluster_;
+    const Bricks bricks = cluster.volume().bricks();
+    const bool hits_daemon = random.one_in(4) && cluster.daemon();
+    const std::size_t client = random.below(Cluster::clients);
+    faults->run(fmt::format("fault{}.{}", faults->phase_, number), random,
+                {.process = hits_daemon ? cluster.daemon() : cluster.client(client),
+                 .brick = bricks[random.below(bricks.size())]});
   };
   cluster_.progress.spawn_after(operations, switches, std::move(fault));
 }
 
+void Faults::aim(Process& process, std::size_t brick) {
+  constexpr std::size_t aimed_max = 10;
+  constexpr std::uint64_t switches_max = 24;
+  const bool is_client = process.user == Volume::User::client;
+  if (aimed_ == aimed_max || !aim_.one_in(aim_odds_ * (is_client ? 1 : 2))) return;
+  const Target target{.process = process.shared_from_this(), .brick = brick, .is_aimed = true};
+  const std::uint64_t switches = aim_.below(switches_max * cluster_.shape().replica);
+  cluster_.lane().spawn_after(
+      switches, [self = self_, target, number = ++aimed_, random = aim_.fork()]() mutable {
+        if (Faults* faults = *self; faults && !faults->is_over_)
+          faults->run(fmt::format("aimed{}.{}", faults->phase_, number), random, target);
+      });
+}
+
+void Faults::run(const std::string& name, RandomStream& random, const Target& target) {
+  if (!cluster_.selection().admits(name)) return;
+  reached("a fault occurs");
+  ++under_way_;
+  strike(random, target);
+  --under_way_;
+  changed_.notify_all();
+}
+
 void Faults::end() {
   is_over_ = true;
+  cluster_.on_change = {};
   changed_.notify_all();
   changed_.wait_until([&] { return under_way_ == 0; });
   cluster_.network.faults = {};
+  say("all faults are over");
 }
 
 void Faults::wait(RandomStream& random) {
@@ -39,59 +75,71 @@ void Faults::wait(RandomStream& random) {
   changed_.wait_until([&] { return is_over_; }, cluster_.lane().now() + length);
 }
 
-void Faults::strike(RandomStream& random) {
-  if (disks_) return strike_disks(random, *disks_);
-  const std::vector<std::size_t> bricks = cluster_.volume().bricks();
-  const std::size_t brick = bricks[random.below(bricks.size())];
-  const std::size_t client = random.below(Cluster::clients);
-  if (cluster_.shape().has_bad_disks && random.below(2) == 0) return spoil_disk(random, brick);
-  switch (random.below(12)) {
-    case 0:
-    case 1:
-      say("the connections to brick {} break", brick);
-      return cluster_.network.cut(Cluster::host(brick));
-    case 2:
-      say("the connection of client {} to brick {} breaks", client, brick);
-      return cluster_.network.cut(cluster_.link(client, brick));
-    case 3:
-    case 4:
-      return part(random, client, brick);
-    case 5:
-      if (!cluster_.may_kill_clients()) return;
-      say("client {} is killed", client);
-      return cluster_.replace_client(client);
-    case 6:
-      say("the heal daemon is killed");
-      return cluster_.replace_daemon();
-    case 7:
-      return slow_down(random);
-    case 8:
-      return break_often(random);
-    default:
-      return kill_brick(random, brick);
-  }
+void Faults::strike(RandomStream& random, const Target& target) {
+  static constexpr std::array kinds = {
+      Kind{&Faults::cut_brick, 2, 1},    Kind{&Faults::cut_link, 1, 2},
+      Kind{&Faults::part_link, 2, 2},    Kind{&Faults::part_process, 0, 4, true},
+      Kind{&Faults::kill_process, 2, 4}, Kind{&Faults::kill_brick, 3, 3},
+      Kind{&Faults::slow_down, 1, 0},    Kind{&Faults::break_often, 1, 0, true}};
+  const Shape& shape = cluster_.shape();
+  if (disks_ && (!shape.has_network_faults || random.one_in(target.is_aimed ? 3 : 1)))
+    return strike_disks(random, target);
+  if (shape.has_bad_disks && random.one_in(3)) return spoil_disk(random, target.brick);
+  // A brick that misses a change counts as failed, so only those may whose disks may fail.
+  const bool is_confined = shape.guarantee == Guarantee::redundancy;
+  if (is_confined && (!disks_->includes(target.brick) || random.one_in(2)))
+    return kill_process(random, target);
+  std::vector<Strike> choices = {&Faults::part_link, &Faults::kill_process};
+  for (std::size_t kind = 0; kind < kinds.size(); ++kind)
+    if (cluster_.selection().has_fault(kind) && !(is_confined && kinds[kind].hits_other_bricks))
+      choices.insert(choices.end(), target.is_aimed ? kinds[kind].aimed_weight : kinds[kind].weight,
+                     kinds[kind].strike);
+  (this->*choices[random.below(choices.size())])(random, target);
 }
 
-void Faults::kill_brick(RandomStream& random, std::size_t brick) {
-  if (left_alone_.contains(brick)) return;
-  say("brick {} is killed", brick);
-  cluster_.kill_brick(brick);
+void Faults::cut_brick(RandomStream&, const Target& target) {
+  say("the connections to brick {} break", target.brick);
+  cluster_.network.cut(Cluster::host(target.brick));
+}
+
+void Faults::cut_link(RandomStream&, const Target& target) {
+  say("the connection of {} to brick {} breaks", target.process->name, target.brick);
+  cluster_.network.cut(Cluster::link(*target.process, target.brick));
+}
+
+void Faults::part_link(RandomStream& random, const Target& target) {
+  part(random, *target.process, {target.brick});
+}
+
+void Faults::part_process(RandomStream& random, const Target& target) {
+  part(random, *target.process, cluster_.volume().bricks());
+}
+
+void Faults::part(RandomStream& random, const Process& process, const Bricks& bricks) {
+  const bool is_silent = random.one_in(4);
+  say("{} does not reach bricks {}{}", process.name, fmt::join(bricks, ", "),
+      is_silent ? ", silently" : "");
+  for (const std::size_t brick : bricks) cluster_.part(Cluster::link(process, brick), is_silent);
   wait(random);
-  say("brick {} comes again", brick);
-  cluster_.start_brick(brick);
+  say("{} reaches bricks {} again", process.name, fmt::join(bricks, ", "));
+  for (const std::size_t brick : bricks) cluster_.reunite(Cluster::link(process, brick));
 }
 
-void Faults::part(RandomStream& random, std::size_t client, std::size_t brick) {
-  const bool is_silent = random.below(3) == 0;
-  say("client {} does not reach brick {}{}", client, brick, is_silent ? ", silently" : "");
-  const std::string link = cluster_.link(client, brick);
-  cluster_.part(link, is_silent);
+void Faults::kill_process(RandomStream&, const Target& target) {
+  say("{} is killed", target.process->name);
+  cluster_.crash(*target.process);
+}
+
+void Faults::kill_brick(RandomStream& random, const Target& target) {
+  if (left_alone_.contains(target.brick)) return;
+  say("brick {} is killed", target.brick);
+  cluster_.kill_brick(target.brick);
   wait(random);
-  say("client {} reaches brick {} again", client, brick);
-  cluster_.reunite(link);
+  say("brick {} comes again", target.brick);
+  cluster_.start_brick(target.brick);
 }
 
-void Faults::slow_down(RandomStream& random) {
+void Faults::slow_down(RandomStream& random, const Target&) {
   say("the net is slow");
   cluster_.network.faults.delay_max = 20ms;
   wait(random);
@@ -121,7 +169,7 @@ void Faults::spoil_disk(RandomStream& random, std::size_t brick) {
   disk = {};
 }
 
-void Faults::break_often(RandomStream& random) {
+void Faults::break_often(RandomStream& random, const Target&) {
   say("connections break often");
   cluster_.network.faults.cut_one_in = 50 + random.below(200);
   wait(random);
@@ -132,25 +180,19 @@ void Faults::break_often(RandomStream& random) {
 // --- Power loss and I/O errors ------------------------------------------------------------------
 
 /// A fault hits one of the disks that may fail, or all of them at once.
-void Faults::strike_disks(RandomStream& random, const FailingDisks& disks) {
+void Faults::strike_disks(RandomStream& random, const Target& target) {
   Bricks bricks = cluster_.volume().bricks();
-  std::erase_if(bricks, [&](std::size_t brick) { return !disks.includes(brick); });
+  std::erase_if(bricks, [&](std::size_t brick) { return !disks_->includes(brick); });
   if (bricks.empty()) return;
-  const std::size_t one = bricks[random.below(bricks.size())];
+  const std::size_t other = bricks[random.below(bricks.size())];
+  const std::size_t one = std::ranges::count(bricks, target.brick) > 0 ? target.brick : other;
   if (random.one_in(3)) bricks = {one};
-  if (!disks.lose_power) return inject_errors(random, bricks);
-  switch (random.below(8)) {
-    case 0:
-      return kill_brick(random, one);
-    case 1:
-      say("the heal daemon is killed");
-      return cluster_.replace_daemon();
-    default:
-      return cut_power(random, bricks);
-  }
+  if (!disks_->lose_power) return inject_errors(random, bricks);
+  if (random.one_in(8)) return kill_brick(random, {.brick = one});
+  cut_power(random, bricks, target.is_aimed);
 }
 
-void Faults::cut_power(RandomStream& random, const Bricks& bricks) {
+void Faults::cut_power(RandomStream& random, const Bricks& bricks, bool is_aimed) {
   constexpr std::uint64_t changes_max = 30;
   say("the journals of bricks {} commit", fmt::join(bricks, ", "));
   RandomStream commits = random.fork();
@@ -158,6 +200,8 @@ void Faults::cut_power(RandomStream& random, const Bricks& bricks) {
     cluster_.file_system(brick).expect_power_loss(commits.below(2) * commits.below(changes_max));
   if (cluster_.shape().fails_after_sync)
     wait_for_commits(1 + random.below(changes_max), bricks);
+  else if (is_aimed)
+    this_fiber::sleep_for(std::chrono::microseconds(random.below(3000)));
   else
     wait(random);
   say("bricks {} lose power", fmt::join(bricks, ", "));

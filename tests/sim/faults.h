@@ -18,20 +18,23 @@ struct FailingDisks {
   bool includes(std::size_t brick) const { return pattern[brick % pattern.size()]; }
 };
 
-/// Makes things go wrong, each at a random suspension point of what runs: connections break or
-/// fall silent, bricks, clients and the heal daemon are killed and come again, the net gets slow;
-/// where disks are bad they get full or slow, and clocks jump. With FailingDisks, those disks lose
-/// power or return errors instead, and the other bricks stay reachable.
+/// Makes things go wrong: connections break or fall silent, bricks and other processes are killed
+/// and come again, the net gets slow; where disks are bad they get full or slow, and clocks jump.
+/// With FailingDisks, those disks lose power or return errors. Some faults begin at a random
+/// suspension point of what runs, and others are aimed at a change that is in flight.
 class Faults {
  public:
   explicit Faults(Cluster& cluster, std::optional<FailingDisks> disks = {})
-      : cluster_(cluster), disks_(std::move(disks)), schedule_(cluster.streams().faults.fork()) {}
+      : cluster_(cluster),
+        disks_(std::move(disks)),
+        schedule_(cluster.streams().faults.fork()),
+        aim_(cluster.streams().faults.fork()) {}
   ~Faults() { *self_ = nullptr; }
   Faults(const Faults&) = delete;
   Faults& operator=(const Faults&) = delete;
 
   /// Schedules `count` faults. Each begins up to `spacing` operations of applications after the
-  /// previous one.
+  /// previous one. The aimed faults come in addition.
   void begin(std::size_t count, std::uint64_t spacing);
   /// No new ones; returns when all are over and mended. Suspends.
   void end();
@@ -41,9 +44,25 @@ class Faults {
  private:
   using Bricks = std::vector<std::size_t>;
 
+  /// What a fault hits: a brick, a process, or the connection between them.
+  struct Target {
+    std::shared_ptr<Process> process;
+    std::size_t brick = 0;
+    bool is_aimed = false;
+  };
+  using Strike = void (Faults::*)(RandomStream&, const Target&);
+  struct Kind {
+    Strike strike;
+    std::uint64_t weight, aimed_weight;
+    /// It can keep a change from other bricks than the target's.
+    bool hits_other_bricks = false;
+  };
+
   // Each fault has its own random stream, because faults overlap.
   void plan(std::uint64_t spacing);
-  void strike(RandomStream& random);
+  void aim(Process& process, std::size_t brick);
+  void run(const std::string& name, RandomStream& random, const Target& target);
+  void strike(RandomStream& random, const Target& target);
   /// A while between a millisecond and a quarter of a minute, short ones as likely as long ones.
   void wait(RandomStream& random);
   template <class... Args>
@@ -51,20 +70,27 @@ class Faults {
     cluster_.trace().add(Trace::fault, "* {}", fmt::format(format, std::forward<Args>(args)...));
   }
 
-  void kill_brick(RandomStream& random, std::size_t brick);
-  void part(RandomStream& random, std::size_t client, std::size_t brick);
-  void slow_down(RandomStream& random);
+  void cut_brick(RandomStream& random, const Target& target);
+  void cut_link(RandomStream& random, const Target& target);
+  void part_link(RandomStream& random, const Target& target);
+  void part_process(RandomStream& random, const Target& target);
+  void part(RandomStream& random, const Process& process, const Bricks& bricks);
+  void kill_process(RandomStream& random, const Target& target);
+  void kill_brick(RandomStream& random, const Target& target);
+  void slow_down(RandomStream& random, const Target& target);
+  void break_often(RandomStream& random, const Target& target);
   void spoil_disk(RandomStream& random, std::size_t brick);
-  void break_often(RandomStream& random);
 
-  void strike_disks(RandomStream& random, const FailingDisks& disks);
-  void cut_power(RandomStream& random, const Bricks& bricks);
+  void strike_disks(RandomStream& random, const Target& target);
+  void cut_power(RandomStream& random, const Bricks& bricks, bool is_aimed);
   void wait_for_commits(std::uint64_t count, const Bricks& bricks);
   void inject_errors(RandomStream& random, const Bricks& bricks);
 
   Cluster& cluster_;
   const std::optional<FailingDisks> disks_;
-  RandomStream schedule_;
+  RandomStream schedule_, aim_;
+  std::size_t phase_ = 0, aimed_ = 0;
+  std::uint64_t aim_odds_ = 0;  ///< One of so many changes of clients meets a fault.
   std::set<std::size_t> left_alone_;
   std::size_t left_ = 0;
   std::size_t under_way_ = 0;

@@ -31,6 +31,11 @@ std::optional<bool> still_exists(Xlator& top, const Gfid& gfid) {
 
 }  // namespace
 
+void JournalCheck::rename(Ticket change, std::string name) {
+  change->name.name = std::move(name);
+  change->is_reported |= std::ranges::count(reported_in_bin_, change->name) > 0;
+}
+
 void JournalCheck::end(Ticket change, bool is_acknowledged) {
   change->acknowledged_at = lane_.now();
   change->acknowledged_s = lane_.wall_time().sec;
@@ -39,6 +44,8 @@ void JournalCheck::end(Ticket change, bool is_acknowledged) {
 
 void JournalCheck::note(const journal::Batch& batch) {
   for (Change& change : changes_) change.is_reported = change.is_reported || reports(batch, change);
+  for (const journal::NameChange& record : batch.names)
+    if (recycle::is_bin(record.name.parent)) reported_in_bin_.push_back(record.name);
   for (const journal::Batch::Gap& gap : batch.gaps)
     trace_.add(Trace::fault, "* the journal's reader scans {}", gap.brick);
 }

@@ -10,6 +10,7 @@
 
 #include "core/xlator.h"
 #include "protocol/journal/reader.h"
+#include "protocol/recycle.h"
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {
@@ -30,6 +31,8 @@ class JournalCheck {
   JournalCheck(Lane& lane, Trace& trace) : lane_(lane), trace_(trace) {}
 
   Ticket begin(Change change) { return changes_.insert(changes_.end(), std::move(change)); }
+  /// The change has turned out to concern another name.
+  void rename(Ticket change, std::string name);
   void end(Ticket change, bool is_acknowledged);
   /// Continues from the saved position with a new reader, and reports what it should have returned.
   /// Returns true if it has reached the present. Suspends.
@@ -41,6 +44,7 @@ class JournalCheck {
   Lane& lane_;
   Trace& trace_;
   std::list<Change> changes_;
+  std::vector<journal::Name> reported_in_bin_;
   std::string position_ = journal::Position{}.encode();
 };
 
@@ -74,11 +78,14 @@ class JournalTap final : public EveryFopXlator<JournalTap> {
       has_changed = reply && reply->copied > 0;
       if (has_changed) tickets.front()->end = op.off_out + reply->copied;
     }
+    if constexpr (AnyOf<F, Rename, Link>)  // distribute may choose another name in the recycle bin
+      if (const auto kept = reply ? reply->xdata.get_bytes(recycle::name_key) : std::nullopt)
+        check->rename(tickets.back(), std::string(*kept));
     for (const JournalCheck::Ticket& ticket : tickets) check->end(ticket, has_changed);
     return reply;
   }
 
-  JournalCheck* check = nullptr;
+  static inline JournalCheck* check = nullptr;
 };
 
 }  // namespace ashlar::sim

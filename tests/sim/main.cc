@@ -1,18 +1,15 @@
-// Runs histories of simulated clusters, one for each seed:
-//   cluster_sim [--volume NAME] [--seeds FIRST-LAST] [--times N] [--hashes] [--until-failure]
-//   cluster_sim --kept FILE
-// NAME may be a shell pattern: '*+*' selects all kinds with disk faults.
-// FILE has a volume and a seed in each line, and what was wrong there once; # begins a comment line.
-// --times N runs each seed N times; --hashes tells the hash of each history.
-// ASHLAR_SEED=N in the environment asks for one seed only, so that a failure is looked at again; its
-// logs go to the standard error output.
+// Runs histories of simulated clusters, one for each seed. CONTRIBUTING.md describes the simulator.
 // ASHLAR_XLATOR_PATH names modules that take the place of those built here.
-#include <fnmatch.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
+#include <ctime>
+#include <nlohmann/json.hpp>
+#include <optional>
 #include <sstream>
 
 #include "tests/lib/places.h"
@@ -23,121 +20,133 @@ namespace {
 using namespace ashlar;
 
 constexpr int skipped = 77;  // as meson understands it
+constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
+  --seeds FIRST[-LAST]  the default is 1-20
+  --volume NAME         a configuration such as 2x3+redundancy,read,bin; by default each seed draws one
+  --layout NAME         draws only the guarantee and the features
+  --layouts             lists the layouts
+  --trace               prints all messages of a failed history, and logs to standard error
+  --schedule N          another interleaving of the same operations and faults
+  --skip PART,...       leaves out these workers, bursts and faults
+  --expect MARK         fails unless a history reaches this mark; may be repeated
+  --until-failure       ends after the first failure
+  --times N             runs each seed N times
+  --records             prints a line of JSON before and after each history, and nothing else
+)";
 
-struct Arguments {
-  std::string volume = "*", kept;
-  unsigned long long first = 1, last = 20, times = 1;
-  bool wants_hashes = false, ends_at_failure = false;
+struct Request {
+  std::optional<std::string> volume, layout;
+  unsigned long long first = 1, last = 20, times = 1, schedule = 0;
+  std::set<std::string> skipped, expected;
+  bool wants_trace = false, wants_records = false, wants_layouts = false, ends_at_failure = false;
 };
 
-bool parse(int count, char** words, Arguments& arguments) {
-  for (int i = 1; i < count; ++i) {
-    const std::string word = words[i];
-    const char* value = i + 1 < count ? words[i + 1] : "";
-    bool is_understood = true, has_value = true;
-    if (word == "--volume")
-      arguments.volume = value;
-    else if (word == "--kept")
-      arguments.kept = value;
-    else if (word == "--seeds")
-      is_understood = std::sscanf(value, "%llu-%llu", &arguments.first, &arguments.last) == 2;
-    else if (word == "--times")
-      is_understood = std::sscanf(value, "%llu", &arguments.times) == 1;
-    else
-      has_value = false;
-    if (word == "--hashes")
-      arguments.wants_hashes = true;
-    else if (word == "--until-failure")
-      arguments.ends_at_failure = true;
-    else
-      is_understood = is_understood && has_value;
-    if (!is_understood) {
-      std::fprintf(stderr, "\"%s %s\" is not understood; the head of main.cc tells what is\n",
-                   word.c_str(), value);
-      return false;
-    }
-    i += has_value;
+bool parse_value(const std::string& word, const char* value, Request& request) {
+  if (word == "--times") return std::sscanf(value, "%llu", &request.times) == 1;
+  if (word == "--schedule") return std::sscanf(value, "%llu", &request.schedule) == 1;
+  if (word == "--seeds") {
+    const int numbers = std::sscanf(value, "%llu-%llu", &request.first, &request.last);
+    if (numbers == 1) request.last = request.first;
+    return numbers > 0;
   }
-  if (const char* seed = std::getenv("ASHLAR_SEED"))
-    arguments.first = arguments.last = std::strtoull(seed, nullptr, 10);
+  if (word == "--volume") {
+    request.volume = value;
+  } else if (word == "--layout") {
+    request.layout = value;
+  } else if (word == "--expect") {
+    request.expected.insert(value);
+  } else if (word == "--skip") {
+    std::istringstream parts(value);
+    for (std::string part; std::getline(parts, part, ',');) request.skipped.insert(part);
+  } else {
+    return false;
+  }
   return true;
 }
 
-class Runs {
- public:
-  explicit Runs(Arguments arguments) : arguments_(std::move(arguments)) {}
-
-  /// The exit status.
-  int all(const char* program) {
-    if (!arguments_.kept.empty()) return kept(program);
-    for (const sim::Shape& shape : sim::shapes()) {
-      if (::fnmatch(arguments_.volume.c_str(), shape.name.c_str(), 0) != 0) continue;
-      for (unsigned long long seed = arguments_.first; seed <= arguments_.last; ++seed)
-        for (unsigned long long time = 0; time < arguments_.times; ++time)
-          if (!one(shape, seed, program)) return skipped;
-    }
-    return verdict();
-  }
-
- private:
-  int kept(const char* program) {
-    std::ifstream file(arguments_.kept);
-    for (std::string line; std::getline(file, line);) {
-      if (line.empty() || line.starts_with('#')) continue;
-      std::string volume;
-      unsigned long long seed = 0;
-      const bool has_seed = static_cast<bool>(std::istringstream(line) >> volume >> seed);
-      const auto shape = std::ranges::find(sim::shapes(), volume, &sim::Shape::name);
-      if (!has_seed || shape == sim::shapes().end()) {
-        std::fprintf(stderr, "%s: this line does not begin with a kind of volume and a seed: %s\n",
-                     arguments_.kept.c_str(), line.c_str());
-        return 2;
-      }
-      if (!one(*shape, seed, program)) return skipped;
-    }
-    return verdict();
-  }
-  int verdict() const {
-    if (puts_ > 0 && !arguments_.wants_hashes)
-      std::printf("bricks have carried out %zu PUTs\n", puts_);
-    if (copies_ > 0 && !arguments_.wants_hashes)
-      std::printf("bricks have copied %zu ranges\n", copies_);
-    std::printf("%zu histories, %zu failed\n", runs_, failures_);
-    if (runs_ == 0) std::fprintf(stderr, "no volume has the name %s\n", arguments_.volume.c_str());
-    return failures_ == 0 && runs_ > 0 ? 0 : 1;
-  }
-  bool one(const sim::Shape& shape, unsigned long long seed, const char* program) {
-    if (arguments_.ends_at_failure && failures_ > 0) return true;
-    const sim::Outcome outcome = sim::run(shape, seed, loader_);
-    if (!outcome.can_run) {
-      std::puts("skipped: needs root and a file system with trusted.* and user.* xattrs");
+bool parse(int count, char** words, Request& request) {
+  const std::map<std::string, bool*> flags = {{"--trace", &request.wants_trace},
+                                              {"--records", &request.wants_records},
+                                              {"--layouts", &request.wants_layouts},
+                                              {"--until-failure", &request.ends_at_failure}};
+  for (int i = 1; i < count; ++i) {
+    const std::string word = words[i];
+    if (const auto flag = flags.find(word); flag != flags.end()) {
+      *flag->second = true;
+    } else if (++i == count || !parse_value(word, words[i], request)) {
+      fmt::print(stderr, "cluster_sim: {} is unknown, or lacks a valid value\n{}", word, usage);
       return false;
     }
-    ++runs_;
-    puts_ += outcome.puts;
-    copies_ += outcome.copies;
-    if (arguments_.wants_hashes)
-      std::printf("%s %llu %016llx\n", shape.name.c_str(), seed,
-                  static_cast<unsigned long long>(outcome.hash));
-    if (outcome.report.empty()) return true;
-    ++failures_;
-    std::printf("%s%s, seed %llu failed; again: ASHLAR_SEED=%llu %s --volume %s\n\n",
-                outcome.report.c_str(), shape.name.c_str(), seed, seed, program,
-                shape.name.c_str());
-    std::fflush(stdout);
-    return true;
   }
+  return true;
+}
 
-  const Arguments arguments_;
-  XlatorLoader loader_{places::built_xlators()};
-  std::size_t runs_ = 0, failures_ = 0, puts_ = 0, copies_ = 0;
-};
+void print_record(const nlohmann::json& record) {
+  fmt::print("{}\n", record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  std::fflush(stdout);
+}
+
+/// A history that computes for longer is ended by SIGPROF.
+sim::Outcome run_recorded(const sim::Plan& plan, XlatorLoader& loader) {
+  constexpr time_t cpu_max_s = 60;
+  print_record({{"volume", plan.shape.name}, {"seed", plan.seed}});
+  const itimerval limit{.it_value = {.tv_sec = cpu_max_s}};
+  ::setitimer(ITIMER_PROF, &limit, nullptr);
+  const std::clock_t began = std::clock();
+  sim::Outcome outcome = sim::run(plan, loader);
+  if (outcome.can_run)
+    print_record({{"cpu_s", static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC},
+                  {"virtual_s", outcome.virtual_s},
+                  {"requests", outcome.requests},
+                  {"hash", fmt::format("{:016x}", outcome.hash)},
+                  {"problem", outcome.problems.empty() ? "" : outcome.problems.front()},
+                  {"marks", outcome.marks},
+                  {"parts", outcome.problems.empty() ? std::set<std::string>() : outcome.parts}});
+  return outcome;
+}
+
+int run_all(Request request, const char* program) {
+  XlatorLoader loader(places::built_xlators());
+  std::size_t runs = 0, failures = 0;
+  for (std::uint64_t step = 0; request.first + step / request.times <= request.last; ++step) {
+    const std::uint64_t seed = request.first + step / request.times;
+    Result<sim::Shape> shape =
+        request.volume ? sim::parse_shape(*request.volume) : sim::draw_shape(seed, request.layout);
+    if (!shape) {
+      fmt::print(stderr, "cluster_sim: {}\n", shape.error().detail);
+      return 2;
+    }
+    const sim::Plan plan{*std::move(shape), seed, request.schedule, request.skipped,
+                         request.wants_trace};
+    const sim::Outcome outcome =
+        request.wants_records ? run_recorded(plan, loader) : sim::run(plan, loader);
+    if (!outcome.can_run) {
+      std::puts("skipped: needs root and a file system with trusted.* and user.* xattrs");
+      return skipped;
+    }
+    ++runs;
+    for (const auto& [mark, visits] : outcome.marks) request.expected.erase(mark);
+    if (outcome.problems.empty()) continue;
+    ++failures;
+    if (!request.wants_records)
+      fmt::print("{}seed {} failed; again: {} --volume {} --seeds {} --trace\n\n", outcome.report,
+                 seed, program, plan.shape.name, seed);
+    std::fflush(stdout);
+    if (request.ends_at_failure) break;
+  }
+  for (const std::string& mark : request.expected)
+    fmt::print(stderr, "no history has reached the mark \"{}\"\n", mark);
+  if (!request.wants_records) fmt::print("{} histories, {} failed\n", runs, failures);
+  return failures == 0 && runs > 0 && request.expected.empty() ? 0 : 1;
+}
 
 }  // namespace
 
 int main(int count, char** words) {
   ::umask(0);  // as the programs do: bricks make what they are told
-  Arguments arguments;
-  if (!parse(count, words, arguments)) return 2;
-  return Runs(std::move(arguments)).all(words[0]);
+  Request request;
+  if (!parse(count, words, request) || request.times == 0) return 2;
+  if (!request.wants_layouts) return run_all(std::move(request), words[0]);
+  fmt::print("{}\n", fmt::join(sim::layout_names(), "\n"));
+  return 0;
 }

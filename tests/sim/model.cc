@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
+
 namespace ashlar::sim {
 namespace {
 
@@ -14,6 +16,7 @@ std::string parent_of(const std::string& path) {
 Errno way_to(const State& state, const std::string& path) {
   const std::string parent = parent_of(path);
   if (parent.empty()) return Errno::ok;
+  if (const Errno way = way_to(state, parent); way != Errno::ok) return way;
   const Object* object = state.find(parent);
   if (!object) return Errno::noent;
   return object->is_dir ? Errno::ok : Errno::notdir;
@@ -148,6 +151,13 @@ Step link(std::string from, std::string to) {
   };
 }
 
+Step write(Gfid gfid, std::size_t begin, std::size_t end, std::uint64_t number) {
+  return change(gfid, [=](Object& object) {
+    std::fill(object.content.begin() + begin, object.content.begin() + end, number);
+    object.blocks = std::max(object.blocks, end);
+  });
+}
+
 Step append(Gfid gfid, std::uint64_t number) {
   return [=](State& state) {
     const auto found = state.objects.find(gfid);
@@ -170,15 +180,34 @@ Step change(Gfid gfid, std::function<void(Object&)> how) {
 
 }  // namespace steps
 
-void Domain::succeeded(const Step& step, const std::string& what) {
-  if (!checkpoint_.empty()) steps_.push_back(step);
-  std::set<State> after;
-  for (State state : states_)
-    if (step(state) == Errno::ok) after.insert(std::move(state));
-  if (after.empty())
-    trace_.wrong("{} succeeded, which it cannot:{}", what, some_states());
-  else
+bool Domain::apply(const Record& record) {
+  const auto states_after = [&](const Step& step) {
+    std::set<State> after;
+    for (State state : states_)
+      if (step(state) == Errno::ok) after.insert(std::move(state));
+    return after;
+  };
+  if (record.is_certain) {
+    std::set<State> after = states_after(record.step);
+    if (after.empty()) return false;
     states_ = std::move(after);
+    return true;
+  }
+  for (const Step& part : record.parts) states_.merge(states_after(part));
+  states_.merge(states_after(record.step));
+  return true;
+}
+
+void Domain::replay() {
+  states_ = checkpoint_;
+  for (const Record& record : records_)
+    if (!apply(record)) trace_.wrong("an acknowledged change is impossible:{}", some_states());
+}
+
+void Domain::succeeded(const Step& step, const std::string& what) {
+  if (is_raced_) return;
+  if (!apply(records_.emplace_back(Record{.step = step, .is_certain = true})))
+    trace_.wrong("{} succeeded, which it cannot:{}", what, some_states());
 }
 
 void Domain::refused(const Step& step, Errno code, const std::string& what) {
@@ -189,21 +218,37 @@ void Domain::refused(const Step& step, Errno code, const std::string& what) {
 }
 
 void Domain::unknown(const Step& step) {
-  if (!checkpoint_.empty()) steps_.push_back(step);
-  std::set<State> also;
-  for (State state : states_)
-    if (step(state) == Errno::ok) also.insert(std::move(state));
-  states_.merge(also);
+  reached("a change is in doubt");
+  if (!is_raced_) apply(records_.emplace_back(Record{.step = step}));
+}
+
+void Domain::buffered(const Step& step, std::vector<Step> parts, const void* file) {
+  if (is_raced_) return;
+  apply(records_.emplace_back(Record{.step = step, .parts = std::move(parts), .file = file}));
+}
+
+void Domain::flushed(const void* file, bool has_succeeded) {
+  bool had_writes = false;
+  for (Record& record : records_) {
+    if (record.file != file) continue;
+    had_writes = true;
+    record.file = nullptr;
+    record.is_certain = has_succeeded;
+  }
+  if (had_writes && has_succeeded) replay();
+  if (had_writes && !has_succeeded) reached("a change is in doubt");
 }
 
 void Domain::checkpoint() {
   checkpoint_ = states_;
-  steps_.clear();
+  records_.clear();
 }
 
 void Domain::doubt_since_checkpoint() {
-  states_ = std::exchange(checkpoint_, {});
-  for (const Step& step : steps_) unknown(step);
+  if (records_.empty()) return;
+  reached("a change is in doubt");
+  for (Record& record : records_) record.is_certain = false;
+  replay();
 }
 
 void Domain::seen(const std::function<bool(const State&)>& fits, const std::string& what) {
@@ -212,14 +257,14 @@ void Domain::seen(const std::function<bool(const State&)>& fits, const std::stri
 
 void Domain::settled(const State& found, const std::string& who) {
   drop_nameless();
-  if (!states_.contains(found))
+  if (!std::exchange(is_raced_, false) && !states_.contains(found))
     trace_.wrong("in the end {} sees in {}:{}, which cannot be:{}", who, name, found.text(),
                  some_states());
   states_ = {found};
 }
 
 bool Domain::may(const std::function<bool(const State&)>& fits) const {
-  return std::ranges::any_of(states_, fits);
+  return is_raced_ || std::ranges::any_of(states_, fits);
 }
 
 void Domain::drop_nameless() {
@@ -237,6 +282,33 @@ std::string Domain::some_states() const {
   for (const State& state : states_)
     if (++shown <= 4) text += "\n    " + state.text();
   return text;
+}
+
+Domains::Domains(Trace& trace, std::size_t places, bool is_raced)
+    : trace_(trace), is_raced_(is_raced) {
+  for (std::size_t place = 0; place < places; ++place) current_.push_back(&add());
+}
+
+Domain& Domains::add() {
+  return all_.emplace_back(trace_, fmt::format("k{:02}", all_.size()), is_raced_);
+}
+
+Domain& Domains::enter(std::size_t place) {
+  for (;;) {
+    Domain& domain = *current_[place];
+    if (domain.is_raced()) return domain;
+    domain.mutex.lock();
+    if (!domain.is_vague()) return domain;
+    if (current_[place] == &domain) {
+      reached("a domain has too many states");
+      current_[place] = &add();
+    }
+    domain.mutex.unlock();
+  }
+}
+
+void Domains::leave(Domain& domain) {
+  if (!domain.is_raced()) domain.mutex.unlock();
 }
 
 }  // namespace ashlar::sim

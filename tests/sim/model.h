@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -54,6 +55,8 @@ Step rename(std::string from, std::string to);
 /// What a rename that stopped half way may leave: both names.
 Step rename_half(std::string from, std::string to);
 Step link(std::string from, std::string to);
+/// Fills the blocks from `begin` to before `end` with `number`.
+Step write(Gfid gfid, std::size_t begin, std::size_t end, std::uint64_t number);
 /// A block more at the end of a file. io: it has all that it can have.
 Step append(Gfid gfid, std::uint64_t number);
 /// Whatever is done to an object that is known by its gfid.
@@ -64,10 +67,11 @@ Step change(Gfid gfid, std::function<void(Object&)> how);
 /// one, as long as every operation was answered.
 class Domain {
  public:
-  static constexpr std::size_t states_max = 200;
+  static constexpr std::size_t states_max = 48;
 
-  Domain(Trace& trace, std::string domain_name)
-      : name(std::move(domain_name)), trace_(trace), states_({State()}) {}
+  /// is_raced  workers use the domain at the same time, so the model accepts every outcome
+  Domain(Trace& trace, std::string domain_name, bool is_raced = false)
+      : name(std::move(domain_name)), trace_(trace), is_raced_(is_raced), states_({State()}) {}
 
   /// It was answered with success: from now on it is so.
   void succeeded(const Step& step, const std::string& what);
@@ -75,16 +79,22 @@ class Domain {
   void refused(const Step& step, Errno code, const std::string& what);
   /// Nobody knows whether it was done.
   void unknown(const Step& step);
+  /// The client has buffered a write through `file`. It is in doubt until flushed(), and so is each
+  /// of its `parts`.
+  void buffered(const Step& step, std::vector<Step> parts, const void* file);
+  /// A flush or sync of `file` has succeeded, or has failed and leaves its writes in doubt for good.
+  void flushed(const void* file, bool has_succeeded);
   /// Somebody saw this. What is uncertain stays so: heal may still decide otherwise.
   void seen(const std::function<bool(const State&)>& fits, const std::string& what);
   /// All that is in it was seen, and nothing can change it any more.
   void settled(const State& found, const std::string& who);
 
-  /// Begins to record the steps, for the next function.
+  /// Forgets the steps so far; flushed() and the next function concern only later ones.
   void checkpoint();
   /// Any of the steps since the checkpoint may have been lost.
   void doubt_since_checkpoint();
 
+  bool is_raced() const { return is_raced_; }
   bool may(const std::function<bool(const State&)>& fits) const;
   void drop_nameless();
   /// Too much is uncertain to go on here.
@@ -96,10 +106,43 @@ class Domain {
   std::map<std::size_t, Nanos> left_at;  ///< When each client was here last.
 
  private:
+  struct Record {
+    Step step;
+    bool is_certain = false;
+    std::vector<Step> parts = {};
+    const void* file = nullptr;  ///< Of a write that is buffered.
+  };
+
+  /// Returns false, and changes nothing, if a certain step is impossible.
+  bool apply(const Record& record);
+  void replay();
   std::string some_states() const;
+
   Trace& trace_;
+  bool is_raced_;
   std::set<State> states_, checkpoint_;
-  std::vector<Step> steps_;  ///< Since the checkpoint.
+  std::vector<Record> records_;  ///< Since the checkpoint.
+};
+
+/// The domains of a history. One that has become vague is left to the final check, and a new one
+/// takes its place.
+class Domains {
+ public:
+  Domains(Trace& trace, std::size_t places, bool is_raced);
+
+  std::size_t places() const { return current_.size(); }
+  /// Waits until no other worker uses the domain at this place, unless it is raced. Suspends.
+  Domain& enter(std::size_t place);
+  static void leave(Domain& domain);
+  std::deque<Domain>& all() { return all_; }
+
+ private:
+  Domain& add();
+
+  Trace& trace_;
+  const bool is_raced_;
+  std::deque<Domain> all_;
+  std::vector<Domain*> current_;
 };
 
 }  // namespace ashlar::sim

@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
-"""Proves that the simulators bite: breaks translators, the core library and glusterd's pools on purpose, one place
-at a time (tests/sim/mutants/*.patch), and demands that the simulator finds out.
+"""Proves that the simulators find faults: breaks translators, the core library and glusterd's pools on purpose, one
+fault at a time (tests/sim/mutants/*.patch), and demands that a simulator finds it.
 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
-A patch changes one source file, or several that are compiled as one unit. Only that is compiled,
-with the command that the build directory uses for it, and linked with the module's other objects
-into a module of its own, which the simulator loads in place of the sound one; for core, into a
-library that is preloaded; for glusterd and for checksums, into a test program of its own. Sources
-and build directory stay as they are.
+Only the units that a patch affects are compiled, with the commands that the build directory uses for them. They are
+linked into modules of their own, which the simulator loads in place of the sound ones; for core, into a library that is
+preloaded; for glusterd and for checksums, into a test program of its own. Sources and build directory stay as they are.
+
+By default, 2,000 drawn histories of the cluster simulator must find the fault. Lines ahead of the change can narrow the
+search: "volume: NAME" names a configuration or one of the PROGRAMS, and "seeds: N" gives another number of histories.
 """
 
+import functools
 import json
 import os
 import re
@@ -21,157 +23,139 @@ import tempfile
 import time
 from pathlib import Path
 
+from campaign import PROGRAM as CLUSTER_SIM, histories
+
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-# Where a mutant must be caught, and within how many seeds. The patch may name another volume ahead of its change, as
-# "volume: disperse3-disks", and another number of seeds on the next line, as "seeds: 60".
-VOLUMES = {"replicate": ("replica3", 150), "distribute": ("distribute", 400), "disperse": ("disperse3", 400),
-           "shard": ("shard", 150), "glusterd": ("pool", 60), "index": ("replica3+redundancy", 60),
-           "delegations": ("replica3-read", 60), "core": ("distribute+durability", 60),
-           "posix": ("capture", 60), "accounting": ("2x3-links-quota", 60), "changelog": ("distribute-journal", 60),
-           "recycle": ("bin-replica3", 60), "georep": ("georep", 30)}
-CLUSTER_SIM, POOL_SIM = "tests/sim/cluster_sim", "tests/sim/pool/pool_sim"
+POOL_SIM = "tests/sim/pool/pool_sim"
 POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
 CORE = "core/libashlar-core.so"
-
-
-def folder_of(patch):
-    return re.search(r"^\+\+\+ b/(?:xlators/\w+/)?([^/]+)/", patch.read_text(), re.M).group(1)
+# The other programs that find faults, with their arguments for a number of seeds.
+PROGRAMS = {
+    "pool": (POOL_SIM, "--commands 300 --seeds 1-{}"),
+    "capture": ("tests/sim/capture/capture_sim", "--gtest_fail_fast --seeds 1-{}"),
+    "georep": ("tests/sim/georep/georep_sim", "1 {}"),
+    # For a fault that random histories do not show.
+    "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
+                               "--gtest_filter=WriteDelegationTest.*"),
+    # The simulators do not corrupt data silently.
+    "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
+}
 
 
 def hunt_of(patch):
-    """(volume, seeds) where it must be caught."""
-    volume, seeds = VOLUMES[folder_of(patch)]
-    named = re.match(r"volume: (\S+)", patch.read_text())
+    """(volume or None, seeds) in which it must be caught."""
+    named = re.search(r"^volume: (\S+)$", patch.read_text(), re.M)
     counted = re.search(r"^seeds: (\d+)$", patch.read_text(), re.M)
-    return (named.group(1) if named else volume), (int(counted.group(1)) if counted else seeds)
+    return (named.group(1) if named else None), (int(counted.group(1)) if counted else 2000)
 
 
-def compile_command(build, source):
-    """(command, output, file) of what compiles it: the file may be one that includes several sources."""
-    part = source.relative_to(ROOT).parts[0]
-    for entry in json.loads((build / "compile_commands.json").read_text()):
-        file = Path(entry["directory"]) / entry["file"]
-        if not entry["output"].startswith(f"{part}/"):
-            continue
-        if file.resolve() == source or str(source) in included_by(file):
-            return shlex.split(entry["command"]), entry["output"], file
-    sys.exit(f"{source} is not compiled in {build}")
+def ninja(build, *words):
+    return subprocess.run(["ninja", "-C", build, "-t", *words], check=True, capture_output=True, text=True).stdout
 
 
-def included_by(file):
-    """Of a file that meson made to compile several sources together."""
-    if not re.search(r"-unity\d+\.cpp$", file.name):
-        return []
-    return [os.path.normpath(name) for name in re.findall(r"#include\s*<(.+)>", file.read_text())]
+@functools.cache
+def compile_commands(build):
+    return {entry["output"]: entry for entry in json.loads((build / "compile_commands.json").read_text())}
 
 
-def link_command(build, module, own=None):
-    """With the objects of the libraries in the folder `own` in place of those libraries. The default is the module's."""
-    listed = subprocess.run(["ninja", "-C", build, "-t", "commands", module],
-                            check=True, capture_output=True, text=True)
-    words = shlex.split(listed.stdout.strip().splitlines()[-1])
-    own = own or str(Path(module).parent)
-    return [part for word in words
-            for part in (objects_of(build, word) if word.startswith(own) and word.endswith(".a") else [word])]
+@functools.cache
+def inputs_of_objects(build):
+    """The sources and headers of each object that has been built."""
+    blocks = (block.splitlines() for block in ninja(build, "deps").split("\n\n") if block.strip())
+    return {lines[0].split(":")[0]: {os.path.normpath(build / line.strip()) for line in lines[1:]} for lines in blocks}
 
 
-def objects_of(build, library):
-    entries = json.loads((build / "compile_commands.json").read_text())
-    return [entry["output"] for entry in entries if entry["output"].startswith(f"{library}.p/")]
+@functools.cache
+def link_command(build, target):
+    return shlex.split(ninja(build, "commands", "-s", target).strip().splitlines()[-1])
+
+
+def objects_of(build, word):
+    """The objects that a word of a link command stands for."""
+    if word.endswith(".a"):
+        return [output for output in compile_commands(build) if output.startswith(f"{word}.p/")]
+    return [word] if word.endswith(".o") else []
+
+
+def compile_mutant(build, output, scratch, names):
+    """Compiles one object from the patched copies in `scratch`, and returns its path."""
+    entry = compile_commands(build)[output]
+    file = Path(os.path.normpath(build / entry["file"]))
+    is_unity = re.search(r"-unity\d+\.cpp$", file.name)
+    sources = [os.path.normpath(name) for name in re.findall(r"#include\s*<(.+)>", file.read_text())] if is_unity else [str(file)]
+    copies = {str(ROOT / name): scratch / name for name in names}
+    unit = scratch / (output.replace("/", "-") + ".cpp")
+    unit.write_text("".join(f'#include "{copies.get(source, source)}"\n' for source in sources))
+    command = shlex.split(entry["command"])
+    command[command.index("-c") + 1] = str(unit)
+    command[command.index("-o") + 1] = f"{unit}.o"
+    # The flags that write dependencies would overwrite the build directory's.
+    command[command.index("-MF") + 1] = f"{unit}.d"
+    # A mutant may leave something unused.
+    subprocess.run([*command, "-iquote", scratch, "-w"], cwd=build, check=True, env=dict(os.environ, CCACHE_DISABLE="1"))
+    return f"{unit}.o"
 
 
 def build_mutant(build, patch, scratch):
-    """Returns the directory to load modules from, a core library, or a test program."""
+    """Builds what the patch changes below `scratch`, and returns the environment in which programs use it."""
     names = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
     for name in names:
         (scratch / name).parent.mkdir(parents=True, exist_ok=True)
         (scratch / name).write_bytes((ROOT / name).read_bytes())
-    name = names[0]
-    source, changed = ROOT / name, scratch / name
     subprocess.run(["patch", "-s", "-p1", "-d", scratch, "-i", patch], check=True)
-
-    command, output, compiled = compile_command(build, source)
-    others = included_by(compiled)
-    copies = {str(ROOT / each): scratch / each for each in names}
-    if len(names) > 1 and not copies.keys() <= set(others):
-        sys.exit(f"{patch.name} changes sources that {build} does not compile as one unit")
-    if others:
-        changed = scratch / "mutant.cpp"
-        paths = [copies.get(other, other) for other in others]
-        changed.write_text("".join(f'#include "{path}"\n' for path in paths))
-    built = scratch / "mutant.o"
-    command[command.index("-c") + 1] = str(changed)
-    command[command.index("-o") + 1] = str(built)
-    command += ["-Wno-error", "-O1"]  # a mutant may leave something unused; -O1 compiles faster
-    # The flags that write dependencies would overwrite the build directory's.
-    command[command.index("-MF") + 1] = str(scratch / "mutant.d")
-    subprocess.run(command, cwd=build, check=True)
-
-    if folder_of(patch) == "glusterd":
-        link = link_command(build, POOL_SIM)
-        place = link.index("-o")
-        link[place : place + 2] = ["-o", str(scratch / "pool_sim"), str(built)]  # before the libraries that have it, too
-        subprocess.run(link, cwd=build, check=True)
-        return scratch / "pool_sim"
-
-    def link_copy(library, copy, own=None):
+    changed = {str(ROOT / name) for name in names}
+    affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
+    volume = hunt_of(patch)[0]
+    targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests")
+               else [CORE, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
+    mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
+    linked = []
+    for target in targets:
+        words = link_command(build, target)
+        if not affected.intersection(output for word in words for output in objects_of(build, word)):
+            continue
+        # xlators/CATEGORY/FOLDER/NAME.so is loaded as CATEGORY/NAME.so.
+        copy = scratch / "built" / re.sub(r"^(xlators/[\w-]+)/[\w-]+/", r"\1/", target)
         copy.parent.mkdir(parents=True, exist_ok=True)
-        link = [str(built) if word == output else word for word in link_command(build, library, own)]
+        link = []
+        for word in words:
+            objects = objects_of(build, word)
+            parts = [mutated(one) if one in affected else one for one in objects] if affected.intersection(objects) else [word]
+            link += [part for part in parts if not (part.endswith(".o") and part in link)]
         link[link.index("-o") + 1] = str(copy)
         subprocess.run(link, cwd=build, check=True)
-
-    if folder_of(patch) == "core":
-        link_copy(CORE, scratch / CORE)
-        return scratch / CORE
-    if hunt_of(patch)[0] == "checksum-tests":
-        link_copy(POSIX_TEST, scratch / "posix_test", own="xlators/storage/posix")
-        return scratch / "posix_test"
-    category, folder = Path(name).parts[1:3]  # xlators/CATEGORY/FOLDER/..., at any depth
-    link_copy(f"xlators/{category}/{folder}/{folder}.so", scratch / f"modules/{category}/{folder}.so")
-    return scratch / "modules"
+        linked.append(target)
+    if not linked:
+        sys.exit(f"{patch.name} changes nothing that {build} has built")
+    return dict(os.environ, ASHLAR_XLATOR_PATH=str(scratch / "built/xlators"),
+                LD_PRELOAD=str(scratch / "built" / CORE) if CORE in linked else "",
+                LD_LIBRARY_PATH=":".join(str(build / part) for part in ("core", "rpc", "volfiles")))
 
 
-def simulation(build, mutant, volume, first, last):
-    """The command that runs these seeds."""
-    seeds = ["--seeds", f"{first}-{last}"]
-    if volume == "pool":
-        return [mutant or build / POOL_SIM, "--commands", "300", *seeds]
-    if volume == "capture":
-        return [build / "tests/sim/capture/capture_sim", "--gtest_fail_fast", *seeds]
-    if volume == "georep":
-        return [build / "tests/sim/georep/georep_sim", str(first), str(last)]
-    if volume == "write-delegation-tests":  # for a fault that random histories do not show
-        return [build / "tests/unit/xlators/performance/delegations/delegations_test",
-                "--gtest_filter=WriteDelegationTest.*"]
-    if volume == "checksum-tests":  # the simulators do not corrupt data silently
-        return [mutant or build / POSIX_TEST, "--gtest_filter=ChecksumsTest.*"]
-    return [build / CLUSTER_SIM, "--volume", volume, "--until-failure", *seeds]
+def hunt_with_program(build, scratch, environment, volume, seeds):
+    program, arguments = PROGRAMS[volume]
+    words = arguments.format(seeds).split()
+    mutant = scratch / "built" / program
+    command = [mutant if mutant.exists() else build / program, *words]
+    if subprocess.run(command, env=environment, capture_output=True, timeout=3600).returncode == 0:
+        return None
+    if subprocess.run([build / program, *words], capture_output=True, timeout=3600).returncode != 0:
+        sys.exit(f"{program} fails without any mutant: that comes first")
+    return volume
 
 
-def first_failure(build, mutant, volume, seeds):
-    """The seed that catches it, or None."""
-    is_program = volume in ("pool", "checksum-tests")
-    environment = dict(os.environ, ASHLAR_XLATOR_PATH="" if is_program else str(mutant))
-    if str(mutant).endswith(CORE):
-        environment.update(ASHLAR_XLATOR_PATH="", LD_PRELOAD=str(mutant))
-    if is_program:  # a mutant lies elsewhere than the libraries that it was linked with
-        environment["LD_LIBRARY_PATH"] = ":".join(str(build / part) for part in ("core", "rpc", "volfiles"))
-    step = 10
-    for first in range(1, seeds + 1, step):
-        command = simulation(build, mutant, volume, first, first + step - 1)
-        try:
-            run = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=600)
-        except subprocess.TimeoutExpired:
-            return f"{first} or later: it does not end"
-        if run.returncode == 77:
-            print(run.stdout.strip())
-            sys.exit(77)
-        if run.returncode not in (0, 1) and run.returncode >= 0:
-            sys.exit(f"the simulator cannot run: {run.stderr.strip()}")
-        if run.returncode != 0:
-            found = re.search(r"seed (\d+)(?: failed|: )", run.stdout)
-            return found.group(1) if found else f"{first} or later: it ended with {run.returncode}"
+def hunt_with_histories(build, environment, volume, seeds):
+    """A history counts only if it passes without the mutant."""
+    program = [build / CLUSTER_SIM, *(["--volume", volume] if volume else [])]
+    first = 1
+    while first <= seeds:
+        *_, last = histories([*program, "--until-failure", "--seeds", f"{first}-{seeds}"], environment)
+        if last["problem"]:
+            sound, = histories([*program, "--seeds", str(last["seed"])])
+            if not sound["problem"]:
+                return f"{last['volume']}, seed {last['seed']}: {last['problem'].splitlines()[0][:100]}"
+        first = last["seed"] + 1
     return None
 
 
@@ -179,22 +163,18 @@ def main():
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     build = Path(sys.argv[1]).resolve()
-    wanted = sys.argv[2:]
-    patches = [p for p in sorted((HERE / "mutants").glob("*.patch"))
-               if not wanted or p.stem in wanted]
-    for volume, seeds in {hunt_of(p) for p in patches}:
-        if seed := first_failure(build, "", volume, seeds):
-            sys.exit(f"{volume}, seed {seed} fails without any mutant: that comes first")
+    patches = [HERE / "mutants" / f"{name}.patch" for name in sys.argv[2:]] or sorted((HERE / "mutants").glob("*.patch"))
     escaped = []
     for patch in patches:
         began = time.monotonic()
+        volume, seeds = hunt_of(patch)
         with tempfile.TemporaryDirectory(prefix="ashlar-mutant-") as scratch:
-            modules = build_mutant(build, patch, Path(scratch))
-            volume, seeds = hunt_of(patch)
-            seed = first_failure(build, modules, volume, seeds)
-        verdict = f"caught by {volume}, seed {seed}" if seed else f"NOT caught in {seeds} seeds"
+            environment = build_mutant(build, patch, Path(scratch))
+            caught = (hunt_with_program(build, Path(scratch), environment, volume, seeds) if volume in PROGRAMS
+                      else hunt_with_histories(build, environment, volume, seeds))
+        verdict = f"caught by {caught}" if caught else f"NOT caught in {seeds} seeds"
         print(f"{patch.stem}: {verdict} ({time.monotonic() - began:.0f} s)", flush=True)
-        if not seed:
+        if not caught:
             escaped.append(patch.stem)
     print(f"{len(patches) - len(escaped)} mutants caught, {len(escaped)} not")
     sys.exit(1 if escaped or not patches else 0)

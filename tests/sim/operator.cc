@@ -5,21 +5,22 @@
 
 #include "tests/sim/check.h"
 #include "tests/sim/copies.h"
+#include "tests/sim/racers.h"
 
 namespace ashlar::sim {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t groups_max = 4;
 /// Switches of fibers after which who moves files is dead at the latest.
 constexpr std::uint64_t life_max = 6000;
 
 /// What glusterd is told, see glusterfsd/admin/rebalance_ops.cc. Nothing: it has not begun.
 std::string ask(Process& mover) {
   Call call{.pid = pids::rebalance};
-  Getxattr status{.loc = Loc::of(mover.graph->inodes().root()), .name_ = "ashlar.rebalance.status"};
-  const auto reply = mover.graph->top().fop(call, status);
+  Getxattr status{.loc = Loc::of(mover.graph()->inodes().root()),
+                  .name_ = "ashlar.rebalance.status"};
+  const auto reply = mover.graph()->top().fop(call, status);
   return reply ? std::string(reply->dict.get_text(status.name_).value_or("")) : "";
 }
 
@@ -35,15 +36,24 @@ struct Status {
 };
 
 bool is_at_work(Process& mover) {
-  return mover.graph && !mover.is_killed && Status(ask(mover)).is_running();
+  return mover.graph() && !mover.is_killed && Status(ask(mover)).is_running();
 }
 
 }  // namespace
 
+/// Commands follow the applications' operations, because time passes quickly while those wait.
 void Operator::work() {
-  while (!is_over_) {
+  constexpr std::uint64_t operations_max = 30;
+  for (std::uint64_t left = 2 + plan_.below(2); left > 0; --left) {
+    const auto is_due = std::make_shared<bool>(false);
+    cluster_.progress.spawn_after(plan_.below(operations_max), 0, [this, is_due] {
+      if (is_due.use_count() == 1) return;  // the operator has stopped waiting
+      *is_due = true;
+      due_.notify_all();
+    });
+    due_.wait_until([&] { return *is_due || is_over_; });
+    if (is_over_) break;
     act();
-    this_fiber::sleep_for(Nanos(draw(100'000'000)));
   }
   join();
 }
@@ -62,7 +72,7 @@ void Operator::act() {
     return;
   }
   const std::uint64_t what = draw(5);
-  if (what < 2 && volume.groups().size() < groups_max) return grow();
+  if (what < 2 && volume.groups().size() <= cluster_.shape().groups) return grow();
   if (what < 4 && volume.groups().size() > 1) return shrink();
   rebalance();
 }
@@ -96,9 +106,8 @@ void Operator::change_policy() {
 }
 
 void Operator::grow() {
+  say("a group is added");
   cluster_.add_group();
-  say("group {} is added", cluster_.volume().groups().back());
-  renew();
   rebalance();
 }
 
@@ -120,24 +129,14 @@ void Operator::take_out() {
   const std::size_t group = *cluster_.volume().leaving();
   if (!rebalance()) return;
   check_left(cluster_, group, [&](const std::string& path) {
-    return std::ranges::any_of(domains_, [&](const auto& domain) {
-      return path.starts_with(domain->name) &&
-             domain->may([&](const State& state) { return !state.find(path); });
+    if (path.starts_with(race_directory)) return true;  // its own model is checked at the end
+    return std::ranges::any_of(domains_.all(), [&](const Domain& domain) {
+      return path.starts_with(domain.name) &&
+             domain.may([&](const State& state) { return !state.find(path); });
     });
   });
+  say("group {} leaves", group);
   cluster_.remove_leaving();
-  say("group {} has left", group);
-  renew();
-  const std::size_t replica = cluster_.shape().replica;
-  for (std::size_t i = 0; i < replica; ++i) cluster_.kill_brick(group * replica + i);
-}
-
-/// Applications wait while their client gets its new graph, and know nothing of the old one after it.
-void Operator::renew() {
-  for (const auto& domain : domains_) domain->mutex.lock();
-  const Cluster::Processes old = cluster_.renew();
-  for (const auto& domain : domains_) domain->mutex.unlock();
-  cluster_.end(old);
 }
 
 /// True: nothing is left to move.
@@ -171,9 +170,8 @@ bool Operator::crawl_whole(Volume::User user) {
   constexpr int lives_max = 8;
   for (int life = 0; life < lives_max; ++life) {
     const std::shared_ptr<Process> mover = cluster_.start_mover(user);
-    if (!mover->graph) return false;
     say("{} moves files", mover->name);
-    if (!is_over_ && draw(2) == 0) plan_death(mover);
+    if (!is_over_ && !cluster_.is_calm && draw(3) == 0) plan_death(mover);
     do {
       this_fiber::sleep_for(20ms);
       last_status_ = ask(*mover);
@@ -192,7 +190,7 @@ bool Operator::crawl_whole(Volume::User user) {
 
 void Operator::plan_death(const std::shared_ptr<Process>& mover) {
   cluster_.lane().spawn_after(1 + draw(life_max), [this, mover] {
-    if (!mover->graph || mover->is_killed) return;
+    if (!mover->graph() || mover->is_killed) return;
     say("{} is killed", mover->name);
     cluster_.kill(*mover);
   });

@@ -14,14 +14,17 @@ namespace ashlar::sim {
 /// started again.
 class Operator {
  public:
-  Operator(Cluster& cluster, std::vector<std::unique_ptr<Domain>>& domains)
+  Operator(Cluster& cluster, Domains& domains)
       : cluster_(cluster), domains_(domains), plan_(cluster.streams().commands.fork()) {}
 
   /// Waits for the processes that were killed. Suspends.
   void join() { dead_.join(); }
-  /// Until end() was called, and what was begun by then is over. Suspends.
+  /// A few commands, or those that begin before end() is called. Suspends.
   void work();
-  void end() { is_over_ = true; }
+  void end() {
+    is_over_ = true;
+    due_.notify_all();
+  }
   /// Nothing goes wrong any more: a group that was to leave does, and every file comes to where it
   /// belongs. Suspends.
   void finish();
@@ -37,7 +40,6 @@ class Operator {
   bool crawl_whole(Volume::User user = Volume::User::mover);
   void change_policy();
   void plan_death(const std::shared_ptr<Process>& mover);
-  void renew();
   std::uint64_t draw(std::uint64_t bound) { return random_.below(bound); }
   template <class... Args>
   void say(fmt::format_string<Args...> format, Args&&... args) {
@@ -45,13 +47,14 @@ class Operator {
   }
 
   Cluster& cluster_;
-  std::vector<std::unique_ptr<Domain>>& domains_;
+  Domains& domains_;
   RandomStream plan_;
   RandomStream random_ = plan_.fork();  ///< Of the current command.
   std::string last_status_;
   bool is_over_ = false;
   bool moves_all_ = false;  ///< The policy ends with a rule for all files.
-  Nursery dead_;            ///< Processes that were killed take a while to be gone.
+  Condition due_;
+  Nursery dead_;  ///< Processes that were killed take a while to be gone.
 };
 
 }  // namespace ashlar::sim

@@ -25,7 +25,7 @@ Dict ask_accounting(Cluster& cluster, std::size_t brick, const char* request, Di
   cluster.with_running_brick(brick, [&](Graph& graph) {
     Call call;
     Ipc op{.op = quota_keys::control_ipc, .xdata = std::move(fields)};
-    if (Result<Ipc::Reply> reply = graph.find("accounting")->fop(call, op))
+    if (Result<Ipc::Reply> reply = graph.find("vol-accounting")->fop(call, op))
       answer = std::move(reply->xdata);
   });
   return answer;
@@ -34,8 +34,8 @@ Dict ask_accounting(Cluster& cluster, std::size_t brick, const char* request, Di
 quota::UsageTable accounts_on_brick(const Cluster& cluster, std::size_t brick) {
   using quota::Account;
   quota::UsageTable accounts = {{Account::directory(Gfid::root()), {}},
-                                {Account::user(cluster.shape().user), {}},
-                                {Account::group(cluster.shape().user), {}}};
+                                {Account::user(cluster.shape().user()), {}},
+                                {Account::group(cluster.shape().user()), {}}};
   for (std::filesystem::recursive_directory_iterator at(cluster.path(brick)), end; at != end;
        ++at) {
     Gfid gfid;

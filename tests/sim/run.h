@@ -1,20 +1,37 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
+#include <vector>
 
-#include "tests/sim/cluster.h"
+#include "core/loader.h"
+#include "tests/sim/shape.h"
 
 namespace ashlar::sim {
 
+/// Everything that decides a history.
+struct Plan {
+  Shape shape;
+  std::uint64_t seed = 0;
+  std::uint64_t schedule = 0;     ///< See Streams.
+  std::set<std::string> skipped;  ///< See Selection.
+  bool is_detailed = false;       ///< Traces the messages, and logs to standard error.
+};
+
 struct Outcome {
-  bool can_run = true;               ///< False where bricks cannot be made.
-  std::uint64_t hash = 0;            ///< Of the whole history.
-  std::string report = {};           ///< What was wrong and how it came; empty when all was well.
-  std::size_t puts = 0, copies = 0;  ///< See Trace::puts.
+  bool can_run = true;     ///< False where bricks cannot be made.
+  std::uint64_t hash = 0;  ///< Of the whole history.
+  std::vector<std::string> problems = {};
+  std::string report = {};  ///< The problems and what led to the first; empty when all was well.
+  std::map<std::string, std::size_t, std::less<>> marks = {};
+  std::map<std::string, std::size_t> requests = {};  ///< See Trace.
+  double virtual_s = 0;
+  std::set<std::string> parts = {};  ///< That ran, and could be skipped.
 };
 
 /// One history of one cluster: workers and faults, then heal, then a look at everything.
-Outcome run(const Shape& shape, std::uint64_t seed, XlatorLoader& loader);
+Outcome run(const Plan& plan, XlatorLoader& loader);
 
 }  // namespace ashlar::sim

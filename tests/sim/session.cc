@@ -1,8 +1,15 @@
 #include "tests/sim/session.h"
 
+#include <algorithm>
 #include <cstring>
 
 namespace ashlar::sim {
+
+bool is_uncertain(Errno code) {
+  constexpr std::array uncertain = {Errno::notconn,  Errno::io,   Errno::timedout,
+                                    Errno::canceled, Errno::rofs, Errno::nospc};
+  return std::ranges::count(uncertain, code) > 0;
+}
 
 Result<Session::Place> Session::find(const std::string& path) {
   InodePtr parent = root();
@@ -22,26 +29,70 @@ Result<Session::Place> Session::find(const std::string& path) {
   }
 }
 
-Result<std::vector<DirEntry>> Session::list(const InodePtr& directory) {
+Result<std::vector<DirEntry>> Session::list(const InodePtr& directory, std::uint32_t batch_bytes,
+                                            const std::function<void()>& between) {
   TRY(const Opendir::Reply opened, send(Opendir{.loc = Loc::of(directory)}));
   std::vector<DirEntry> entries;
   for (std::uint64_t offset = 0;;) {
     TRY(const Readdirp::Reply batch,
-        send(Readdirp{.fd = opened.fd, .offset = offset, .size = 1024}));
+        send(Readdirp{.fd = opened.fd, .offset = offset, .size = batch_bytes}));
     for (const DirEntry& entry : batch.entries) {
       if (entry.name != "." && entry.name != "..") entries.push_back(entry);
       offset = entry.d_off;
     }
     if (batch.at_end || batch.entries.empty()) return entries;
+    if (between) between();
   }
+}
+
+Result<Void> Session::lock(OpenFile& file) {
+  const Flock whole{
+      .type = Flock::write, .pid = static_cast<std::uint32_t>(owner_), .lk_owner = file.lock_owner};
+  TRY_VOID(send_as(file.lock_owner, Lk{.fd = file.fd, .cmd = LockCmd::setlk, .flock = whole}));
+  file.lock = front::LockRecord::of(whole, 1);
+  return Void{};
+}
+
+Result<Void> Session::unlock(OpenFile& file) {
+  const Flock whole{.type = Flock::unlock, .lk_owner = file.lock_owner};
+  TRY_VOID(send_as(file.lock_owner, Lk{.fd = file.fd, .cmd = LockCmd::setlk, .flock = whole}));
+  file.lock.reset();
+  return Void{};
+}
+
+Result<Void> Session::flush_as(const LkOwner& lock_owner, OpenFile& file) {
+  if (!file.fd) return fail(Errno::badfd, "sim", "the graph switch has lost the descriptor");
+  TRY_VOID(send_as(lock_owner, Flush{.fd = file.fd}));
+  if (std::exchange(file.has_lost_writes, false)) return process_.sync_errors.take(file.gfid);
+  return Void{};
+}
+
+Result<Void> Session::close(OpenFile& file) {
+  const Result<Void> flushed = flush_as(file.lock_owner, file);
+  file.lock.reset();
+  file.fd = {};
+  return flushed;
+}
+
+Result<Void> Session::fsync(OpenFile& file, bool is_datasync) {
+  TRY_VOID(send(Fsync{.fd = file.fd, .datasync = is_datasync}));
+  return process_.sync_errors.take(file.gfid);
+}
+
+Result<Void> Session::sync_directory(const InodePtr& directory) {
+  TRY(const Opendir::Reply opened, send(Opendir{.loc = Loc::of(directory)}));
+  TRY_VOID(send(Fsyncdir{.fd = opened.fd}));
+  return Void{};
 }
 
 Result<Open::Reply> Session::open(const Place& place, std::int32_t flags) {
   return send(Open{.loc = Loc::of(place.loc.inode), .flags = flags});
 }
 
-Result<std::string> Session::read_bytes(const FdPtr& fd) {
-  const auto size = static_cast<std::uint32_t>((Object::blocks_max + 1) * block_bytes_);
+Result<std::string> Session::read_bytes(const FdPtr& fd, std::uint32_t bytes_max) {
+  const auto size = bytes_max > 0
+                        ? bytes_max
+                        : static_cast<std::uint32_t>((Object::blocks_max + 1) * block_bytes_);
   TRY(const Read::Reply reply, send(Read{.fd = fd, .size = size}));
   return reply.data.to_string();
 }
@@ -134,17 +185,10 @@ Result<Void> Session::look_into(const std::string& path, const std::string& pref
   return Void{};
 }
 
-/// What was listed may be gone when it is looked at, or listed twice: a rename whose client died half way is ended, or taken
-/// back, by who looks at its new name. Once for each that may have been under way.
 Result<State> Session::look_at_all(const std::string& prefix) {
-  constexpr int renames_max = 4;
-  for (int looks = 0;; ++looks) {
-    State state;
-    const Result<Void> looked = look_into("", prefix, state);
-    if (looked) return state;
-    const bool may_end = looked.error() == Errno::noent || looked.error() == Errno::proto;
-    if (!may_end || looks == renames_max) return std::unexpected(looked.error());
-  }
+  State state;
+  TRY_VOID(look_into("", prefix, state));
+  return state;
 }
 
 }  // namespace ashlar::sim

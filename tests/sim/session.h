@@ -6,15 +6,28 @@
 #include <string>
 
 #include "core/graph.h"
+#include "tests/sim/cluster.h"
 #include "tests/sim/model.h"
 
 namespace ashlar::sim {
 
-/// What an application does through a client graph, in the steps that a kernel makes of it.
+/// What an application does through a process's graph, in the steps that a kernel makes of it. A
+/// graph switch waits while a session exists, so a fiber must not have two at once.
 class Session {
  public:
-  Session(Graph& graph, std::uint64_t owner, std::size_t block_bytes, std::uint32_t user = 0)
-      : graph_(graph), owner_(owner), block_bytes_(block_bytes), user_(user) {}
+  /// Suspends during a graph switch.
+  Session(Cluster& cluster, Process& process, std::uint64_t owner, bool is_root = false)
+      : process_(process),
+        graph_(process.join()),
+        owner_(owner),
+        block_bytes_(cluster.volume().block_bytes()),
+        user_(is_root ? 0 : cluster.shape().user()) {}
+  ~Session() { process_.leave(); }
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+
+  Process& process() const { return process_; }
+  Graph& graph() const { return graph_; }
 
   /// Where a path leads: the parent and, when it is there, the object.
   struct Place {
@@ -24,10 +37,14 @@ class Session {
 
   template <class F>
   Result<typename F::Reply> send(F op) {
+    return send_as(LkOwner::from_number(owner_), std::move(op));
+  }
+  template <class F>
+  Result<typename F::Reply> send_as(const LkOwner& lock_owner, F op) {
     Call call{.uid = user_,
               .gid = user_,
               .pid = static_cast<std::int32_t>(owner_),
-              .lk_owner = LkOwner::from_number(owner_)};
+              .lk_owner = lock_owner};
     return graph_.top().fop(call, op);
   }
   template <class F>
@@ -39,12 +56,23 @@ class Session {
   /// errors  noent, notdir: about the way there
   Result<Place> find(const std::string& path);
   /// Of a directory, dots left out; a name is there as often as it was listed.
-  Result<std::vector<DirEntry>> list(const InodePtr& directory);
+  /// between  is called between two batches of about `batch_bytes`
+  Result<std::vector<DirEntry>> list(const InodePtr& directory, std::uint32_t batch_bytes = 1024,
+                                     const std::function<void()>& between = {});
+  /// Requests or releases a write lock on the whole file, without waiting for it.
+  Result<Void> lock(OpenFile& file);
+  Result<Void> unlock(OpenFile& file);
+  /// As the close of a duplicate by another process: it reports failed writes and keeps the lock.
+  Result<Void> flush(OpenFile& file) { return flush_as(LkOwner::from_number(owner_), file); }
+  /// Also releases the lock and the descriptor.
+  Result<Void> close(OpenFile& file);
+  Result<Void> fsync(OpenFile& file, bool is_datasync);
+  Result<Void> sync_directory(const InodePtr& directory);
   Result<Open::Reply> open(const Place& place, std::int32_t flags);
   Write write_request(const FdPtr& fd, std::size_t block, std::uint64_t number,
                       std::size_t blocks = 1) const;
-  /// Reads the whole file with one request.
-  Result<std::string> read_bytes(const FdPtr& fd);
+  /// Reads the whole file with one request. By default, it must be a file of the model.
+  Result<std::string> read_bytes(const FdPtr& fd, std::uint32_t bytes_max = 0);
   /// A file's blocks. proto: it is torn.
   Result<Object> read(const FdPtr& fd);
   Result<Write::Reply> write(const FdPtr& fd, std::size_t block, std::uint64_t number,
@@ -69,14 +97,19 @@ class Session {
   InodePtr inode(const Iatt& iatt) const { return graph_.inodes().intern(iatt); }
 
  private:
+  Result<Void> flush_as(const LkOwner& lock_owner, OpenFile& file);
   Result<Void> look_at(const std::string& path, State& state);
   Result<Void> look_into(const std::string& path, const std::string& prefix, State& state);
 
+  Process& process_;
   Graph& graph_;
   const std::uint64_t owner_;
   const std::size_t block_bytes_;
   const std::uint32_t user_;
 };
+
+/// Whether the error leaves open what has become of the operation.
+bool is_uncertain(Errno code);
 
 /// Applications draw gfids from the workload's stream, because gfids decide where shards are placed
 /// and which replica is read.

@@ -2,8 +2,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
+
+#include "core/result.h"
 
 namespace ashlar::sim {
 
@@ -18,53 +22,70 @@ enum class Guarantee : std::uint8_t {
   durability,
 };
 
-/// A kind of volume.
+/// The configuration of a history. shape.cc has the names of the layouts and features.
 struct Shape {
-  std::string name;
-  std::size_t groups = 1;   ///< When it is made.
+  std::string name;  ///< LAYOUT[+GUARANTEE][,FEATURE...], as in "2x3+redundancy,read,bin,bitrot".
+
+  // The layout.
+  std::size_t groups = 1;   ///< When the volume is created.
   std::size_t replica = 1;  ///< Bricks of a group.
   bool has_arbiter = false;
-  std::size_t redundancy = 0;  ///< So many of them may be lost where they have fragments.
-  bool grows = false;          ///< Groups join and leave, and files move meanwhile.
-  bool is_sharded = false;
-  bool has_bin = false;        ///< Clients keep what they delete in the recycle bin.
-  bool has_bad_disks = false;  ///< And clocks.
-  bool has_quota = false;      ///< Bricks account for usage. There are no limits.
-  bool has_links = false;      ///< Files of replicas get further names.
-  bool has_shares = false;     ///< Several processes move files at once.
-  /// optimistic-change-log is on, as by default, also where clients are killed.
-  bool is_optimistic = false;
-  /// Each brick of a group has a piece of a file. A failure can leave a change of several pieces on some only, which the model does
-  /// not know of: applications make those in calm times.
+  std::size_t redundancy = 0;  ///< Of a dispersed group.
+  /// Each brick of a group has a piece of a file. A failure can leave a change of several pieces on
+  /// some only, which the model does not cover, so applications make those only without faults.
   bool is_striped = false;
-  /// Whose applications they are. Unless that is root, bricks check permissions, and the root directory is as /tmp.
-  std::uint32_t user = 0;
-  /// Power fails right after a sync, when a step that depends on the sync has just begun.
-  bool fails_after_sync = false;
-  Guarantee guarantee = Guarantee::crashes;
-  /// The clients' performance.delegations. Empty: the graphs lack these translators.
-  std::string delegations = {};
-  bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
-  bool has_streams =
-      false;               ///< Writes that extend a file are pipelined, and all writes are relayed.
-  bool has_check = false;  ///< `volume check repair` runs beside the clients, and at the end.
-  bool has_clones = false;  ///< Applications copy ranges with copy_file_range.
-
   /// Groups with odd numbers are the class "cold", and only they are dispersed. Its rules change.
   bool has_classes = false;
 
+  Guarantee guarantee = Guarantee::crashes;
+
+  // Features of the volume.
+  bool is_sharded = false;
+  bool has_caches = false;  ///< Clients have write-behind and the other performance translators.
+  bool has_read_delegations = false;
+  bool has_write_delegations = false;
+  bool has_bin = false;      ///< Clients keep what they delete in the recycle bin.
+  bool has_quota = false;    ///< Bricks account for usage. There are no limits.
+  bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
+  bool has_bitrot = false;
+  bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
+
+  // What applications and administrators do.
+  bool grows = false;            ///< Groups join and leave, and files migrate meanwhile.
+  bool has_shares = false;       ///< Several processes migrate files at once.
+  bool has_links = false;        ///< Files get further names.
+  bool has_clones = false;       ///< Applications copy ranges with copy_file_range.
+  bool has_check = false;        ///< `volume check repair` runs beside the clients, and at the end.
+  bool has_races = false;        ///< Applications use the same names and files at the same time.
+  bool is_unprivileged = false;  ///< Applications do not run as root. The root is as /tmp.
+
+  // Further faults.
+  bool has_bad_disks = false;  ///< Disks become full or slow or are replaced, and clocks jump.
+  /// Connections break and processes are killed although the guarantee is about disks.
+  bool has_network_faults = false;
+  /// Power fails right after a sync, when a step that depends on the sync has just begun.
+  bool fails_after_sync = false;
+
+  std::uint32_t user() const { return is_unprivileged ? 1000 : 0; }
+  bool has_delegations() const { return has_read_delegations || has_write_delegations; }
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
-  bool allows_hard_links() const { return has_links || !has_redundancy(); }
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_cold(std::size_t group) const { return has_classes && group % 2 == 1; }
   bool is_dispersed(std::size_t group) const {
     return has_classes ? is_cold(group) : is_dispersed();
   }
-  bool has_replicas() const { return replica > 1 && (has_classes || !is_dispersed()); }
+  bool has_replicas() const { return has_redundancy() && (has_classes || !is_dispersed()); }
   bool is_arbiter(std::size_t brick) const { return has_arbiter && brick % replica == replica - 1; }
 };
-/// All kinds. Those with disk faults are named KIND+redundancy and KIND+durability.
-const std::vector<Shape>& shapes();
+
+std::vector<std::string> layout_names();
+
+/// errors  inval: an unknown word, or features that cannot be combined
+Result<Shape> parse_shape(std::string_view name);
+
+/// Draws the guarantee and the features from the seed, and the layout too unless one is given.
+/// errors  inval: there is no such layout
+Result<Shape> draw_shape(std::uint64_t seed, std::optional<std::string_view> layout = {});
 
 }  // namespace ashlar::sim

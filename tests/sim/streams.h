@@ -1,6 +1,6 @@
 #pragma once
 
-#include <string_view>
+#include <cstdint>
 
 #include "core/random_stream.h"
 
@@ -15,8 +15,13 @@ class Streams {
   RandomStream source_;
 
  public:
-  /// The name of the kind of volume is part of the seed, so that the kinds run different workloads.
-  Streams(std::string_view kind, std::uint64_t seed) : source_(mixed(kind, seed)) {}
+  /// A `schedule` other than 0 changes only how fibers and messages interleave.
+  explicit Streams(std::uint64_t seed, std::uint64_t schedule = 0)
+      : source_(RandomStream(seed).fork()) {
+    if (schedule == 0) return;
+    scheduler = RandomStream(scheduler.next() + schedule).fork();
+    network = RandomStream(network.next() + schedule).fork();
+  }
 
   RandomStream product = source_.fork();    ///< Lane::random().
   RandomStream scheduler = source_.fork();  ///< The order of fibers and the duration of disk work.
@@ -29,13 +34,8 @@ class Streams {
   RandomStream disks = source_.fork();      ///< Which sectors fail or survive a power loss.
   RandomStream recounts = source_.fork();   ///< When bricks count their quota usage.
   RandomStream checks = source_.fork();     ///< When the volume check runs, and when it is killed.
-
- private:
-  static std::uint64_t mixed(std::string_view kind, std::uint64_t seed) {
-    for (const char letter : kind)
-      seed = RandomStream(seed).next() ^ static_cast<unsigned char>(letter);
-    return seed;
-  }
+  RandomStream swarm = source_.fork();      ///< Which kinds of operations and faults there are.
+  RandomStream races = source_.fork();  ///< The operations of racing applications and the lister.
 };
 
 }  // namespace ashlar::sim

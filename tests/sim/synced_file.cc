@@ -7,6 +7,16 @@
 
 namespace ashlar::sim {
 
+void SyncedContent::may_truncate(std::size_t blocks) {
+  blocks_min_ = std::min(blocks_min_, blocks);
+  for (std::size_t block = blocks; block < possible_.size(); ++block) possible_[block].insert(0);
+}
+
+void SyncedContent::synced_truncation(std::size_t blocks) {
+  blocks_min_ = blocks;
+  for (std::size_t block = blocks; block < possible_.size(); ++block) possible_[block] = {0};
+}
+
 void SyncedContent::synced(const Writes& writes) {
   for (const auto& [block, number] : writes) {
     possible_[block] = {number};

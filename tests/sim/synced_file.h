@@ -20,6 +20,9 @@ class SyncedContent {
 
   /// A write is about to be sent. Whatever its result, any sector of it may reach the disk.
   void may_write(std::size_t block, std::uint64_t number) { possible_[block].insert(number); }
+  /// A truncation is about to be sent, or it and a sync have succeeded.
+  void may_truncate(std::size_t blocks);
+  void synced_truncation(std::size_t blocks);
   /// These writes succeeded, and so did a sync on their descriptor.
   void synced(const Writes& writes);
   /// Returns what is wrong with the bytes that a read of the whole file has returned.
@@ -39,6 +42,9 @@ struct SyncedFile {
   std::vector<std::string> paths;
   std::optional<std::string> hard_link;  ///< A second name, which is never renamed.
   SyncedContent content;
+  /// The file that was at `paths.back()` before a rename whose outcome is not yet durable. That
+  /// path must lead to one of the two.
+  std::optional<Gfid> replaces;
 };
 
 }  // namespace ashlar::sim

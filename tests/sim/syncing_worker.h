@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,17 +11,15 @@
 namespace ashlar::sim {
 
 /// An application that relies only on what fsync, fdatasync, O_SYNC, O_DSYNC and directory fsync
-/// have acknowledged. It creates, writes, renames and reads files in a directory of its own. While
+/// have acknowledged. It creates, changes, renames, replaces and removes files in a directory of its own. While
 /// disks fail, any operation may return an error, but a read must not return wrong bytes.
 class SyncingWorker {
  public:
-  /// `domain` gives the directory its name. Its mutex keeps the operator from replacing the client
-  /// during an operation; its model is not used.
-  SyncingWorker(Cluster& cluster, std::size_t client, std::uint64_t owner, Domain& domain)
+  SyncingWorker(Cluster& cluster, std::size_t client, std::uint64_t owner)
       : cluster_(cluster),
         client_(client),
         owner_(owner),
-        domain_(domain),
+        directory_("k" + std::to_string(owner)),
         plan_(cluster.streams().workload.fork()) {}
 
   /// Creates the directory and some files. Nothing may fail meanwhile. Suspends.
@@ -29,6 +28,8 @@ class SyncingWorker {
   void run(int operations);
   /// After recovery: the client must find and read every file that was synced. Suspends.
   void verify(std::size_t client);
+  /// Removes the files that were never synced, which heal need not be able to repair. Suspends.
+  void remove_unsynced();
 
  private:
   /// Calls `action` with a session on the client.
@@ -40,13 +41,17 @@ class SyncingWorker {
   Result<Void> update(Session& session, SyncedFile& file);
   Result<Void> write(Session& session, SyncedFile& file, const FdPtr& fd,
                      SyncedContent::Writes& unsynced);
+  Result<Void> truncate(Session& session, SyncedFile& file);
+  Result<Void> unlink(Session& session, std::size_t number);
+  Result<Void> replace(Session& session, std::size_t number);
+  Result<Void> verify_names(Session& session);
   Result<Void> rename(Session& session, SyncedFile& file);
   Result<Void> read(Session& session, const SyncedFile& file,
                     const std::vector<std::string>& paths);
   Result<Void> sync_directory(Session& session, const InodePtr& directory);
   Result<Session::Place> find(Session& session, const SyncedFile& file,
                               const std::vector<std::string>& paths);
-  std::string new_path() { return fmt::format("{}/f{}", domain_.name, ++names_); }
+  std::string new_path() { return fmt::format("{}/f{}", directory_, ++names_); }
   /// Adds the outcome to the trace and returns it.
   template <class R>
   R traced(const std::string& what, R outcome);
@@ -54,12 +59,13 @@ class SyncingWorker {
   Cluster& cluster_;
   const std::size_t client_;
   const std::uint64_t owner_;
-  Domain& domain_;
+  const std::string directory_;
   RandomStream plan_;
   RandomStream random_{0};  ///< Of the current operation.
   std::string user_;
-  std::vector<SyncedFile> files_;  ///< Those whose creation was synced.
-  std::uint64_t names_ = 0, numbers_ = 0;
+  std::vector<SyncedFile> files_;        ///< Those whose creation was synced.
+  std::map<std::string, Gfid> removed_;  ///< Names that must not lead to these files again.
+  std::uint64_t bursts_ = 0, names_ = 0, numbers_ = 0;
 };
 
 }  // namespace ashlar::sim

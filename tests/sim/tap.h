@@ -1,38 +1,56 @@
 #pragma once
 
+#include <functional>
 #include <string>
 
+#include "core/reached.h"
 #include "core/xlator.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/index_keys.h"
+#include "tests/sim/process.h"
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {
 
-/// Between a process and the outside: the process's last act is whatever passed here before it was
-/// killed. Tells the trace of what passes.
+/// Between a process and a brick: the process's last act is whatever passed here before it was
+/// killed. It has the name and the options remote-host and remote-subvolume of its protocol/client.
 class Tap final : public EveryFopXlator<Tap> {
  public:
   using EveryFopXlator<Tap>::EveryFopXlator;
 
+  /// Sets the public members of each new tap.
+  static inline std::function<void(Tap&)> connect;
+
+  Result<Void> init() override {
+    connect(*this);
+    return Void{};
+  }
+  Result<Void> reconfigure(const OptionMap&) override { return Void{}; }
+
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (is_killed) return raise(Errno::notconn, "the process was killed");
+    if (process->is_killed) return raise(Errno::notconn, "the process was killed");
+    if constexpr (EntryWrite<F> || InodeWrite<F> || AnyOf<F, Put, Fsync>) on_change();
+    ++*requests;
     Result<typename F::Reply> reply = next(call, op);
-    if (is_killed) return raise(Errno::notconn, "the process was killed");
-    if (trace && reply && std::same_as<F, Put>) ++trace->puts;
-    if (trace && reply && std::same_as<F, CopyFileRange>) ++trace->copies;
-    if (trace)
-      trace->add(Trace::message, "{} {} {}{}", label, F::name, subject(op),
-                 reply ? seen(*reply) : " -> " + describe(reply.error()));
+    if (process->is_killed) return raise(Errno::notconn, "the process was killed");
+    if (reply && std::same_as<F, Put>) reached("a brick carries out a PUT");
+    if (reply && std::same_as<F, CopyFileRange>) reached("a brick copies a range");
+    if (trace->is_detailed())
+      note(F::name, subject(op), reply ? seen(*reply) : " -> " + describe(reply.error()));
     return reply;
   }
 
-  bool is_killed = false;
+  const Process* process = nullptr;
+  std::size_t brick = 0;
   Trace* trace = nullptr;
-  std::string label;
+  std::size_t* requests = nullptr;
+  std::function<void()> on_change;  ///< Is called before a request that changes something.
 
  private:
+  void note(std::string_view fop, const std::string& what, const std::string& outcome) const {
+    trace->add(Trace::message, "{}>b{} {} {}{}", process->name, brick, fop, what, outcome);
+  }
   static std::string short_of(const Gfid& gfid) { return gfid.text().substr(0, 8); }
   static std::string short_of(const Loc& loc) {
     return loc.is_named() ? short_of(loc.pargfid()) + "/" + loc.name : short_of(loc.gfid());

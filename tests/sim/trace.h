@@ -5,8 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <deque>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,16 +20,16 @@ class Trace {
  public:
   enum Kind : std::size_t { message, operation, fault, kinds };
 
-  explicit Trace(const SimLane& lane) : lane_(lane) {}
+  /// is_detailed  keeps the messages too, and everything from the beginning
+  Trace(const SimLane& lane, bool is_detailed) : lane_(lane), is_detailed_(is_detailed) {}
 
+  bool is_detailed() const { return is_detailed_; }
   template <class... Args>
   void add(Kind kind, fmt::format_string<Args...> format, Args&&... args) {
-    static const bool is_long = std::getenv("ASHLAR_SEED") != nullptr;
-    const std::array<std::size_t, kinds> kept = {is_long ? 100'000u : 60u, is_long ? 1000u : 40u,
-                                                 40u};
+    const std::size_t kept = is_detailed_ ? 200'000 : 40;
     std::deque<Line>& lines = lines_[kind];
     lines.push_back({++count_, lane_.now(), fmt::format(format, std::forward<Args>(args)...)});
-    if (lines.size() > kept[kind]) lines.pop_front();
+    if (lines.size() > kept) lines.pop_front();
   }
   /// Notes what should not be, with the way there of the first such thing.
   template <class... Args>
@@ -37,9 +38,9 @@ class Trace {
     if (problems_.size() < 20)
       problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
   }
-  /// The PUTs that bricks have carried out, which shows that histories reach them.
-  std::size_t puts = 0;
-  std::size_t copies = 0;  ///< The same for copy_file_range.
+  std::map<std::string, std::size_t> requests;  ///< To the bricks, by the kind of process.
+  /// How often each mark was reached; see core/reached.h.
+  std::map<std::string, std::size_t, std::less<>> marks;
   const std::vector<std::string>& problems() const { return problems_; }
   std::string report() const {
     return fmt::format("{}{}\n", way_there_, fmt::join(problems_, "\n"));
@@ -64,6 +65,7 @@ class Trace {
     std::string text;
   };
   const SimLane& lane_;
+  const bool is_detailed_;
   std::array<std::deque<Line>, kinds> lines_;
   std::uint64_t count_ = 0;
   std::string way_there_;

@@ -11,10 +11,9 @@
 namespace ashlar::sim {
 
 std::shared_ptr<Process> VolumeChecker::start() {
-  constexpr int looks_max = 100;
   std::shared_ptr<Process> process = cluster_.start_checker();
-  for (int look = 0; look < looks_max && !process->is_up; ++look)
-    this_fiber::sleep_for(std::chrono::milliseconds(10));
+  process->join();
+  process->leave();
   return process;
 }
 
@@ -50,7 +49,7 @@ void VolumeChecker::plant() {
   if (cluster_.shape().grows) return;  // a rebalance fails on duplicate names
   const std::shared_ptr<Process> process = start();
   this_fiber::sleep_for(std::chrono::seconds(1));  // until all bricks are connected
-  if (const Result<Void> planted = plant_on(*process->graph->find("vol-dht")); !planted)
+  if (const Result<Void> planted = plant_on(*process->graph()->find("vol-dht")); !planted)
     cluster_.trace().wrong("findings cannot be planted: {}", describe(planted.error()));
   this_fiber::sleep_for(std::chrono::seconds(2));  // until the eager locks are released
   cluster_.end({process});
@@ -59,7 +58,7 @@ void VolumeChecker::plant() {
 void VolumeChecker::expect_planted_data() {
   if (planted_.empty()) return;
   const Using process(cluster_.client(0));
-  Session session(*process->graph, 100, cluster_.volume().block_bytes());
+  Session session(cluster_, *process, 100, true);
   const auto read_all = [&](const std::string& directory) -> Result<Void> {
     TRY(const Session::Place place, session.find(directory));
     if (!place.stat) return fail(Errno::noent);
@@ -85,7 +84,6 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
   constexpr std::uint64_t switches_max = 3000;
   Outcome outcome;
   const std::shared_ptr<Process> process = start();
-  if (!process->graph) return outcome;
   if (may_be_killed)
     cluster_.lane().spawn_after(1 + random_.below(switches_max),
                                 [&cluster = cluster_, process] { cluster.kill(*process); });
@@ -94,7 +92,7 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
       .min_age_s = 0,
       .shard_names_max = 1 + random_.below(16),
       .confirm_graph = [&]() -> Result<Void> {
-        if (process->bricks == cluster_.volume().bricks() && !cluster_.volume().leaving())
+        if (process->version() == cluster_.volume().version() && !cluster_.volume().leaving())
           return Void{};
         return fail(Errno::again, {}, "the bricks have changed");
       },
@@ -107,7 +105,7 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
           },
       .on_problem = [&](const std::string& text) { outcome.problems.push_back(text); }};
   fsck::Summary summary;
-  if (const Result<Void> done = fsck::run(process->graph->top(), settings, summary); !done)
+  if (const Result<Void> done = fsck::run(process->graph()->top(), settings, summary); !done)
     outcome.problems.push_back(describe(done.error()));
   if (summary.skipped > 0) outcome.problems.emplace_back("objects await self-heal");
   cluster_.end({process});
@@ -137,7 +135,7 @@ void VolumeChecker::repeat() {
                                   });
     due_.wait_until([&] { return *is_due || is_over_; });
     if (is_over_) return;
-    const bool may_be_killed = !cluster_.is_calm && cluster_.may_kill_clients();
+    const bool may_be_killed = !cluster_.is_calm;
     const Outcome outcome = run(fsck::Mode::repair, may_be_killed && random_.one_in(3));
     if (expects_nothing_) expect(outcome, "without faults", [](const auto&) { return false; });
   }

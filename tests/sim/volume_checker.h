@@ -1,4 +1,4 @@
-// Runs the volume check with min-age 0 in the histories of the kinds that end in -check.
+// Runs the volume check with min-age 0 in the histories of the feature "check".
 #pragma once
 
 #include <functional>

@@ -4,50 +4,128 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
+
 namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
 void Worker::run(int bursts) {
   for (int i = 0; i < bursts; ++i) {
-    Domain& domain = *domains_[plan_.below(domains_.size())];
+    const std::size_t place = plan_.below(domains_.places());
     const RandomStream random = plan_.fork();
-    domain.mutex.lock();
-    if (!domain.is_vague()) burst(domain, random);
-    domain.mutex.unlock();
+    if (cluster_.selection().admits(fmt::format("worker{}", owner_)) &&
+        cluster_.selection().admits(fmt::format("burst{}.{}", owner_, ++bursts_))) {
+      Domain& domain = domains_.enter(place);
+      burst(domain, random);
+      Domains::leave(domain);
+    }
     this_fiber::sleep_for(Nanos(plan_.below(300'000'000)));
     // Leases run out, and clients ask again for the delegations that they have lost.
-    if (!cluster_.shape().delegations.empty() && plan_.one_in(2))
+    if (cluster_.shape().has_delegations() && plan_.one_in(4))
       this_fiber::sleep_for(Nanos(plan_.below(6'000'000'000)));
   }
 }
 
+void Worker::finish() {
+  if (!process_) return;
+  const Using process(process_);
+  for (auto& [name, files] : kept_)
+    for (Opened& file : files) close_flushed(file);
+  kept_.clear();
+}
+
+/// The file's writes have been flushed, so the model does not depend on the outcome.
+void Worker::close_flushed(const Opened& file) {
+  cluster_.lock_model.releasing(*file.open);
+  if (!process_->is_killed) std::ignore = Session(cluster_, *process_, owner_).close(*file.open);
+  cluster_.lock_model.released(*file.open);
+}
+
 void Worker::burst(Domain& domain, RandomStream random) {
+  constexpr int failed_lookups_max = 4;
+  while (cluster_.client(client_)->is_killed) this_fiber::sleep_for(10ms);
   const Using process(cluster_.client(client_));
-  if (!process->graph || process->is_killed) return;
-  Session session(*process->graph, owner_, block_bytes(), cluster_.shape().user);
+  if (process_.get() != &*process) kept_.clear();
+  process_ = cluster_.client(client_);
   domain_ = &domain;
-  session_ = &session;
   user_ = fmt::format("{}/{}", process->name, owner_);
-  const std::string& delegations = cluster_.shape().delegations;
-  const bool may_lose_log = delegations == "write" && !cluster_.is_calm;
-  if (may_lose_log) domain.checkpoint();
-  if (!delegations.empty()) {
+  resume_files();
+  domain.checkpoint();
+  const Shape& shape = cluster_.shape();
+  const bool may_lose_log = shape.has_write_delegations && !cluster_.is_calm;
+  random_ = random.fork();
+  call(*process, [&] {
+    populate();
+    if (shape.has_delegations()) acquire_directories();
+    if (shape.has_write_delegations && draw(2) == 0) extract_files();
+  });
+  int failed_lookups = 0;
+  for (std::uint64_t left = 2 + random.below(6); left > 0 && !process->is_killed;) {
+    if (domain.is_vague() || failed_lookups == failed_lookups_max) break;
     random_ = random.fork();
-    acquire_directories();
-    if (delegations == "write" && draw(2) == 0) extract_files();
+    has_failed_lookup_ = false;
+    call(*process, [&] { act(); });
+    if (has_failed_lookup_) {
+      this_fiber::sleep_for(std::chrono::milliseconds(draw(100 << 2 * failed_lookups++)));
+    } else {
+      cluster_.progress.count_operation();
+      --left;
+    }
   }
-  for (std::uint64_t left = 2 + random.below(5); left > 0 && !process->is_killed; --left) {
-    random_ = random.fork();
-    cluster_.progress.count_operation();
-    act();
-  }
-  close_all();
-  if (may_lose_log) sync_logged_changes();
-  if (!delegations.empty() && cluster_.is_calm && !cluster_.shape().grows && random.one_in(2))
-    compare_with_bricks();
+  random_ = random.fork();
+  call(*process, [&] {
+    close_most();
+    if (may_lose_log) sync_logged_changes();
+    if (shape.has_delegations() && cluster_.is_calm && !shape.grows && draw(2) == 0)
+      compare_with_bricks();
+  });
+  kept_[domain.name] = std::exchange(opened_, {});
   domain.drop_nameless();
   domain.left_at[client_] = cluster_.lane().now();
+}
+
+/// Takes up the files that have stayed open. Those that may have lost their last name are closed,
+/// because the model has dropped them.
+void Worker::resume_files() {
+  constexpr Nanos caches_max = 3s;  // statement 15 of docs/reference/consistency.md
+  for (Opened& file : std::exchange(kept_[domain_->name], {})) {
+    if (!may_be_nameless(file.gfid) || (domain_->is_raced() && plan_.one_in(2))) {
+      reached("a descriptor is used again after a pause");
+      opened_.push_back(std::move(file));
+    } else {
+      close_flushed(file);
+    }
+  }
+  if (opened_.empty()) return;
+  Nanos until{0};
+  for (const auto& [client, at] : domain_->left_at)
+    if (client != client_) until = std::max(until, at + caches_max);
+  if (until > cluster_.lane().now()) this_fiber::sleep_for(until - cluster_.lane().now());
+}
+
+/// Runs `action` as one call of the application, between graph switches.
+void Worker::call(Process& process, const std::function<void()>& action) {
+  constexpr Nanos calm_duration_max = 20s;
+  Session session(cluster_, process, owner_);
+  const Nanos began = cluster_.lane().now();
+  session_ = &session;
+  drop_lost_files();
+  action();
+  session_ = nullptr;
+  if (cluster_.is_calm && cluster_.lane().now() - began > calm_duration_max)
+    cluster_.trace().wrong("{} waits for too long, though nothing fails", user_);
+}
+
+void Worker::drop_lost_files() {
+  for (Opened& file : opened_) {
+    if (file.fd()) continue;
+    if (!cluster_.may_be_behind && !(file.had_lock && cluster_.fault_phases > 0) &&
+        !may_be_nameless(file.gfid))
+      wrong("{} loses {} in a graph switch, though nothing fails", user_, file.what);
+    close(file);
+  }
+  std::erase_if(opened_, [](const Opened& file) { return !file.fd(); });
 }
 
 /// Another client may have changed it on bricks that this one did not ask (docs/internals/replication.md).
@@ -58,85 +136,69 @@ bool Worker::may_see_old_attributes() const {
   });
 }
 
-/// Between a brick's failed sync and the blame for it, that replica is still read (docs/internals/replication.md).
-bool Worker::may_see_discarded_data() const {
-  constexpr Nanos blame_delay_max = 20ms;
-  if (!cluster_.shape().has_disk_faults() ||
-      (cluster_.shape().is_dispersed() && !cluster_.shape().has_classes))
-    return false;
-  return std::ranges::any_of(cluster_.volume().bricks(), [&](std::size_t brick) {
-    const std::optional<Nanos> at = cluster_.file_system(brick).discarded_at();
-    return at && cluster_.lane().now() - *at < blame_delay_max;
-  });
+/// Most operations need the two directories, and a file with data.
+void Worker::populate() {
+  const State& state = *domain_->states().begin();
+  const bool has_data =
+      std::ranges::any_of(state.objects, [](const auto& one) { return one.second.blocks > 0; });
+  for (const std::string& path : {domain_->name + "d", domain_->name + "e"})
+    if (draw(4) > 0 && (domain_->is_raced() || !domain_->states().begin()->find(path)))
+      make(path, true);
+  if (has_data) return;
+  const std::size_t open_before = opened_.size();
+  make_file();
+  if (opened_.size() > open_before) write_all(opened_.back());
 }
 
 void Worker::act() {
-  if (cluster_.shape().has_clones && draw(3) == 0) return clone();
-  if (!opened_.empty() && draw(2) == 0) return use(opened_[draw(opened_.size())]);
-  if (does_more() && draw(12) == 0) return make_special();
-  switch (draw(16)) {
-    case 0:
-    case 1:
-    case 2:
-      return make(path(), false);
-    case 3:
-      return make(path(), true);
-    case 4:
-      return unlink();
-    case 5:
-      return rmdir();
-    case 6:
-    case 7:
-      return rename();
-    case 8:
-      return link();
-    case 9:
-      return truncate();
-    case 10:
-      return set_mode();
-    case 11:
-      return set_xattr();
-    case 12:
-      return look();
-    case 13:
-      return list();
-    default:
-      return open();
-  }
+  static constexpr std::array<Operation, 13> operations = {{{&Worker::make_file, 5},
+                                                            {&Worker::make_directory, 2},
+                                                            {&Worker::make_special, 2},
+                                                            {&Worker::unlink, 3},
+                                                            {&Worker::rmdir, 2},
+                                                            {&Worker::rename, 7},
+                                                            {&Worker::link, 2},
+                                                            {&Worker::truncate, 2},
+                                                            {&Worker::set_mode, 2},
+                                                            {&Worker::set_xattr, 2},
+                                                            {&Worker::look, 2},
+                                                            {&Worker::list, 2},
+                                                            {&Worker::open, 5}}};
+  if (cluster_.shape().has_clones && !domain_->is_raced() && draw(4) == 0) return clone();
+  if (!opened_.empty() && draw(5) < 2) return use(opened_[draw(opened_.size())]);
+  std::vector<void (Worker::*)()> choices = {&Worker::open};
+  for (std::size_t kind = 0; kind < operations.size(); ++kind)
+    if (cluster_.selection().has_operation(kind) &&
+        (operations[kind].act != &Worker::link || cluster_.shape().has_links))
+      choices.insert(choices.end(), operations[kind].weight, operations[kind].act);
+  (this->*choices[draw(choices.size())])();
 }
 
 std::string Worker::path() {
-  const std::string& top = domain_->name;
-  const std::string name(1, static_cast<char>('a' + draw(2)));
-  switch (draw(5)) {
-    case 0:
-      return top + name;
-    case 1:
-      return top + "d";
-    case 2:
-      return top + "e/" + name;
-    default:
-      return top + "d/" + name;
-  }
+  constexpr std::array tails = {"a", "b", "d", "e", "d/a", "d/b", "d/a", "d/b", "e/a", "e/b"};
+  return domain_->name + tails[draw(tails.size())];
 }
 
-std::string Worker::path_there() {
-  const Shape& shape = cluster_.shape();
-  if (!shape.is_sharded && !shape.is_dispersed() && !shape.has_bad_disks && !shape.is_striped &&
-      !shape.has_disk_faults() && shape.delegations.empty())
-    return path();
-  const auto& names = domain_->states().begin()->names;
-  if (names.empty() || draw(4) == 0) return path();
-  return std::next(names.begin(), static_cast<std::ptrdiff_t>(draw(names.size())))->first;
+std::string Worker::path_there(bool (*fits)(const Object&)) {
+  const State& state = *std::next(domain_->states().begin(),
+                                  static_cast<std::ptrdiff_t>(draw(domain_->states().size())));
+  std::vector<std::string> paths;
+  for (const auto& [name, gfid] : state.names)
+    if (fits == nullptr || fits(state.objects.at(gfid))) paths.push_back(name);
+  return paths.empty() || draw(16) == 0 ? path() : paths[draw(paths.size())];
+}
+
+std::string Worker::free_path() {
+  std::string drawn = path();
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    State state = *domain_->states().begin();
+    if (steps::make(drawn, Gfid{}, {})(state) == Errno::ok) break;
+    drawn = path();
+  }
+  return drawn;
 }
 
 // --- Outcomes -----------------------------------------------------------------------------------
-
-bool Worker::is_uncertain(Errno code) {
-  constexpr std::array uncertain = {Errno::notconn,  Errno::io,   Errno::timedout,
-                                    Errno::canceled, Errno::rofs, Errno::nospc};
-  return std::ranges::count(uncertain, code) > 0;
-}
 
 void Worker::said(const std::string& what, const Error* error) {
   cluster_.trace().add(Trace::operation, "{} {}: {}", user_, what,
@@ -154,8 +216,9 @@ bool Worker::may_be_nameless(const Gfid& gfid) const {
 }
 
 bool Worker::has_lost_lock(const Gfid& gfid, Errno code) const {
-  const auto is_locked = [&](const Opened& file) { return file.gfid == gfid && file.is_locked; };
-  return code == Errno::badfd && !cluster_.is_calm && std::ranges::any_of(opened_, is_locked);
+  const auto is_locked = [&](const Opened& file) { return file.gfid == gfid && file.had_lock; };
+  return code == Errno::badfd && cluster_.fault_phases > 0 &&
+         std::ranges::any_of(opened_, is_locked);
 }
 
 std::optional<Session::Place> Worker::find(const std::string& path, const Step& step,
@@ -163,7 +226,16 @@ std::optional<Session::Place> Worker::find(const std::string& path, const Step& 
   auto found = session_->find(path);
   if (found) return *std::move(found);
   said(what + ", looked up", &found.error());
-  if (!is_uncertain(found.error().code)) refused(step, found.error().code, what);
+  has_failed_lookup_ = is_uncertain(found.error().code);
+  if (!has_failed_lookup_) refused(step, found.error().code, what);
+  return {};
+}
+
+std::optional<Session::Place> Worker::find_quietly(const std::string& path) {
+  auto found = session_->find(path);
+  if (found) return found->stat ? std::optional(*std::move(found)) : std::nullopt;
+  said("look up " + path, &found.error());
+  has_failed_lookup_ = is_uncertain(found.error().code);
   return {};
 }
 
@@ -194,12 +266,12 @@ void Worker::make(const std::string& path, bool is_dir) {
   }
   const auto made =
       session_->make(place->loc, gfid, Create{.flags = O_CREAT | O_EXCL | O_RDWR, .mode = mode});
-  if (note(made, step, what)) opened_.push_back({made->fd, gfid, path});
+  if (note(made, step, what)) adopt(made->fd, path);
 }
 
 /// A symbolic link, or a file that is not open yet.
 void Worker::make_special() {
-  const std::string path = this->path();
+  const std::string path = free_path();
   const Gfid gfid = new_gfid(random_);
   const bool is_link = draw(2) == 0;
   const Step step = steps::make(path, gfid, {.is_link = is_link, .mode = is_link ? 0777u : 0600u});
@@ -215,7 +287,7 @@ void Worker::make_special() {
 }
 
 void Worker::unlink() {
-  const std::string path = this->path_there();
+  const std::string path = path_there([](const Object& one) { return !one.is_dir; });
   const Step step = steps::unlink(path);
   const auto place = find_there(path, step, "unlink " + path);
   if (!place) return;
@@ -223,13 +295,13 @@ void Worker::unlink() {
   const std::string failures = session_->failures_to_keep();
   if (!note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path)) return;
   // An empty file may be a temporary one, and a logged unlink may be lost with its client.
-  if (cluster_.shape().has_bin && cluster_.shape().delegations != "write" &&
+  if (cluster_.shape().has_bin && !cluster_.shape().has_write_delegations && !domain_->is_raced() &&
       place->stat->size > 0 && session_->failures_to_keep() == failures)
     ++cluster_.deletions["." + place->loc.pargfid().text() + "." + place->loc.name];
 }
 
 void Worker::rmdir() {
-  const std::string path = this->path();
+  const std::string path = path_there([](const Object& one) { return one.is_dir; });
   const Step step = steps::rmdir(path);
   const auto place = find_there(path, step, "rmdir " + path);
   if (!place) return;
@@ -238,7 +310,7 @@ void Worker::rmdir() {
 }
 
 void Worker::rename() {
-  const std::string from = path_there(), to = path();
+  const std::string from = path_there(), to = draw(2) == 0 ? path() : free_path();
   if (from == to || from.starts_with(to + "/") || to.starts_with(from + "/")) return;
   const std::string what = fmt::format("rename {} {}", from, to);
   const Step step = steps::rename(from, to), half = steps::rename_half(from, to);
@@ -253,8 +325,7 @@ void Worker::rename() {
 }
 
 void Worker::link() {
-  if (!cluster_.shape().allows_hard_links()) return;
-  const std::string from = path(), to = path();
+  const std::string from = file_path(), to = free_path();
   const std::string what = fmt::format("link {} {}", from, to);
   const Step step = steps::link(from, to);
   const auto old_place = find_there(from, step, what);
@@ -274,49 +345,53 @@ void Worker::look() {
   const auto found = session_->find(path);
   const Error absent(Errno::noent);
   said(what, !found ? &found.error() : !found->stat ? &absent : nullptr);
-  if (!found && is_uncertain(found.error().code)) return;
+  has_failed_lookup_ = !found && is_uncertain(found.error().code);
+  if (has_failed_lookup_) return;
   if (!found || !found->stat)
     return domain_->seen([&](const State& state) { return !state.find(path); },
                          user_ + " sees no " + path);
   const Iatt& stat = *found->stat;
-  // Those of a directory come from a group that is in reach. The one that has them first may not be.
-  const bool may_be_old = stat.is_dir() && cluster_.shape().groups > 1;
-  // Dispersed bricks that are behind are outvoted in what they have, and not in how many names it has. Of two replicas with
-  // different names nobody is, and heal leaves them so until the third is back. In the end all are counted on the bricks.
+  // A brick that is behind can supply the mode of a directory or a link count
+  // (docs/reference/guarantees.md). In the end all are compared on the bricks.
   const Shape& shape = cluster_.shape();
-  const bool is_dispersed = shape.redundancy > 0;
-  const bool may_miscount = is_dispersed && shape.has_links;
-  const bool may_have_old_name = shape.has_replicas() && !cluster_.is_calm;
-  // A deletion that failed for lack of bricks can leave the file a second name in the recycle bin.
-  const bool may_be_in_bin = is_dispersed && shape.has_bin;
-  const auto fits = [&](const State& state) {
+  const bool may_be_old = cluster_.may_be_behind && stat.is_dir() && shape.groups > 1;
+  const bool may_miscount = cluster_.may_be_behind && shape.is_dispersed() && shape.has_links;
+  const bool may_have_old_name = cluster_.may_be_behind && shape.has_redundancy();
+  const auto fits_if = [&](bool is_tolerant, const State& state) {
     const Object* object = state.find(path);
     if (!object || state.names.at(path) != stat.gfid || object->is_dir != stat.is_dir() ||
-        (object->mode != (stat.mode & 07777) && !may_be_old))
+        (object->mode != (stat.mode & 07777) && !(is_tolerant && may_be_old)))
       return false;
-    return object->is_dir || object->is_link ||
-           ((stat.size == object->blocks * block_bytes() || may_see_discarded_data()) &&
-            (may_miscount || stat.nlink == state.links(stat.gfid) ||
-             ((may_have_old_name || may_be_in_bin) && stat.nlink == state.links(stat.gfid) + 1)));
+    if (object->is_dir || object->is_link) return true;
+    const std::size_t links = state.links(stat.gfid);
+    return stat.size == object->blocks * block_bytes() &&
+           (stat.nlink == links ||
+            (is_tolerant && (may_miscount || (may_have_old_name && stat.nlink == links + 1))));
   };
+  if (domain_->may([&](const State& state) { return fits_if(false, state); })) return;
+  if (stat.is_dir())
+    reached("tolerated: an old mode of a directory");
+  else
+    reached("tolerated: an old link count");
+  const auto fits = [&](const State& state) { return fits_if(true, state); };
   domain_->seen(fits, fmt::format("{} sees {} {} mode {:o} size {} links {}", user_, path,
                                   stat.gfid.text().substr(0, 8), stat.mode, stat.size, stat.nlink));
 }
 
 void Worker::list() {
-  const std::string directory = domain_->name + "d";
-  const auto place = session_->find(directory);
-  if (!place || !place->stat || !place->stat->is_dir()) return;
+  const std::string directory = path_there([](const Object& one) { return one.is_dir; });
+  const auto place = find_quietly(directory);
+  if (!place || !place->stat->is_dir()) return;
   const auto listed = session_->list(place->loc.inode);
   said("list " + directory, listed ? nullptr : &listed.error());
   if (!listed) return;
   std::set<std::string> names;
   for (const DirEntry& entry : *listed)
     if (!names.insert(entry.name).second)
-      cluster_.trace().wrong("{} sees {} twice in {}", user_, entry.name, directory);
+      wrong("{} sees {} twice in {}", user_, entry.name, directory);
   const auto fits = [&](const State& state) { return state.entries(directory) == names; };
   domain_->seen(fits, fmt::format("{} lists {}: {}", user_, directory, fmt::join(names, " ")));
-  if (may_see_old_attributes() || may_see_discarded_data()) return;
+  if (may_see_old_attributes()) return reached("tolerated: old attributes in a listing");
   // The kernel believes the attributes that come with the names.
   for (const DirEntry& entry : *listed) {
     if (!entry.stat.is_regular()) continue;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -10,11 +12,11 @@
 namespace ashlar::sim {
 
 /// An application on one of the clients. It acts on one domain at a time, which it has for itself
-/// meanwhile, and tells the domain's model what came of it.
+/// meanwhile unless the domain is raced, and tells the domain's model what came of it. Some of its
+/// files stay open from one burst to the next.
 class Worker {
  public:
-  Worker(Cluster& cluster, std::size_t client, std::uint64_t owner,
-         std::vector<std::unique_ptr<Domain>>& domains)
+  Worker(Cluster& cluster, std::size_t client, std::uint64_t owner, Domains& domains)
       : cluster_(cluster),
         client_(client),
         owner_(owner),
@@ -22,21 +24,36 @@ class Worker {
         plan_(cluster.streams().workload.fork()) {}
 
   void run(int bursts);
+  /// Closes the files that have stayed open.
+  void finish();
 
  private:
-  /// A file that the burst has open.
   struct Opened {
-    FdPtr fd;
+    OpenFilePtr open;
     Gfid gfid;
     std::string what;
-    bool is_locked = false;
-    bool appends() const { return fd->flags() & O_APPEND; }
+    bool is_appending = false;
+    bool is_locked = false;  ///< It has, or may have, the lock.
+    bool had_lock = false;
+    bool has_late_writes = false;  ///< Buffered after another owner had got its lock.
+    const FdPtr& fd() const { return open->fd; }
+    bool appends() const { return is_appending; }
+  };
+  struct Operation {
+    void (Worker::*act)();
+    std::uint64_t weight;
   };
 
   void burst(Domain& domain, RandomStream random);
+  void resume_files();
+  void close_flushed(const Opened& file);
+  void call(Process& process, const std::function<void()>& action);
+  void drop_lost_files();
   bool may_see_old_attributes() const;
-  bool may_see_discarded_data() const;
+  void populate();
   void act();
+  void make_file() { make(free_path(), false); }
+  void make_directory() { make(free_path(), true); }
   void make(const std::string& path, bool is_dir);
   void make_special();
   void unlink();
@@ -53,15 +70,24 @@ class Worker {
   void set_xattr();
   void use(Opened& file);
   void read(const Opened& file);
-  void write(const Opened& file, std::size_t block);
-  void write_several(const Opened& file);
-  void note_write(const Opened& file, const Session::BlockWrite& write);
-  void write_all(const Opened& file);
-  void append(const Opened& file);
+  void fsync(Opened& file);
+  void write(Opened& file, std::size_t block);
+  void write_several(Opened& file);
+  void write_all(Opened& file);
+  void append(Opened& file);
+  Result<Write::Reply> send_write(Opened& file, std::size_t block, std::uint64_t number,
+                                  std::size_t blocks = 1);
+  void note_write(Opened& file, const Session::BlockWrite& write);
+  /// parts  what a failure may leave of the write
+  void note_write(Opened& file, const Result<Write::Reply>& outcome, const Step& step,
+                  std::vector<Step> parts, const std::string& what);
+  void note_flush(Opened& file, const Result<Void>& outcome, const std::string& what);
   void clear(const Opened& file);
-  void lock(const Opened& file);
-  void keep_lock(Opened& file);
-  void close_all();
+  void lock(Opened& file);
+  void unlock(Opened& file);
+  void adopt(FdPtr fd, const std::string& path);
+  void close(Opened& file);
+  void close_most();
   // worker_streams.cc
   void stream(const Opened& file);
   std::size_t blocks_at_most(const Gfid& gfid) const;
@@ -72,27 +98,28 @@ class Worker {
   };
   std::vector<std::string> certain_files() const;
   void clone();
-  void copy(const FdPtr& from, const Object& source, const Opened& to, CopiedBlocks range);
+  void copy(const FdPtr& from, const Object& source, Opened& to, CopiedBlocks range);
   // worker_delegations.cc
   void acquire_directories();
   void extract_files();
   void compare_with_bricks();
   void sync_logged_changes();
 
-  /// Files move, or lie in pieces or fragments, or disks are bad: then applications do more of what is different there.
-  bool does_more() const {
-    const Shape& shape = cluster_.shape();
-    return shape.grows || shape.is_sharded || shape.is_dispersed() || shape.has_bad_disks ||
-           shape.has_disk_faults();
-  }
   /// A change of several pieces of a striped file could be cut short.
   bool may_tear() const { return cluster_.shape().is_striped && !cluster_.is_calm; }
   std::size_t block_bytes() const { return cluster_.volume().block_bytes(); }
   std::uint64_t draw(std::uint64_t bound) { return random_.below(bound); }
   /// A path in the domain.
   std::string path();
-  /// One that mostly leads to something, where histories are long or seldom get to what they are for.
-  std::string path_there();
+  /// One that nearly always leads to an object that `fits`, if the model has such an object.
+  std::string path_there(bool (*fits)(const Object&) = nullptr);
+  std::string file_path() {
+    return path_there([](const Object& one) { return !one.is_dir && !one.is_link; });
+  }
+  /// One that is mostly free, and in a directory that exists.
+  std::string free_path();
+  /// Looks the path up, and tells the model nothing.
+  std::optional<Session::Place> find_quietly(const std::string& path);
   /// Looks the path up. Without a value when it is not there, or nobody knows; what POSIX says of
   /// `step` then was compared with the model.
   std::optional<Session::Place> find(const std::string& path, const Step& step,
@@ -109,8 +136,11 @@ class Worker {
   bool note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what);
   void refused(const Step& step, Errno code, const std::string& what);
   void said(const std::string& what, const Error* error);
-  /// An error that says nothing about the file system.
-  static bool is_uncertain(Errno code);
+  /// Reports what must not happen unless other workers use the domain at the same time.
+  template <class... Args>
+  void wrong(fmt::format_string<Args...> format, Args&&... args) {
+    if (!domain_->is_raced()) cluster_.trace().wrong(format, std::forward<Args>(args)...);
+  }
   /// Of a change of names: the directory is gone where most bricks are asked by its gfid, and may not be by its name. A kernel
   /// looks the path up again then.
   bool asks_again(Errno code) const { return code == Errno::stale && !cluster_.is_calm; }
@@ -122,15 +152,18 @@ class Worker {
   Cluster& cluster_;
   const std::size_t client_;
   const std::uint64_t owner_;
-  std::vector<std::unique_ptr<Domain>>& domains_;
+  Domains& domains_;
   RandomStream plan_;
   /// Each operation has its own stream, so that its outcome does not change the draws of the next.
   RandomStream random_{0};
   Domain* domain_ = nullptr;    ///< Of the burst.
-  Session* session_ = nullptr;  ///< Of the burst.
+  Session* session_ = nullptr;  ///< Of the operation.
   std::string user_;
   std::vector<Opened> opened_;
-  std::uint64_t numbers_ = 0;
+  std::map<std::string, std::vector<Opened>> kept_;  ///< Between bursts, by the domain's name.
+  std::shared_ptr<Process> process_;                 ///< That has the files open.
+  bool has_failed_lookup_ = false;                   ///< In this operation.
+  std::uint64_t numbers_ = 0, bursts_ = 0;
 };
 
 template <class R>
@@ -149,6 +182,7 @@ bool Worker::note(const R& outcome, const Step& step, const std::string& what, c
 
 template <class R>
 bool Worker::note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what) {
+  if (!outcome) cluster_.interrupted_files.insert(gfid);
   // A brick that was restarted does not know a file any more that has no name.
   if (!outcome && (may_be_nameless(gfid) || has_lost_lock(gfid, outcome.error().code))) {
     said(what, &outcome.error());

@@ -25,15 +25,15 @@ std::vector<std::string> Worker::certain_files() const {
 void Worker::clone() {
   const std::vector<std::string> sources = certain_files();
   const std::size_t opened_before = opened_.size();
-  if (opened_.empty() || sources.empty() || draw(3) > 0) make(path(), false);
+  if (opened_.empty() || sources.empty() || draw(3) > 0) make_file();
   const bool is_new = opened_.size() > opened_before;
   if (opened_.empty()) return open();
-  const Opened to = is_new ? opened_.back() : opened_[draw(opened_.size())];
+  Opened& to = is_new ? opened_.back() : opened_[draw(opened_.size())];
   if (sources.empty() || to.appends()) return write_all(to);
   const std::string& path = sources[draw(sources.size())];
   const Object source = *domain_->states().begin()->find(path);
-  const auto place = session_->find(path);
-  if (!place || !place->stat) return;
+  const auto place = find_quietly(path);
+  if (!place) return;
   const auto from = session_->open(*place, O_RDONLY);
   said("open " + path + " as a source", from ? nullptr : &from.error());
   if (!from) return;
@@ -47,13 +47,13 @@ void Worker::clone() {
   std::ignore = session_->send(Flush{.fd = from->fd});
 }
 
-void Worker::copy(const FdPtr& from, const Object& source, const Opened& to, CopiedBlocks range) {
+void Worker::copy(const FdPtr& from, const Object& source, Opened& to, CopiedBlocks range) {
   const std::string what =
       fmt::format("copy {} blocks of {} from block {} to block {} of {}", range.count,
                   from->gfid().text().substr(0, 8), range.in, range.out, to.what);
-  Result<CopyFileRange::Reply> outcome = session_->send(
+  const Result<CopyFileRange::Reply> outcome = session_->send(
       CopyFileRange{.from = from,
-                    .to = to.fd,
+                    .to = to.fd(),
                     .off_in = range.in * block_bytes(),
                     .off_out = range.out * block_bytes(),
                     .size = static_cast<std::uint32_t>(range.count * block_bytes())});
@@ -67,19 +67,21 @@ void Worker::copy(const FdPtr& from, const Object& source, const Opened& to, Cop
       object.blocks = std::max(object.blocks, range.out + end);
     });
   };
+  std::vector<Step> parts;
+  for (std::size_t i = 0; cluster_.shape().is_sharded && i < count; ++i)
+    parts.push_back(step(i, i + 1));
   if (!outcome && outcome.error() == Errno::xdev) {
     said(what, &outcome.error());
     // Only a migration or a failed copy, which is named in the error, may have changed the file.
     const bool is_unchanged = cluster_.shape().groups == 1 && outcome.error().detail.empty();
     if (is_unchanged && draw(2) == 0) return;
-    Write write{.fd = to.fd, .offset = range.out * block_bytes()};
+    Write write{.fd = to.fd(), .offset = range.out * block_bytes()};
     for (std::size_t i = 0; i < count; ++i)
-      write.data.append(session_->write_request(to.fd, 0, source.content[range.in + i]).data);
-    const Result<Write::Reply> written = session_->send(write);
-    outcome = written ? Result<CopyFileRange::Reply>() : std::unexpected(written.error());
+      write.data.append(session_->write_request(to.fd(), 0, source.content[range.in + i]).data);
+    return note_write(to, session_->send(write), step(0, count), parts, what);
   }
-  if (!outcome && cluster_.shape().is_sharded)
-    for (std::size_t i = 0; i < count; ++i) domain_->unknown(step(i, i + 1));
+  if (!outcome)
+    for (const Step& part : parts) domain_->unknown(part);
   note(outcome, to.gfid, step(0, count), what);
 }
 

@@ -8,9 +8,7 @@ void Worker::acquire_directories() {
   if (draw(2) == 0) session_->list(session_->root());
   for (const char* name : {"d", "e"}) {
     const auto place = session_->find(domain_->name + name);
-    if (place && !place->stat)
-      make(domain_->name + name, true);
-    else if (place && place->stat->is_dir() && draw(4) > 0)
+    if (place && place->stat && place->stat->is_dir() && draw(4) > 0)
       session_->list(place->loc.inode);
   }
 }
@@ -21,7 +19,7 @@ void Worker::extract_files() {
   for (const char* name : {"d/a", "d/b", "e/a", "e/b"}) {
     const std::string path = domain_->name + name;
     const auto place = session_->find(path);
-    if (!place) continue;
+    if (!place || domain_->is_vague()) continue;
     cluster_.progress.count_operation();
     if (place->stat && !place->stat->is_dir())
       note(session_->send(Unlink{.loc = place->loc}), steps::unlink(path), "unlink " + path);
@@ -29,6 +27,7 @@ void Worker::extract_files() {
     make(path, false);
     if (opened_.size() == open_before) continue;
     write_all(opened_.back());
+    close(opened_.back());
     opened_.pop_back();
   }
 }
@@ -51,9 +50,7 @@ void Worker::compare_with_bricks() {
 
 /// Until the sync, any of the changes that the client has logged may be lost with it.
 void Worker::sync_logged_changes() {
-  const auto opened = session_->send(Opendir{.loc = Loc::of(session_->root())});
-  const Result<XdataReply> synced =
-      opened ? session_->send(Fsyncdir{.fd = opened->fd}) : std::unexpected(opened.error());
+  const Result<Void> synced = session_->sync_directory(session_->root());
   said("fsync of the root", synced ? nullptr : &synced.error());
   if (!synced) domain_->doubt_since_checkpoint();
 }

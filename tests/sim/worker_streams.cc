@@ -8,7 +8,7 @@ namespace ashlar::sim {
 
 void Worker::stream(const Opened& file) {
   if (draw(2) == 0 &&
-      !note_truncation(session_->send(Ftruncate{.fd = file.fd}), file.gfid, 0, file.what))
+      !note_truncation(session_->send(Ftruncate{.fd = file.fd()}), file.gfid, 0, file.what))
     return;
   const std::size_t old_blocks = blocks_at_most(file.gfid);
   const std::uint64_t number = owner_ * 1000 + ++numbers_;
@@ -21,19 +21,13 @@ void Worker::stream(const Opened& file) {
       }
     });
   const Result<Void> outcome =
-      Stream(*session_, cluster_.lane(), block_bytes()).write(file.fd, number);
+      Stream(*session_, cluster_.lane(), block_bytes()).write(file.fd(), number);
   is_writing = false;
   reader.join();
-  const auto fill = [&](std::size_t begin, std::size_t end) {
-    return steps::change(file.gfid, [=](Object& object) {
-      std::fill(object.content.begin() + begin, object.content.begin() + end, number);
-      object.blocks = std::max(object.blocks, end);
-    });
-  };
   // Old blocks are overwritten in any order, but the file grows only without a hole.
   for (std::size_t block = 0; !outcome && block < Object::blocks_max; ++block)
-    domain_->unknown(fill(std::min(block, old_blocks), block + 1));
-  note(outcome, file.gfid, fill(0, Object::blocks_max),
+    domain_->unknown(steps::write(file.gfid, std::min(block, old_blocks), block + 1, number));
+  note(outcome, file.gfid, steps::write(file.gfid, 0, Object::blocks_max, number),
        fmt::format("stream {} with {}", file.what, number));
 }
 
@@ -52,7 +46,7 @@ std::size_t Worker::blocks_at_most(const Gfid& gfid) const {
 /// a hole.
 bool Worker::has_no_new_hole(const Opened& file, std::size_t old_blocks) {
   this_fiber::sleep_for(std::chrono::microseconds(50));
-  const Result<std::string> bytes = session_->read_bytes(file.fd);
+  const Result<std::string> bytes = session_->read_bytes(file.fd());
   if (!bytes) return false;
   for (std::size_t at = old_blocks * block_bytes(); at < bytes->size(); at += block_bytes()) {
     if (bytes->substr(at, block_bytes()).find_first_not_of('\0') != std::string::npos) continue;

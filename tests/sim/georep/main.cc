@@ -36,7 +36,7 @@ class GeorepHistory {
     const bool is_sharded = streams.options.one_in(4);
     for (const char* name : {"a", "b"}) {
       const char* kinds[] = {"distribute", "2x3", "replica3", "disperse3", "arbiter"};
-      Shape shape = *std::ranges::find(shapes(), kinds[streams.options.below(5)], &Shape::name);
+      Shape shape = parse_shape(kinds[streams.options.below(5)]).value();
       shape.is_sharded = is_sharded;
       primary_.swap(secondary_);
       secondary_ = std::make_unique<SimulatedSite>(name, shape, lane, network_, loader,
@@ -360,7 +360,7 @@ int main(int count, char** words) {  // NOLINT(bugprone-exception-escape): it en
   XlatorLoader loader(places::built_xlators());
   int runs = 0, failures = 0;
   for (std::uint64_t seed = std::stoull(words[1]); seed <= std::stoull(words[2]); ++seed, ++runs) {
-    sim::Streams streams("georep", seed);
+    sim::Streams streams(seed);
     SimLane lane(streams.product, streams.scheduler);
     sim::GeorepHistory history(lane, streams, loader);
     if (!history.can_run()) return skipped;

@@ -1,4 +1,4 @@
-// Adapts the graphs of the cluster simulator to two volumes with journals.
+// Runs the graphs of a volume with a change journal.
 #include "tests/sim/georep/simulated_site.h"
 
 #include <algorithm>
@@ -8,6 +8,14 @@
 #include "tests/sim/disk.h"
 
 namespace ashlar::sim {
+namespace {
+
+Shape with_journal(Shape shape) {
+  shape.has_journal = true;
+  return shape;
+}
+
+}  // namespace
 
 SimulatedSite::SimulatedSite(std::string name, const Shape& shape, SimLane& lane,
                              SimNetwork& network, XlatorLoader& loader, RandomStream random)
@@ -16,7 +24,7 @@ SimulatedSite::SimulatedSite(std::string name, const Shape& shape, SimLane& lane
       network_(network),
       loader_(loader),
       random_(random),
-      volume_(shape, random_.fork()) {
+      volume_(with_journal(shape), random_.fork(), name_) {
   static const XlatorModule disk = {xlator_abi_hash(), "test/disk", &XlatorFactory<Disk>::make,
                                     &XlatorFactory<Disk>::options};
   loader_.add(disk);
@@ -34,11 +42,12 @@ std::unique_ptr<Graph> SimulatedSite::start_graph(const GraphSpec& spec) {
 
 void SimulatedSite::start() {
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) {
+    check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
     bricks_[brick]->file_system =
         std::make_unique<FileSystem>(bricks_[brick]->directory.path(), random_.fork());
     start_brick(brick);
   }
-  healer_ = start_graph(cluster_spec("healer", Volume::User::healer));
+  if (shape().has_redundancy()) healer_ = start_graph(cluster_spec("healer", Volume::User::healer));
   renew_client();
 }
 
@@ -55,26 +64,15 @@ void SimulatedSite::renew_client() {
 
 void SimulatedSite::stop() {
   client_->stop();
-  healer_->stop();
+  if (healer_) healer_->stop();
   for (const auto& brick : bricks_) brick->file_system.reset();
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) kill_brick(brick);
 }
 
 GraphSpec SimulatedSite::cluster_spec(const std::string& process, Volume::User user) {
-  GraphSpec spec;
-  for (XlatorSpec& one : volume_.graph_for(user, process)) {
-    if (one.type == "protocol/client") {
-      one.options["remote-host"].insert(0, name_);
-      one.options["username"] = one.options["password"] = "trusted";
-    }
-    if (one.type == "test/tap")
-      spec.back().name = one.name;
-    else if (!one.type.starts_with("features/"))
-      spec.push_back(std::move(one));
-  }
-  if (user == Volume::User::client && spec.back().type != "cluster/distribute")
-    spec.push_back({"vol-dht", "cluster/distribute", {}, {spec.back().name}});
-  return spec;
+  Arguments arguments = volume_.arguments_for(user);
+  if (user == Volume::User::client) arguments.volume_name = "vol-dht";
+  return volume_.graph_for(user, arguments, process);
 }
 
 std::string SimulatedSite::dump_bricks() const {
@@ -89,7 +87,7 @@ std::string SimulatedSite::dump_bricks() const {
 void SimulatedSite::set_read_only(bool is_read_only) {
   read_only_options_["read-only"] = is_read_only ? "on" : "off";
   for (const auto& brick : bricks_)
-    check(brick->graph->find("read-only")->reconfigure(read_only_options_).has_value(),
+    check(brick->graph->find("vol-read-only")->reconfigure(read_only_options_).has_value(),
           "a brick accepts the option read-only");
 }
 
@@ -99,19 +97,7 @@ void SimulatedSite::start_brick(std::size_t brick) {
   const std::string boot_id = "boot-" + std::to_string(one.boot), path = one.directory.path();
   lane_.set_boot_id(boot_id);
   GraphSpec spec = volume_.brick_graph(brick, path, boot_id);
-  const auto locks = std::ranges::find(spec, "locks", &XlatorSpec::name);
-  XlatorSpec journal{"journal",
-                     "features/changelog",
-                     {{"changelog", "on"}, {"changelog-brick", path}},
-                     std::exchange(locks->children, {"journal"})};
-  spec.insert(locks, std::move(journal));
-  const auto index = std::ranges::find(spec, "features/index", &XlatorSpec::type);
-  XlatorSpec read_only{"read-only", "features/read-only", read_only_options_,
-                       std::exchange(index->children, {"read-only"})};
-  spec.insert(index, std::move(read_only));
-  OptionMap& server = spec.back().options;
-  server["transport.sim.name"] = host(brick);
-  server["auth.login./brick.allow"] = server["auth.login.trusted.password"] = "trusted";
+  std::ranges::find(spec, "vol-read-only", &XlatorSpec::name)->options = read_only_options_;
   one.graph = start_graph(spec);
   one.directory.forget_times();
 }

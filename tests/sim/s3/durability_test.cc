@@ -72,7 +72,7 @@ TEST_P(S3Durability, EachStepOfAMultipartUpload) {
 INSTANTIATE_TEST_SUITE_P(Quick, S3Durability, testing::Values(std::tuple("distribute", 1)));
 INSTANTIATE_TEST_SUITE_P(Slow, S3Durability,
                          testing::Combine(testing::Values("distribute", "2x3", "disperse3",
-                                                          "shard"),
+                                                          "2x3,shard"),
                                           testing::Range(2, 5)));
 
 }  // namespace

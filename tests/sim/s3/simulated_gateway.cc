@@ -68,7 +68,7 @@ HttpReply HttpClient::finish() {
 void SimulatedGateway::run(std::string_view kind, std::uint64_t seed,
                            const std::function<void(SimulatedGateway&)>& test) {
   log_sink::set_level(LogLevel::critical);
-  SimulatedGateway gateway(*std::ranges::find(shapes(), kind, &Shape::name), seed);
+  SimulatedGateway gateway(parse_shape(kind).value(), seed);
   if (!gateway.site.can_run())
     GTEST_SKIP() << "needs root and a file system with trusted.* and user.* xattrs";
   bool has_ended = false;

@@ -1,0 +1,23 @@
+// The two courses that a history can take, and the wait for self-heal that both use.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/sim/cluster.h"
+
+namespace ashlar::sim {
+
+/// Faults that begin at random are about so many operations of applications apart.
+inline constexpr std::uint64_t fault_spacing = 24;
+
+/// For the guarantees `crashes` and `redundancy`: compares the applications' results with a model.
+void test_against_model(Cluster& cluster);
+
+/// For the guarantee `durability`: any disks fail, and what was synced must survive.
+void test_durability(Cluster& cluster);
+
+/// Waits until self-heal has nothing left to do, for at most `timers` times cluster.heal-timeout
+/// and a minute. Returns false if it has not finished.
+bool settle(Cluster& cluster, int timers = 3);
+
+}  // namespace ashlar::sim

@@ -1,0 +1,272 @@
+// A history whose faults stay within what the volume tolerates, so that a model can judge it.
+#include <deque>
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/reached.h"
+#include "tests/sim/check.h"
+#include "tests/sim/faults.h"
+#include "tests/sim/history.h"
+#include "tests/sim/lister.h"
+#include "tests/sim/operator.h"
+#include "tests/sim/quota_audit.h"
+#include "tests/sim/racers.h"
+#include "tests/sim/volume_checker.h"
+#include "tests/sim/worker.h"
+
+namespace ashlar::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Bursts of each worker in a phase.
+constexpr int bursts = 5, few_bursts = 2;
+
+class ModelHistory {
+ public:
+  explicit ModelHistory(Cluster& cluster)
+      : cluster_(cluster),
+        shape_(cluster.shape()),
+        trace_(cluster.trace()),
+        domains_(trace_, shape_.has_races ? 1 : 3, shape_.has_races),
+        racers_(cluster),
+        lister_(cluster) {
+    for (std::size_t i = 0; i < (shape_.has_races ? 3U : 4U); ++i)
+      workers_.emplace_back(cluster_, i % Cluster::clients, i + 1, domains_);
+  }
+
+  void run() {
+    if (shape_.has_races) racers_.prepare();
+    if (shape_.grows) lister_.prepare();
+    Nursery recounts;
+    if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
+    if (draw(3) == 0) in_calm([this] { work(few_bursts); });
+    if (shape_.has_delegations() && !shape_.has_disk_faults() && draw(6) == 0) outlast_leases();
+    VolumeChecker checker(cluster_);
+    if (shape_.has_check) {
+      if (!cluster_.may_be_behind) checker.check_in_calm([this] { work(few_bursts); });
+      checker.plant();
+      checker.begin();
+    }
+    suffer();
+    recounts.close();
+    checker.end();
+    if (shape_.has_bad_disks && draw(2) == 0) renew_a_disk();
+    if (!shape_.grows) perhaps_stay_degraded();
+    close_files();
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+    if (shape_.has_check) checker.check_at_end([this] { settle(cluster_); }, [this] { look(); });
+    const std::set<std::string> seen = look();
+    // Clients release their eager locks, and remove the shards of deleted files.
+    for (Nanos pause = 3s; pause < 400s; pause *= 2) {
+      this_fiber::sleep_for(pause);
+      if (is_quiet(cluster_) && !is_heal_due(cluster_)) break;
+    }
+    check_bricks(cluster_, seen);
+    if (shape_.has_quota) check_ledgers(cluster_);
+  }
+
+ private:
+  std::uint64_t draw(std::uint64_t bound) { return cluster_.streams().phases.below(bound); }
+
+  /// The phases with faults.
+  void suffer() {
+    if (shape_.has_disk_faults() && shape_.grows) {
+      change([&] { fail_redundant_disks(bursts); });
+    } else if (shape_.has_disk_faults()) {
+      fail_redundant_disks(few_bursts + 1);
+      // Other disks may fail only after these have recovered.
+      if (settle(cluster_)) fail_redundant_disks(few_bursts + 1);
+    } else if (shape_.grows) {
+      change([&] { disturb(bursts, {}); });
+    } else if (shape_.replica > 2 && draw(3) == 0) {
+      take_turns();
+    } else {
+      disturb(bursts, {});
+      disturb(few_bursts, {});
+    }
+  }
+
+  /// Nothing fails meanwhile, so applications must hear of no failure.
+  void in_calm(const std::function<void()>& meanwhile) {
+    trace_.add(Trace::fault, "* all is calm");
+    cluster_.is_calm = true;
+    meanwhile();
+    if (shape_.has_write_delegations) this_fiber::sleep_for(2s);  // for the logged changes
+    cluster_.is_calm = false;
+  }
+
+  /// All bricks restart while a client that has delegations is cut off.
+  void outlast_leases() {
+    this_fiber::sleep_for(1min);
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::vector<std::size_t> bricks = cluster_.volume().bricks();
+    const Using holder(cluster_.client(0)), other(cluster_.client(1));
+    Session looking(cluster_, *holder, 100, true), changing(cluster_, *other, 101, true);
+    if (!looking.list(looking.root())) trace_.wrong("the root cannot be listed");
+    trace_.add(Trace::fault, "* client 0 is cut off silently, and all bricks restart");
+    for (const std::size_t brick : bricks) cluster_.part(Cluster::link(*holder, brick), true);
+    for (const std::size_t brick : bricks) cluster_.kill_brick(brick);
+    for (const std::size_t brick : bricks) cluster_.start_brick(brick);
+    this_fiber::sleep_for(2s);
+    // Only the bricks' audits judge this change.
+    std::ignore = changing.send(Setattr{.loc = Loc::of(changing.root())});
+    for (const std::size_t brick : bricks) cluster_.reunite(Cluster::link(*holder, brick));
+    this_fiber::sleep_for(5s);
+  }
+
+  /// In each group, as many disks fail as the group can spare, while applications work.
+  void fail_redundant_disks(int bursts_of_each) {
+    FailingDisks disks{.pattern = std::vector<bool>(shape_.replica), .lose_power = draw(2) == 0};
+    for (std::size_t i = 0; i < std::max<std::size_t>(shape_.redundancy, 1); ++i)
+      disks.pattern[draw(shape_.replica)] = true;
+    cluster_.must_serve_reads = !disks.lose_power && !shape_.has_network_faults;
+    Faults faults(cluster_, std::move(disks));
+    faults.begin(2 + draw(3), fault_spacing);
+    work(bursts_of_each);
+    faults.end();
+    cluster_.must_serve_reads = false;
+  }
+
+  std::vector<std::size_t> kill_one_of_each_group() {
+    std::vector<std::size_t> away;
+    const std::size_t member = draw(shape_.replica);
+    for (const std::size_t group : cluster_.volume().groups())
+      away.push_back(group * shape_.replica + member);
+    trace_.add(Trace::fault, "* brick {} of each group goes for long", member);
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    for (const std::size_t brick : away) cluster_.kill_brick(brick);
+    return away;
+  }
+  void bring_back(const std::vector<std::size_t>& away) {
+    trace_.add(Trace::fault, "* bricks {} are back", fmt::join(away, ", "));
+    for (const std::size_t brick : away) cluster_.start_brick(brick);
+  }
+
+  /// One brick of each group after the other stays away, long enough for heal to work on those that
+  /// are there. The next one may go before anything is healed on the one that comes back.
+  void take_turns() {
+    for (std::uint64_t turns = 2 + draw(2); turns > 0; --turns) {
+      const std::vector<std::size_t> away = kill_one_of_each_group();
+      disturb(few_bursts, away);
+      this_fiber::sleep_for(std::chrono::seconds(draw(30)));
+      bring_back(away);
+      this_fiber::sleep_for(std::chrono::seconds(draw(2) * draw(10)));
+    }
+  }
+
+  /// Availability: with one brick of each group down for good, every operation must succeed.
+  void perhaps_stay_degraded() {
+    if (shape_.replica < 3 || draw(4) > 0) return;
+    close_files();
+    if (!settle(cluster_)) return;
+    const std::vector<std::size_t> away = kill_one_of_each_group();
+    this_fiber::sleep_for(5s);
+    reached("applications work while a brick stays down");
+    in_calm([this] { work(few_bursts); });
+    bring_back(away);
+  }
+
+  /// The volume grows and shrinks, and files move, while `meanwhile` runs.
+  void change(const std::function<void()>& meanwhile) {
+    Operator keeper(cluster_, domains_);
+    Nursery nursery;
+    nursery.spawn([&] { keeper.work(); });
+    meanwhile();
+    keeper.end();
+    nursery.join();
+    if (draw(2) == 0 && settle(cluster_)) in_calm([&] { change_in_calm(keeper); });
+    perhaps_stay_degraded();
+    close_files();  // a file with a lock does not migrate
+    keeper.finish();
+    if (is_heal_due(cluster_)) {
+      // Heal brings back a linkto file whose removal was cut short, and the next rebalance removes it.
+      settle(cluster_);
+      keeper.finish();
+    }
+  }
+  /// Descriptors stay open while their files migrate, perhaps away and back.
+  void change_in_calm(Operator& keeper) {
+    for (int round = 0; round < 2; ++round) {
+      Nursery nursery;
+      bool is_over = false;
+      nursery.spawn([&] {
+        keeper.act();
+        is_over = true;
+      });
+      nursery.spawn([&] { lister_.run(is_over); });
+      work(1);
+      nursery.join();
+    }
+  }
+
+  /// One brick is lost with all it had, and applications go on.
+  void renew_a_disk() {
+    if (!settle(cluster_)) return;
+    const std::size_t brick = draw(shape_.replica);
+    trace_.add(Trace::fault, "* brick {} gets a new disk", brick);
+    if (!cluster_.renew_brick(brick)) trace_.wrong("brick {} cannot be made new", brick);
+    disturb(few_bursts, {});
+  }
+
+  /// `away`: bricks that are neither there nor to return yet.
+  void disturb(int bursts_of_each, const std::vector<std::size_t>& away) {
+    Faults faults(cluster_);
+    for (const std::size_t brick : away) faults.leave_alone(brick);
+    faults.begin(1 + draw(4), fault_spacing);
+    work(bursts_of_each);
+    faults.end();
+  }
+
+  void work(int bursts_of_each) {
+    Nursery nursery;
+    for (Worker& worker : workers_)
+      nursery.spawn([&worker, bursts_of_each] { worker.run(bursts_of_each); });
+    if (shape_.has_races) racers_.run(2 * bursts_of_each);
+    nursery.join();
+  }
+  void close_files() {
+    for (Worker& worker : workers_) worker.finish();
+  }
+
+  /// What each client sees must be possible, and the same.
+  std::set<std::string> look() {
+    std::set<std::string> seen = lister_.paths();
+    for (std::size_t i = 0; i < Cluster::clients; ++i) {
+      if (shape_.has_races) racers_.verify(i, seen);
+      const Using process(cluster_.client(i));
+      Session session(cluster_, *process, 100 + i, true);
+      for (Domain& domain : domains_.all()) {
+        const Result<State> found = session.look_at_all(domain.name);
+        if (!found) {
+          trace_.wrong("in the end {} cannot look at {}: {}", process->name, domain.name,
+                       describe(found.error()));
+          continue;
+        }
+        domain.settled(*found, process->name);
+        for (const auto& [path, gfid] : found->names) seen.insert(path);
+      }
+    }
+    return seen;
+  }
+
+  Cluster& cluster_;
+  const Shape& shape_;
+  Trace& trace_;
+  Domains domains_;
+  std::deque<Worker> workers_;
+  Racers racers_;
+  Lister lister_;
+};
+
+}  // namespace
+
+void test_against_model(Cluster& cluster) { ModelHistory(cluster).run(); }
+
+}  // namespace ashlar::sim
