@@ -113,15 +113,40 @@ Result<Void> AnonymousInodes::remove_file(Call& call, std::size_t child, const L
   const auto here = group_.wind(child, call, Lookup{.loc = place});
   if (!here && is_gone(here.error())) return Void{};
   if (!here) return std::unexpected(here.error());
-  if (here->stat.nlink <= 1) {
-    // Children that are down may have the file too.
-    const ChildSet others = group_.all() - ChildSet::of(child);
-    const Loc file = Loc::of(group_.inodes().intern(here->stat));
-    if (without_object(group_.wind_all(others, call, Lookup{.loc = file})) != others)
-      return set_aside(call, child, place, here->stat.gfid);
-  }
+  if (must_keep(call, child, here->stat)) return set_aside(call, child, place, here->stat.gfid);
   TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
+}
+
+/// Whether the file has only one name on the child, and another child may have the file.
+/// cost  0 or 1 round trip. Suspends.
+bool AnonymousInodes::must_keep(Call& call, std::size_t child, const Iatt& file) {
+  if (file.nlink > 1) return false;
+  // Children that are down may have the file too.
+  const ChildSet others = group_.all() - ChildSet::of(child);
+  const Lookup look{.loc = Loc::of(group_.inodes().intern(file))};
+  return without_object(group_.wind_all(others, call, look)) != others;
+}
+
+Result<Void> AnonymousInodes::replace(Call& call, std::size_t child, const Loc& place,
+                                      const Iatt& old, const Gfid& gfid,
+                                      const std::function<Result<Void>(const Loc&)>& make) {
+  TRY(const InodePtr home, find_or_make(call, child));
+  const Loc temporary = Loc::of(home, gfid.text());
+  // An earlier attempt may have been interrupted before the brick set the gfid.
+  if (const auto left = group_.wind(child, call, Lookup{.loc = temporary});
+      !left && left.error() == Errno::nodata)
+    TRY_VOID(group_.wind(child, call, Unlink{.loc = temporary}));
+  TRY_VOID(make(temporary));
+  const InodePtr file = group_.inodes().intern(old);
+  return with_names_lock(call, ChildSet::of(child), file, [&]() -> Result<Void> {
+    TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
+    if (must_keep(call, child, here.stat))
+      TRY_VOID(group_.wind(child, call,
+                           Link{.from = Loc::of(file), .to = Loc::of(home, old.gfid.text())}));
+    TRY_VOID(group_.wind(child, call, Rename{.from = temporary, .to = place}));
+    return Void{};
+  });
 }
 
 Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc& place,

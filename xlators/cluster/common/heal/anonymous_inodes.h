@@ -30,6 +30,13 @@ class AnonymousInodes {
   /// cost  1 to 8 round trips. Suspends.
   /// errors  the children's
   Result<Void> remove(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  /// Makes the name lead to the file `gfid` instead of the file `old` in one step, so that no
+  /// failure leaves the name missing. `make` creates the new file under the temporary name that it
+  /// is given. The old file is kept as by remove(). Requires are_used().
+  /// cost  that of `make`, and 7 to 9 round trips. Suspends.
+  /// errors  the children's · those of `make`
+  Result<Void> replace(Call& call, std::size_t child, const Loc& place, const Iatt& old,
+                       const Gfid& gfid, const std::function<Result<Void>(const Loc&)>& make);
   /// Links the file into the hidden directory on `children`, and then calls `remove`, which removes
   /// its other name.
   /// cost  2 round trips, and 2 to 4 for each child. Suspends.
@@ -65,6 +72,7 @@ class AnonymousInodes {
       -> decltype(work());
   Result<bool> move_directory(Call& call, std::size_t child, const InodePtr& directory,
                               const Loc& place);
+  bool must_keep(Call& call, std::size_t child, const Iatt& file);
   Result<Void> remove_file(Call& call, std::size_t child, const Loc& place);
   Result<Void> set_aside(Call& call, std::size_t child, const Loc& place, const Gfid& gfid);
   Result<bool> keep_directory(Call& call, std::size_t child, const Loc& place, const Iatt& stat);

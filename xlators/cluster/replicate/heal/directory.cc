@@ -169,8 +169,11 @@ Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
   for (std::size_t i = 0; i < names.size(); ++i)
     for (const Gfid& gfid : objects(i)) ++uses[gfid];
   std::vector<std::string> healed;
-  const auto heal_one = [&](std::size_t i) {
-    const auto outcome = heal_locked_name(call, Loc::of(directory, names[i]), found[i], parent, {});
+  std::vector<std::optional<RenamedFile>> awaited(names.size());
+  const auto heal_one = [&](std::size_t i) -> Result<Healed> {
+    const auto outcome =
+        heal_locked_name(call, Loc::of(directory, names[i]), found[i], parent, {}, &awaited[i]);
+    if (awaited[i]) return Healed::clean;  // it is healed below, after the unlock
     if (outcome && *outcome <= Healed::healed) healed.push_back(names[i]);
     return outcome;
   };
@@ -195,6 +198,10 @@ Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
       outcomes.emplace_back(Healed::incomplete);
   }
   unlock_all(lock, present);
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (const std::optional<RenamedFile>& renamed = awaited[i])
+      outcomes.push_back(
+          heal_name_after(call, *renamed, Loc::of(directory, names[i]), present, {}));
   Healed worst = Healed::clean;
   for (const Result<Healed>& outcome : outcomes) {
     if (!outcome && outcome.error() != Errno::io) return std::unexpected(outcome.error());

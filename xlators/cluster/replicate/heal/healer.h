@@ -33,6 +33,9 @@ struct Needs {
 ///   an anonymous inode until all children are up.
 /// - A minority must not decide. Split brains, names with different objects and operators' requests
 ///   wait for all children.
+/// - Heal can be interrupted after any step, and the child that it was changing may then be the
+///   only source. So it replaces a file in one step, and gives a file its other name before it
+///   takes the last one.
 /// - The absent child may still blame a child that was healed without it. When it returns, heal
 ///   finds equal replicas and clears that blame.
 class Healer final : public HealWork {
@@ -110,6 +113,14 @@ class Healer final : public HealWork {
     ChildSet sources, sinks;
     ChildSet healed;  ///< The sinks that have not failed so far.
   };
+
+  /// A file that is about to lose its last name on a child, although `keeper` has it under another.
+  struct RenamedFile {
+    InodePtr file;
+    std::size_t keeper = 0;
+  };
+  /// Receives the file whose other names must be healed first. If null, the heal does not wait.
+  using Awaited = std::optional<RenamedFile>*;
 
   /// A byte range of a file.
   struct Part {
@@ -195,7 +206,11 @@ class Healer final : public HealWork {
   void purge_name_index(Call& call, const InodePtr& directory, ChildSet present);
 
   // paths.cc
-  Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path);
+  Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path,
+                         const HealRequest& request);
+  Result<std::vector<std::string>> paths_on(const Call& caller, const InodePtr& object,
+                                            std::size_t child);
+  Result<Void> heal_names_of(const Call& caller, const RenamedFile& renamed);
 
   // in_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
@@ -218,8 +233,17 @@ class Healer final : public HealWork {
 
   // name.cc
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
+  Result<Healed> lock_and_heal_name(const Call& caller, const Loc& place, ChildSet present,
+                                    const HealRequest& request, Awaited awaited);
+  Result<Healed> heal_name_after(const Call& caller, const RenamedFile& renamed, const Loc& place,
+                                 ChildSet present, const HealRequest& request);
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
-                                  const Inspection& directory, const HealRequest& request);
+                                  const Inspection& directory, const HealRequest& request,
+                                  Awaited awaited);
+  std::optional<std::size_t> decide_object(Call& call, const Inspection& found,
+                                           const Inspection& directory, const Direction& direction,
+                                           ChildSet authorities, ChildSet rivals,
+                                           const HealRequest& request);
   Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
                                   std::size_t source, ChildSet present, ChildSet without_gfid);
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
@@ -239,12 +263,16 @@ class Healer final : public HealWork {
   bool may_heal_degraded(const Inspection& found, ChildSet right) const;
   bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
                         ChildSet right);
-  bool awaits_other_name(Call& call, const Inspection& found, ChildSet authorities, ChildSet right);
+  std::optional<RenamedFile> find_renamed(Call& call, const Inspection& found, ChildSet losers,
+                                          ChildSet keepers);
+  bool must_wait(Call& call, const Inspection& found, const Inspection& directory, ChildSet keepers,
+                 Awaited awaited);
   std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
                                            const HealRequest& request) const;
   Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
                         const Inspection& found, ChildSet having);
   Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  Result<Void> advance_ctime_of_removed(Call& call, std::size_t child, const Iatt& stat);
   Result<Void> advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right);
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,

@@ -23,21 +23,48 @@ Result<Void> check_name_known(const Group& group, const Answers<Lookup>& answers
   return Void{};
 }
 
+/// The children on which the name leads to another object than on the first of `right`.
+ChildSet with_other_object(const ReplicaStates& seen, ChildSet having, ChildSet right) {
+  ChildSet others;
+  for (const std::size_t child : having)
+    if (right.empty() || seen[child]->stat.gfid != seen[right.front()]->stat.gfid)
+      others.add(child);
+  return others;
+}
+
 }  // namespace
 
 Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
                                  const std::string& entry, const HealRequest& request) {
-  const InodePtr keep = parent;
+  const Loc place = Loc::of(parent, entry);
   const ChildSet present = this->present(request);
   if (present.empty()) return Healed::incomplete;
-  locks_.close(*parent, ChangeType::entry);
+  std::optional<RenamedFile> renamed;
+  const Result<Healed> outcome = lock_and_heal_name(caller, place, present, request,
+                                                    request.is_prerequisite ? nullptr : &renamed);
+  return renamed ? heal_name_after(caller, *renamed, place, present, request) : outcome;
+}
+
+/// Heals the other names of the file, and then `place`. The caller holds no lock on a name.
+/// errors  a child's
+Result<Healed> Healer::heal_name_after(const Call& caller, const RenamedFile& renamed,
+                                       const Loc& place, ChildSet present,
+                                       const HealRequest& request) {
+  const std::uint32_t generation = group_.generation();
+  TRY_VOID(heal_names_of(caller, renamed));
+  if (group_.generation() != generation) return Healed::incomplete;
+  return lock_and_heal_name(caller, place, present, request, nullptr);
+}
+
+Result<Healed> Healer::lock_and_heal_name(const Call& caller, const Loc& place, ChildSet present,
+                                          const HealRequest& request, Awaited awaited) {
+  locks_.close(*place.parent, ChangeType::entry);
   Call call = own_call(caller);
-  BrickLock lock = BrickLock::make(group_, parent, Extent::of_names({entry}), call);
+  BrickLock lock = BrickLock::make(group_, place.parent, Extent::of_names({place.name}), call);
   if (!lock_all(lock, present, false)) return Healed::incomplete;
-  const Inspection directory = look(call, Loc::of(parent), {}, present);
-  const Loc place = Loc::of(parent, entry);
-  const Result<Healed> outcome =
-      heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
+  const Inspection directory = look(call, Loc::of(place.parent), {}, present);
+  const Result<Healed> outcome = heal_locked_name(call, place, look_at_name(call, place, present),
+                                                  directory, request, awaited);
   unlock_all(lock, present);
   return outcome;
 }
@@ -54,7 +81,8 @@ Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet p
 /// has is removed.
 /// errors  a child's
 Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Inspection& found,
-                                        const Inspection& directory, const HealRequest& request) {
+                                        const Inspection& directory, const HealRequest& request,
+                                        Awaited awaited) {
   const auto direction = this->direction(directory, ChangeType::entry);
   if (!direction) return Healed::incomplete;
   const ChildSet present = directory.present, having = succeeded(found.answers);
@@ -76,13 +104,16 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   authorities |= rivals;
   if (present != group_.all()) {
     const ChildSet right = authorities & having;
-    if (!may_heal_degraded(found, right) || has_lost_replica(call, found, directory, right) ||
-        awaits_other_name(call, found, authorities, right) ||
+    if (!may_heal_degraded(found, right)) return Healed::incomplete;
+    const ChildSet losers = with_other_object(found.seen, found.with_gfid() - authorities, right);
+    if (has_lost_replica(call, found, directory, right) ||
+        find_renamed(call, found, losers, authorities) ||
         (most.empty() && may_be_carried_out(call, place, found, directory, right)))
       return Healed::incomplete;
     TRY_VOID(record_name(call, place, directory));
   }
   if ((authorities & having).empty()) {
+    if (must_wait(call, found, directory, authorities, awaited)) return Healed::incomplete;
     for (const std::size_t child : having)
       TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
     return having.empty() ? Healed::clean : Healed::healed;
@@ -91,7 +122,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet made = authorities & found.with_gfid();
   if (made.empty()) {
     TRY_VOID(give_gfid(call, place, found, request));
-    return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
+    return heal_locked_name(call, place, look_at_name(call, place, present), directory, request,
+                            awaited);
   }
   const ChildSet without_gfid = (authorities & having) - made;
   for (const std::size_t child : without_gfid) {
@@ -99,7 +131,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     TRY(const bool is_removed, remove_if_empty(call, child, place, stat));
     if (is_removed) continue;
     if (resolve_stray(call, child, place, found, made))
-      return heal_locked_name(call, place, look_at_name(call, place, present), directory, request);
+      return heal_locked_name(call, place, look_at_name(call, place, present), directory, request,
+                              awaited);
     report_conflict(place, found, directory,
                     "a brick has content without a gfid under this name; move it away");
     // The replicas with a gfid can still be served, unless even the type is in doubt.
@@ -107,20 +140,33 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
                                                                 : Healed::split_brain;
   }
   authorities -= having - made;
-  auto source = choose_object(found, made, request);
-  if (!source && direction->has_witness(direction->sources))
-    source = majority_object(found, authorities);
-  if (!source && !direction->sources.empty())
-    source = rename_survivor(found, direction->sources | rivals);
-  if (!source && !direction->sources.empty()) {
-    const ChildSet rest = made - failed_directories(call, found, directory);
-    source = rest.empty() ? made.front() : choose_object(found, rest, request);
-  }
+  const auto source =
+      decide_object(call, found, directory, *direction, authorities, rivals, request);
   if (!source) {
     report_conflict(place, found, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
   }
+  const ChildSet keepers =
+      found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
+  if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
   return propagate_object(call, place, found, *source, present, without_gfid);
+}
+
+/// A child that has the object to which the name must lead; nothing in a split brain. Each of
+/// `authorities` has an object with a gfid or lacks the name. Suspends.
+std::optional<std::size_t> Healer::decide_object(Call& call, const Inspection& found,
+                                                 const Inspection& directory,
+                                                 const Direction& direction, ChildSet authorities,
+                                                 ChildSet rivals, const HealRequest& request) {
+  const ChildSet made = authorities & found.with_gfid();
+  auto source = choose_object(found, made, request);
+  if (!source && direction.has_witness(direction.sources))
+    source = majority_object(found, authorities);
+  if (source || direction.sources.empty()) return source;
+  source = rename_survivor(found, direction.sources | rivals);
+  if (source) return source;
+  const ChildSet rest = made - failed_directories(call, found, directory);
+  return rest.empty() ? made.front() : choose_object(found, rest, request);
 }
 
 /// Makes the name lead to the object of `source` on all of `present`. `without_gfid` had an object
@@ -141,9 +187,19 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
       TRY_VOID(remove_other_type(call, child, place, other));
   }
   for (const std::size_t child : present - with_object) {
-    if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid)
-      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
-    TRY_VOID(recreate(call, child, place, source, found, with_object));
+    const auto make_at = [&](const Loc& name) {
+      return recreate(call, child, name, source, found, with_object);
+    };
+    if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid) {
+      const Iatt& old = found.seen[child]->stat;
+      if (anonymous_.are_used() && !old.is_dir() && !stat.is_dir() && !old.gfid.is_null()) {
+        TRY_VOID(anonymous_.replace(call, child, place, old, stat.gfid, make_at));
+        TRY_VOID(advance_ctime_of_removed(call, child, old));
+        continue;
+      }
+      TRY_VOID(remove_name(call, child, place, old));
+    }
+    TRY_VOID(make_at(place));
   }
   return with_object == present ? Healed::clean : Healed::healed;
 }
@@ -294,21 +350,35 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
   return false;
 }
 
-/// While children are down, a child must get the authorities' name for its file before it loses its
-/// last one. Otherwise, if the others returned in between, a majority could lack each of the two
-/// names, and an interrupted rename would lose the file.
+/// Returns a file that has only this name on one of `losers`, and another name on one of `keepers`.
+/// The loser must get that name first. Otherwise a failure could leave it without either name, and
+/// a later heal would take that for a removal.
 /// cost  0, or 6 round trips for each file that loses its name. Suspends.
-bool Healer::awaits_other_name(Call& call, const Inspection& found, ChildSet authorities,
-                               ChildSet right) {
-  for (const std::size_t child : found.with_gfid() - authorities) {
-    const Iatt& stat = found.seen[child]->stat;
-    if (!right.empty() && found.seen[right.front()]->stat.gfid == stat.gfid) continue;
-    const InodePtr object = group_.inodes().intern(stat);
+std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspection& found,
+                                                        ChildSet losers, ChildSet keepers) {
+  for (const std::size_t child : losers) {
+    const InodePtr object = group_.inodes().intern(found.seen[child]->stat);
     if (anonymous_.count_names(call, child, object).value_or(0) > 1) continue;
-    for (const std::size_t authority : authorities)
-      if (anonymous_.has_name(call, authority, object)) return true;
+    for (const std::size_t keeper : keepers)
+      if (anonymous_.has_name(call, keeper, object))
+        return RenamedFile{.file = object, .keeper = keeper};
   }
-  return false;
+  return std::nullopt;
+}
+
+/// With all children up: whether another name must be healed before the children other than
+/// `keepers` lose this one. A child that a quorum blames cannot become a source, and so may lose
+/// it. A directory gets its other name by a rename.
+/// cost  as find_renamed(). Suspends.
+bool Healer::must_wait(Call& call, const Inspection& found, const Inspection& directory,
+                       ChildSet keepers, Awaited awaited) {
+  if (awaited == nullptr || directory.present != group_.all()) return false;
+  ChildSet losers;
+  for (const std::size_t child : found.with_gfid() - keepers)
+    if (!found.seen[child]->stat.is_dir()) losers.add(child);
+  losers = readable_by_mistake(losers, directory.witnesses, ChangeType::entry);
+  *awaited = find_renamed(call, found, losers, keepers);
+  return awaited->has_value();
 }
 
 /// Copies the name into every present brick's index of changed names, on behalf of children that
@@ -389,6 +459,12 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
 Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
                                  const Iatt& stat) {
   TRY_VOID(anonymous_.remove(call, child, place, stat));
+  return advance_ctime_of_removed(call, child, stat);
+}
+
+/// For a file that has just lost one of several names on the child. Suspends.
+/// errors  the child's
+Result<Void> Healer::advance_ctime_of_removed(Call& call, std::size_t child, const Iatt& stat) {
   if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
   Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
   look.xdata.set_int(keys::mdata, 1);

@@ -18,17 +18,40 @@ std::vector<std::string_view> possible_paths(std::string_view text) {
 
 }  // namespace
 
-std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std::size_t having) {
+/// cost  1 round trip. Suspends.
+/// errors  nodata: the brick keeps no gfid2path xattrs · the child's
+Result<std::vector<std::string>> Healer::paths_on(const Call& caller, const InodePtr& object,
+                                                  std::size_t child) {
   constexpr std::string_view paths_key = "glusterfs.gfidtopath";
-  const InodePtr keep = object;
   Call call = own_call(caller);
-  const auto reply =
-      group_.wind(having, call, Getxattr{.loc = Loc::of(object), .name_ = std::string(paths_key)});
-  const auto text = reply ? reply->dict.get_text(paths_key) : std::nullopt;
-  if (!text) return 0;  // the brick keeps no gfid2path xattrs
+  TRY(const Getxattr::Reply reply,
+      group_.wind(child, call, Getxattr{.loc = Loc::of(object), .name_ = std::string(paths_key)}));
+  const auto text = reply.dict.get_text(paths_key);
+  if (!text) return group_.raise(Errno::nodata);
+  const std::vector<std::string_view> paths = possible_paths(*text);
+  return std::vector<std::string>(paths.begin(), paths.end());
+}
+
+/// Heals the names that the keeper has for the file, as far as its brick records them. Suspends.
+/// errors  a child's
+Result<Void> Healer::heal_names_of(const Call& caller, const RenamedFile& renamed) {
+  const auto paths = paths_on(caller, renamed.file, renamed.keeper);
+  if (!paths && paths.error() == Errno::notconn) return std::unexpected(paths.error());
+  if (!paths) return Void{};
+  for (const std::string& path : *paths) {
+    const Result<bool> healed = heal_path(caller, renamed.keeper, path, {.is_prerequisite = true});
+    if (!healed && healed.error() != Errno::noent) return std::unexpected(healed.error());
+  }
+  return Void{};
+}
+
+std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std::size_t having) {
+  const InodePtr keep = object;
+  const auto paths = paths_on(caller, object, having);
+  if (!paths) return 0;
   std::uint32_t missed = 0;
-  for (const std::string_view path : possible_paths(*text)) {
-    const Result<bool> is_missed = heal_path(caller, having, path);
+  for (const std::string& path : *paths) {
+    const Result<bool> is_missed = heal_path(caller, having, path, {});
     if (!is_missed) group_.log().debug("{} is not healed: {}", path, describe(is_missed.error()));
     missed += is_missed.value_or(false);
   }
@@ -37,7 +60,8 @@ std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std
 
 /// Returns true if another child still lacks the last name, and may have missed its creation.
 /// errors  noent: the child has no such path · those of heal_name()
-Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::string_view path) {
+Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::string_view path,
+                               const HealRequest& request) {
   Call call = own_call(caller);
   InodePtr at = group_.inodes().root();
   while (!path.empty()) {
@@ -48,8 +72,9 @@ Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::stri
     const Lookup look{.loc = Loc::of(at, entry)};
     const Answers<Lookup> answers = group_.wind_all(group_.up(), call, look);
     if (!answers[having] || !*answers[having]) return group_.raise(Errno::noent);
-    if (!without_object(answers).empty()) {
-      TRY(const Healed healed, heal_name(caller, at, entry));
+    // The name that a rename has left may have been given to another file.
+    if (!without_object(answers).empty() || (request.is_prerequisite && path.empty())) {
+      TRY(const Healed healed, heal_name(caller, at, entry, request));
       if (healed == Healed::incomplete && path.empty() && group_.up() != group_.all())
         return is_name_indexed(call, having, look.loc);
     }

@@ -14,6 +14,8 @@ struct HealRequest {
   HealOp op = HealOp::none;
   std::optional<std::size_t> child;  ///< For source_brick.
   std::optional<Gfid> gfid = {};
+  /// The heal of another name waits for this one, which therefore must not wait for a third.
+  bool is_prerequisite = false;
 
   /// Decodes a request's xdata.
   static HealRequest read(const Group& group, const Dict& xdata);
