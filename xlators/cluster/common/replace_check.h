@@ -1,4 +1,4 @@
-// Evaluates the condition of a rename once for all children of a replica set or disperse set.
+// Evaluates the condition of a rename or unlink once for a whole replica set or disperse set.
 //
 // If each brick decided alone, a stale one could carry out a rename that the others refuse, or
 // refuse one that needs it for the quorum.
@@ -12,15 +12,18 @@
 
 namespace ashlar::cluster {
 
-/// What the children have under the new name of a rename. The caller holds the lock on that name.
+/// What the children have under the name that a rename replaces or an unlink removes. The caller
+/// holds the lock on that name.
 class ReplacedName {
  public:
   /// `op` has the condition.
   /// cost  1 round trip. Suspends.
-  ReplacedName(ChildGroup& group, Call& call, ChildSet members, const Rename& op)
+  template <AnyOf<Rename, Unlink> F>
+  ReplacedName(ChildGroup& group, Call& call, ChildSet members, const F& op)
       : group_(group), expected_(replace_condition::expected_in(op.xdata).value_or(Gfid::null())) {
     Lookup look = lookup_of_removed(op);
-    look.xdata.set_gfid(replace_condition::key, expected_);
+    // A brick that does not know the condition fails a rename, but carries out an unlink.
+    if (std::same_as<F, Rename>) look.xdata.set_gfid(replace_condition::key, expected_);
     found_ = group.wind_all(members, call, look);
   }
 

@@ -92,13 +92,16 @@ void add_initial_xattrs(const Group& group, ChildSet targets, F& op) {
   op.xdata = std::move(xdata);
 }
 
-/// Returns the request for the bricks. The condition of a rename is evaluated here, before the
-/// pre-op, so that a refusal leaves no trace. The request keeps it unless the bricks differ.
+/// Returns the request for the bricks. The condition of a rename or unlink is evaluated here,
+/// before the pre-op, so that a refusal leaves no trace. The request keeps it unless the bricks
+/// differ.
+/// is_clean  no heal is pending, so the bricks alone can decide an unlink
 /// cost  0, or 1 round trip with a condition. Suspends.
 template <EntryWriteOrPut F>
-Result<F> checked_request(Group& group, Call& call, ChildSet members, F op) {
+Result<F> checked_request(Group& group, Call& call, ChildSet members, bool is_clean, F op) {
   if (removes_known_directory(op)) op.xdata.set_int(victim_keys::is_locked, 1);
-  if constexpr (std::same_as<F, Rename>)
+  if (std::same_as<F, Unlink> && is_clean && members == group.all()) return op;
+  if constexpr (AnyOf<F, Rename, Unlink>)
     if (op.xdata.contains(replace_condition::key)) {
       const cluster::ReplacedName replaced(group, call, members, op);
       const ChildSet alike = replaced.alike(members);
@@ -187,7 +190,8 @@ void Disperse::index_recreated(const Call& call, const InodePtr& inode) {
               inode->gfid().text(), describe(listed.error()));
 }
 
-/// Distribute must know whether a rename that failed may have been carried out all the same.
+/// Distribute must know whether a rename that failed may have been carried out all the same, and
+/// the recycle bin must know that of an unlink.
 template <EntryWriteOrPut F>
 Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   if constexpr (std::same_as<F, Put>) TRY_VOID(group_.check_put(op));
@@ -199,7 +203,7 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
   if constexpr (NewEntryOrPut<F>)
     if (reply && again) index_recreated(call, inodes().intern(reply->stat));
-  if constexpr (std::same_as<F, Rename>)
+  if constexpr (AnyOf<F, Rename, Unlink>)
     if (!reply && !is_sent) reply.error().xdata.set_int(rename_keys::not_sent, 1);
   return reply;
 }
@@ -231,7 +235,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
-  TRY(F request, checked_request(group_, call, members(), op));
+  TRY(F request, checked_request(group_, call, members(), is_clean(), op));
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
   for (const LockRef& held : locks) held->exclude(held->members() - agreed);

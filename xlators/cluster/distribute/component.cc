@@ -16,6 +16,15 @@ Dict Component::with_own_keys(const Dict& xdata, bool is_root) const {
   return keyed;
 }
 
+Result<Void> Component::check_locks(const Call& call) const {
+  const std::shared_ptr<const LockGuard> guard = context_.guard_of(call);
+  const auto is_held = [&](const auto& lock) { return connections_[lock.first] == lock.second; };
+  if (!guard || std::ranges::all_of(guard->connections, is_held)) return Void{};
+  Error lost = raise(Errno::notconn, "a lock was lost with the connection to its brick").error();
+  lost.xdata.set_int(lost_locks_key, 1);
+  return std::unexpected(std::move(lost));
+}
+
 Answers<Lookup> Component::ask_all(Call& call, const Loc& loc, const Dict& xdata) {
   Lookup op{.loc = loc, .xdata = xdata};
   // What should be there is for the caller to compare.
@@ -32,6 +41,7 @@ void Component::retry_in_background(const Call& caller, std::vector<Child> neede
   nursery_.spawn([this, call = as_root(caller), needed = std::move(needed),
                   work = std::move(work)]() mutable {
     call.locks_since = never;
+    if (context_.guard_of(call)) call.lk_owner = {};
     constexpr Nanos pause_max = std::chrono::seconds(5);
     for (Nanos pause = std::chrono::milliseconds(1); this_fiber::sleep_for(pause) != Wake::canceled;
          pause = std::min(2 * pause, pause_max)) {

@@ -1,9 +1,13 @@
 // The base of the classes that make up cluster/distribute, and the state that they have in common.
 #pragma once
 
+#include <algorithm>
 #include <functional>
+#include <map>
+#include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/xlator.h"
@@ -13,10 +17,19 @@
 #include "xlators/cluster/distribute/namespace/local_names.h"
 #include "xlators/cluster/distribute/namespace/name_hints.h"
 #include "xlators/cluster/distribute/options.h"
+#include "xlators/cluster/distribute/retry_limits.h"
 #include "xlators/cluster/distribute/state.h"
 #include "xlators/cluster/distribute/xattr_names.h"
 
 namespace ashlar::distribute {
+
+/// The locks on which the requests of a guarded call rely; see LockSet::guard.
+struct LockGuard {
+  Nanos since = never;                   ///< When the first of them was requested.
+  std::uint64_t connection_changes = 0;  ///< Context::connection_changes at that time.
+  /// For each lock, its subvolume and that subvolume's value of Context::connections.
+  std::vector<std::pair<Child, std::uint64_t>> connections;
+};
 
 /// The state of one translator instance that more than one component needs. `Distribute` keeps the
 /// options and the status of the subvolumes current. Vectors are indexed by Child.
@@ -33,6 +46,14 @@ struct Context {
   std::vector<bool> is_up, is_decommissioned;
   /// Incremented whenever a connection is lost or made. Locks taken at a lower value are gone.
   std::vector<std::uint64_t> connections;
+  std::uint64_t connection_changes = 0;  ///< The sum of `connections`.
+  /// The guards of the lock sets that are held, by their lock owners.
+  std::map<std::string, std::shared_ptr<const LockGuard>, std::less<>> guards;
+  /// Null unless the call is guarded by a lock set that is still held.
+  std::shared_ptr<const LockGuard> guard_of(const Call& call) const {
+    const auto found = guards.find(call.lk_owner.view());
+    return found == guards.end() ? nullptr : found->second;
+  }
 
   /// The volume's commit hash (docs/internals/distribution.md), as last read from the root.
   std::uint32_t commit_hash = 0;
@@ -63,10 +84,37 @@ class Component {
   const std::string& child_name(Child child) const { return xlator().children()[child]->name(); }
   std::vector<Child> others_than(Child child) const;
 
-  /// Sends the request to one subvolume. Suspends
+  /// Sends the request to one subvolume. A change for a guarded call (LockSet::guard) is refused
+  /// once one of its locks is lost, and is never sent over a connection that is newer than they
+  /// are. Suspends
   template <class F>
   Result<typename F::Reply> at(Child child, Call& call, F& op) {
-    return xlator().children()[child]->fop(call, op);
+    Xlator& subvolume = *xlator().children()[child];
+    if constexpr (InodeWrite<F> || EntryWrite<F>)
+      if (const std::shared_ptr<const LockGuard> guard = context_.guard_of(call)) {
+        TRY_VOID(check_locks(call));
+        Call pinned = call;
+        pinned.locks_since = std::min(call.locks_since, guard->since);
+        Result<typename F::Reply> reply = subvolume.fop(pinned, op);
+        if (!reply && reply.error() == Errno::notconn &&
+            context_.connection_changes != guard->connection_changes)
+          reply.error().xdata.set_int(lost_locks_key, 1);
+        return reply;
+      }
+    return subvolume.fop(call, op);
+  }
+  /// errors  notconn: the call is guarded, and one of its locks is lost. Does not suspend
+  Result<Void> check_locks(const Call& call) const;
+  /// Runs `work`, which takes locks, and starts it again if it fails because they were lost. So
+  /// `work` must use no guarded call after a change that it cannot repeat. Suspends
+  template <class Work>
+  auto restart_if_locks_lost(Work work) -> decltype(work()) {
+    for (int attempt = 1;; ++attempt) {
+      auto outcome = work();
+      if (outcome || !outcome.error().xdata.erase(lost_locks_key) ||
+          attempt == retry_limits::lost_locks)
+        return outcome;
+    }
   }
   /// Sends `make_op(child)` to each of the subvolumes in parallel. Suspends
   template <class F, class MakeOp>

@@ -117,6 +117,7 @@ void Distribute::notify(Xlator& from, const Event& event) {
   const bool has_lost_locks = is_up || is_down || std::holds_alternative<ChildConnecting>(event);
   if (child < context_.is_up.size() && has_lost_locks) {
     ++context_.connections[child];
+    ++context_.connection_changes;
     if (is_up)
       parts_.unsynced.subvolume_up(child);
     else

@@ -25,4 +25,7 @@ inline bool may_have_happened(const Error& failure) {
   return is_unsure && !failure.xdata.contains(rename_keys::not_sent);
 }
 
+/// In an error, within distribute: a connection changed while the caller held locks.
+inline constexpr KeyName lost_locks_key{"ashlar.lost-locks"};
+
 }  // namespace ashlar::distribute

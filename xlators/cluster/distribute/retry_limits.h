@@ -10,6 +10,8 @@ namespace ashlar::distribute::retry_limits {
 
 // --- Names and directories ----------------------------------------------------------------------
 
+/// Any operation that has lost its locks with a connection.
+inline constexpr int lost_locks = 8;
 /// Locking a name, or confirming a miss, while the layout of the parent changes.
 inline constexpr int layout_changes = 8;
 /// Repairing a name that changes, or that another migrator holds open.

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "names.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 
@@ -175,10 +176,14 @@ Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view 
 
 // Deleting
 
-Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, const Loc& loc) {
+Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, const Unlink& op) {
+  const Loc& loc = op.loc;
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   TRY(const Lookup::Reply file, next(own, look));
+  // The brick refuses the unlink if its condition is false.
+  if (replace_condition::expected_in(op.xdata).value_or(file.stat.gfid) != file.stat.gfid)
+    return std::nullopt;
   if (!is_worth_keeping(call, file.stat)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
   TRY(const InodePtr place, trash_directory_for(own, path));
@@ -193,7 +198,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
   if (concerns(call) && op.loc.parent && op.loc.is_named() && !recycle::is_bin(op.loc.pargfid())) {
-    Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op.loc);
+    Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)
       log_.warning("cannot move \"{}\" to the trash, so it is deleted: {}", op.loc.name,

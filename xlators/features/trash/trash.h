@@ -99,7 +99,7 @@ class Trash final : public Xlator {
   Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
 
   /// Returns nothing if the file is not to be kept.
-  Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Loc& loc);
+  Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Unlink& op);
   Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size);
   Result<Void> copy_data(Call& own, const InodePtr& from, const FdPtr& to, std::uint64_t size);
   /// Calls keep_copy if the trash applies to this request. A failure is only logged.

@@ -86,6 +86,11 @@ Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
 
 Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, const Gfid& gfid,
                                               bool is_renamed) {
+  return restart_if_locks_lost([&] { return lock_and_heal(caller, loc, gfid, is_renamed); });
+}
+
+Result<DirectoryView> DirectoryHeal::lock_and_heal(Call& caller, const Loc& loc, const Gfid& gfid,
+                                                   bool is_renamed) {
   Call call = as_root(caller);
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
   placement_.refresh_space(call, inode);
@@ -100,7 +105,7 @@ Result<DirectoryView> DirectoryHeal::heal_one(Call& caller, const Loc& loc, cons
       TRY_VOID(heal_one(caller, *renamed, gfid, true));
       return raise(Errno::noent);
     }
-    TRY(DirectoryView view, heal_locked(call, loc, gfid, lock.hashed[0]));
+    TRY(DirectoryView view, heal_locked(lock.call, loc, gfid, lock.hashed[0]));
     lock.locks.release();
     auto lacks_range = [&](Child child) {
       return view.layout[child].presence == Presence::no_range;
@@ -439,12 +444,17 @@ Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& ino
 }
 
 Result<Void> DirectoryHeal::heal_ranges(Call& call, const InodePtr& inode) {
-  LockSet locks(context_, call);
+  return restart_if_locks_lost([&] { return lock_and_heal_ranges(call, inode); });
+}
+
+Result<Void> DirectoryHeal::lock_and_heal_ranges(const Call& caller, const InodePtr& inode) {
+  LockSet locks(context_, caller);
   std::vector<Child> order = all_;
   std::ranges::sort(order, {},
                     [&](Child child) -> const std::string& { return child_name(child); });
   for (const Child child : order)
     TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
+  Call call = locks.guard(caller);
   if (inode->is_root()) TRY_VOID(heal_root(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = directories_.merge(inode->gfid(), answers);

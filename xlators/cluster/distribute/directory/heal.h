@@ -111,6 +111,9 @@ class DirectoryHeal : Component {
   void prepare_listing(const Call& call, const InodePtr& directory);
 
  private:
+  Result<DirectoryView> lock_and_heal(Call& caller, const Loc& loc, const Gfid& gfid,
+                                      bool is_renamed);
+  Result<Void> lock_and_heal_ranges(const Call& caller, const InodePtr& inode);
   Result<std::optional<Loc>> name_after(Call& call, const Loc& loc, const InodePtr& inode,
                                         Child hashed);
   Result<Void> make_missing(Call& call, const Loc& loc, const DirectoryView& view, Child source);

@@ -231,7 +231,12 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
   std::erase_if(entries, [&](DirEntry& entry) {
     const Result<bool> is_linkto = is_listed_linkto(call, directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
-    if (is_linkto.value_or(false)) state.shown.suspect(entry.name);
+    if (is_linkto.value_or(false)) {
+      state.shown.suspect(entry.name);
+      // An interrupted rename may have left it. With this hint, the next lookup finds it there.
+      if (layout && layout->child_at(rules_.hash(entry.name)) != child)
+        hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);
+    }
     if (!is_linkto || *is_linkto) return true;
     const Result<bool> is_left = is_pending_link(call, directory, child, entry);
     if (!is_left) state.missed = is_left.error();

@@ -18,6 +18,7 @@ Result<Void> DirectoryHeal::merge_in_trash(const Call& caller, const Loc& loc, c
   Call call = as_root(caller);
   const Loc name = Loc::of(loc.parent, loc.name);
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
+  call = lock.call;
   const Answers<Lookup> answers = ask_all(call, name, {});
   const auto is_wanted = [&](const auto& answer) { return answer && answer->stat.gfid == gfid; };
   if (!answers[child]) return std::unexpected(answers[child].error());

@@ -47,8 +47,10 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
       return raise(Errno::opnotsupp, "the file does not go to its hashed subvolume");
     F copy = op;
     if constexpr (std::same_as<F, Mknod>) copy.xdata.erase(class_keys::beside);
-    Result<typename F::Reply> made = target == hashed ? make_at(call, copy, hashed, *layout)
-                                                      : make_elsewhere(call, copy, target);
+    Result<typename F::Reply> made =
+        target == hashed
+            ? make_at(call, copy, hashed, *layout)
+            : restart_if_locks_lost([&] { return make_elsewhere(call, copy, target); });
     bool is_taken = !made && made.error() == Errno::exist;
     if (!made && is_stale_layout(made.error())) {
       // Another client may have created the name under the other layout.
@@ -171,16 +173,16 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
   if (file.gfid.is_null())
     return raise(Errno::inval, "the request to create a file has no gfid-req");
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
-  TRY(const Place place, linkto_.repair_locked(call, op.loc, lock.hashed[0], {}));
+  TRY(const Place place, linkto_.repair_locked(lock.call, op.loc, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
-  TRY_VOID(name_locks_.check_held(lock));
   if (target == lock.hashed[0]) return at(target, call, op);
-  TRY_VOID(linkto_.make_linkto(call, op.loc, lock.hashed[0], target, file));
+  TRY_VOID(linkto_.make_linkto(lock.call, op.loc, lock.hashed[0], target, file));
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
   const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
   Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
   if (!made)
-    if (Result<Void> undone = linkto_.remove_linkto(call, op.loc, lock.hashed[0], true); !undone)
+    if (Result<Void> undone = linkto_.remove_linkto(lock.call, op.loc, lock.hashed[0], true);
+        !undone)
       log_.warning(
           "{}: cannot remove the linkto file of a failed {}: {}; the next lookup removes it",
           describe(op.loc), F::name, describe(undone.error()));
@@ -246,11 +248,10 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   placement_.refresh_space(call, op.loc.parent);
   for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
-    Result<Mkdir::Reply> made = raise(Errno::io);
-    {
-      TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
-      made = make_directory(call, op, lock.hashed[0]);
-    }
+    Result<Mkdir::Reply> made = restart_if_locks_lost([&]() -> Result<Mkdir::Reply> {
+      TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+      return make_directory(call, op, lock);
+    });
     if (made || made.error() != Errno::exist) return made;
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists()) return made;
@@ -269,8 +270,34 @@ bool CreateFops::assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gf
   return std::ranges::any_of(all_, [&](Child child) { return layout[child].range.takes_part(); });
 }
 
-/// The caller holds the namespace lock.
-Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child hashed) {
+void CreateFops::cache_new_directory(const Loc& loc, Inode& inode, Layout& layout, Child hashed) {
+  for (const Child child : all_)
+    if (layout[child].presence == Presence::excluded ||
+        layout[child].presence == Presence::no_space)
+      layout[child].presence = Presence::present;
+  InodeState& state = state_of(inode);
+  state.learn(layout);
+  state.has_later_commit = true;  // nothing was here before
+  state.mds = hashed;
+  state.is_unsynced = true;
+  hints_.record(loc, NameHints::Kind::directory);
+}
+
+/// Creates the copies that a mkdir has left out. Suspends; cost that of heal
+void CreateFops::complete_directory(Call& call, const Loc& loc, const Gfid& gfid) {
+  const Result<DirectoryView> healed = heal_.heal_one(call, Loc::of(loc.parent, loc.name), gfid);
+  if (healed)
+    directories_.cache_view(*healed);
+  else
+    log_.warning("{}: cannot complete the new directory: {}; the next lookup heals it",
+                 describe(loc), describe(healed.error()));
+}
+
+/// Once the hashed subvolume has its copy, the directory exists. If the lock is lost after that,
+/// heal creates the other copies under a new one.
+Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, NamespaceLock& lock) {
+  TRY_VOID(check_locks(lock.call));
+  const Child hashed = lock.hashed[0];
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   if (gfid.is_null())
     return raise(Errno::inval, "the request to create a directory has no gfid-req");
@@ -290,7 +317,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
   TRY(Mkdir::Reply made, at(hashed, own, first));
   const std::vector<Child> others = others_than(hashed);
   const Answers<Mkdir> answers = parallel(
-      others, [&](Child child) { return heal_.make_next_copy(call, copy_for(child), child); });
+      others, [&](Child child) { return heal_.make_next_copy(lock.call, copy_for(child), child); });
   layout[hashed].presence = Presence::present;
   bool is_complete = true, is_sure = true;
   for (std::size_t i = 0; i < others.size(); ++i) {
@@ -316,23 +343,21 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Child has
     std::vector<Child> copies;
     for (const Child child : all_)
       if (layout[child].presence != Presence::down) copies.push_back(child);
-    Call root = as_root(call);
+    Call root = as_root(lock.call);
     const Answers<Setxattr> written = at_some<Setxattr>(copies, root, [&](Child child) {
       return directories_.range_write(inode, layout[child].range);
     });
     for (std::size_t i = 0; i < copies.size(); ++i)
       layout[copies[i]].presence = written[i] ? Presence::present : Presence::down;
   }
-  for (const Child child : all_)
-    if (layout[child].presence == Presence::excluded ||
-        layout[child].presence == Presence::no_space)
-      layout[child].presence = Presence::present;
-  InodeState& state = state_of(*inode);
-  state.learn(layout);
-  state.has_later_commit = true;  // nothing was here before
-  state.mds = hashed;
-  state.is_unsynced = true;
-  hints_.record(op.loc, NameHints::Kind::directory);
+  cache_new_directory(op.loc, *inode, layout, hashed);
+  const auto is_refused = [](const auto& answer) {
+    return !answer && answer.error().xdata.contains(lost_locks_key);
+  };
+  if (std::ranges::any_of(answers, is_refused)) {
+    lock.locks.release();
+    complete_directory(call, op.loc, gfid);
+  }
   normalise(made.stat);
   normalise(made.preparent);
   normalise(made.postparent);

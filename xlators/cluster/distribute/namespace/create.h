@@ -14,6 +14,7 @@ class LinktoRepair;
 class MigrationClient;
 class NameLocks;
 class NameLookup;
+struct NamespaceLock;
 class Placement;
 
 /// Creates names on their hashed subvolume, or elsewhere with a linkto file.
@@ -66,7 +67,9 @@ class CreateFops : Component {
   template <class F>
   Result<typename F::Reply> make_elsewhere(Call& call, F& op, Child target);
   bool assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid, std::uint32_t commit);
-  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, Child hashed);
+  Result<Mkdir::Reply> make_directory(Call& call, Mkdir& op, NamespaceLock& lock);
+  void cache_new_directory(const Loc& loc, Inode& inode, Layout& layout, Child hashed);
+  void complete_directory(Call& call, const Loc& loc, const Gfid& gfid);
   Result<Create::Reply> open_existing(Call& call, Create& op, const Place& place);
   template <class F>
   Result<typename F::Reply> at_checked(Child hashed, Call& call, F& op, const Loc& loc,

@@ -23,8 +23,9 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
     TRY(const LayoutPtr layout, directories_.complete_layout(call, op.to.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.to.name));
     Link copy = op;
-    reply = cached == hashed ? at_checked(hashed, call, copy, op.to, (*layout)[hashed].range)
-                             : link_elsewhere(call, copy, cached);
+    reply = cached == hashed
+                ? at_checked(hashed, call, copy, op.to, (*layout)[hashed].range)
+                : restart_if_locks_lost([&] { return link_elsewhere(call, copy, cached); });
     if (reply) {
       using Kind = NameHints::Kind;
       hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
@@ -78,14 +79,13 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   TRY(const Stat::Reply file, at(cached, root, ask));
   const Loc to = Loc::of(op.to.parent, op.to.name);
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {to}));
-  TRY(const Place place, linkto_.repair_locked(call, to, lock.hashed[0], {}));
+  TRY(const Place place, linkto_.repair_locked(lock.call, to, lock.hashed[0], {}));
   if (place.exists()) return raise(Errno::exist);
-  TRY_VOID(name_locks_.check_held(lock));
   const Child hashed = lock.hashed[0];
-  if (hashed != cached) TRY_VOID(linkto_.make_linkto(call, to, hashed, cached, file.stat));
+  if (hashed != cached) TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
   Result<Link::Reply> linked = at(cached, call, op);
   if (!linked && hashed != cached)
-    if (Result<Void> undone = linkto_.remove_linkto(call, to, hashed, true); !undone)
+    if (Result<Void> undone = linkto_.remove_linkto(lock.call, to, hashed, true); !undone)
       log_.warning(
           "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",
           describe(to), describe(undone.error()));

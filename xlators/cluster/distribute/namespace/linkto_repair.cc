@@ -7,6 +7,9 @@
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 
 #include <fmt/format.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
 
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -22,11 +25,13 @@
 namespace ashlar::distribute {
 
 Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata) {
+  return restart_if_locks_lost([&] { return lock_and_repair(call, loc, xdata); });
+}
+
+Result<Place> LinktoRepair::lock_and_repair(Call& call, const Loc& loc, const Dict& xdata) {
   for (int attempt = 0; attempt < retry_limits::repair; ++attempt) {
     TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-    Result<Place> place = repair_locked(call, loc, lock.hashed[0], xdata);
-    // Without the lock, a file may have migrated between the replies.
-    if (place && !place->exists() && lock.locks.is_lost()) continue;
+    Result<Place> place = repair_locked(lock.call, loc, lock.hashed[0], xdata);
     lock.locks.release();
     // A directory is healed without this lock held. A rename may just have given it the name.
     if (!place || !place->is_dir()) return place;
@@ -46,6 +51,7 @@ Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hash
   for (int attempt = 1;; ++attempt) {
     bool is_migrating = false;
     TRY(Place place, repair_once(call, loc, hashed, xdata, is_migrating));
+    TRY_VOID(check_locks(call));
     if (place.exists() || !is_migrating || attempt == retry_limits::repair) return place;
   }
 }
@@ -84,6 +90,7 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     TRY_VOID(lookup_.check_partial_miss(place, layout[hashed].range));
   }
   remove_strays(call, loc, place, answers);
+  if (place.exists()) TRY_VOID(update_flag(call, loc, place, answers));
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
@@ -202,6 +209,7 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
       if (!is_absent(removed.error().code)) place.stray_at = child;
       continue;
     }
+    std::erase(place.hidden, child);
     log_.info("{}: removed a leftover link to {} on {}", describe(loc),
               answers[child]->stat.gfid.text(), child_name(child));
     if (!place.is_origin(child, found)) continue;
@@ -211,6 +219,49 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
       log_.info("{}: cannot remove the xattrs of its migration: {}", describe(loc),
                 describe(dropped.error()));
   }
+}
+
+/// Flags a file that hides another with content, and removes that flag once the other is gone. An
+/// empty file may appear later without harm, because the create that left it is in doubt.
+/// Suspends; cost 0 or 1 round trip
+Result<Void> LinktoRepair::update_flag(Call& call, const Loc& loc, Place& place,
+                                       const Answers<Lookup>& answers) {
+  const MigrationState state = migration_state(place.stat, place.xdata);
+  const auto with_content = std::ranges::find_if(
+      place.hidden, [&](Child child) { return answers[child]->stat.size > 0; });
+  if (with_content != place.hidden.end())
+    return state.has_linkto_xattr ? Void{} : flag_rival(call, place, *with_content, Gfid::null());
+  // A file with several names may hide a file under another of them.
+  if (state.role == MigrationState::Role::replaced && state.replaced_by.is_null() &&
+      place.hidden.empty() && !place.stray_at && place.stat.nlink == 1 && unflag(call, loc, place))
+    xattrs_.drop_from(place.xdata);
+  return Void{};
+}
+
+/// A file with the mode of a linkto file or of a migration is not flagged, because the xattrs would
+/// mean something else there. Xattrs that a migration has set stay.
+Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Child other,
+                                      const Gfid& successor) {
+  if (phase_of(file.stat) != Phase::normal) return Void{};
+  Call call = as_root(caller);
+  Setxattr set{.loc = Loc::of(inodes().intern(file.stat))};
+  if (migration_state(file.stat, file.xdata).role != MigrationState::Role::replaced)
+    set.flags = XATTR_CREATE;
+  set.dict.set_text(DictKey(xattrs_.linkto), child_name(other));
+  set.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  const Result<Setxattr::Reply> flagged = at(*file.cached, call, set);
+  if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
+  return Void{};
+}
+
+bool LinktoRepair::unflag(Call& call, const Loc& loc, const Place& file) {
+  if (phase_of(file.stat) != Phase::normal) return false;
+  const Result<Void> dropped =
+      steps_.drop_migration_xattrs(call, inodes().intern(file.stat), *file.cached);
+  if (!dropped)
+    log_.info("{}: the file keeps its rename xattrs until the name is next repaired: {}",
+              describe(loc), describe(dropped.error()));
+  return dropped.has_value();
 }
 
 Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, Child target,
@@ -286,9 +337,9 @@ void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
 }
 
 Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
-  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
   if (lock.hashed[0] == child) return Void{};  // the next lookup checks it
-  return remove_linkto(call, loc, child);
+  return remove_linkto(lock.call, loc, child);
 }
 
 Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {

@@ -34,11 +34,23 @@ class LinktoRepair : Component {
   /// those of the repair
   Result<Place> repair(Call& call, const Loc& loc, const Dict& xdata);
   /// For a caller that holds the namespace lock. Asks all subvolumes, removes stale linkto files
-  /// and creates a missing one. A directory is returned unhealed. Suspends
+  /// and creates a missing one. A directory is returned unhealed.
+  /// errors  as check_locks: without the lock, a file may have migrated between the replies.
+  /// Suspends
   Result<Place> repair_locked(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
   /// Checks that `repair_locked` removed all leftovers under the name.
   /// errors  notconn: it could not. Does not suspend
   Result<Void> check_no_stray(const Loc& loc, const Place& place) const;
+  /// Gives the file the xattrs which show that `other` has a file of the same name
+  /// (reply_evaluator.cc). `successor` is that file if it is to take over the name, and else null.
+  /// The caller holds the namespace lock.
+  /// Suspends; cost 1 round trip
+  Result<Void> flag_rival(const Call& caller, const Place& file, Child other,
+                          const Gfid& successor);
+  /// Removes the xattrs that `flag_rival` has set without a successor. A failure is logged, and
+  /// returns false.
+  /// Suspends; cost 1 round trip
+  bool unflag(Call& call, const Loc& loc, const Place& file);
   /// Creates a linkto file on `child` that points to `target`.
   /// errors  exist: another object has the name · those of the subvolume
   /// Suspends; cost 1 round trip, 2 if owner and group must be set separately
@@ -81,6 +93,7 @@ class LinktoRepair : Component {
   Result<bool> has_all_names(Call& call, const InodePtr& directory);
 
  private:
+  Result<Place> lock_and_repair(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                             bool& is_migrating);
   Result<Void> link_to_data(Call& call, const Loc& loc, const Place& place,
@@ -90,6 +103,8 @@ class LinktoRepair : Component {
   Result<bool> remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
                                             const Answers<Lookup>& answers);
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
+  Result<Void> update_flag(Call& call, const Loc& loc, Place& place,
+                           const Answers<Lookup>& answers);
   Result<Void> drop_linkto_unless_needed(Call& call, const Loc& loc, Child child);
 
   Durability& durability_;

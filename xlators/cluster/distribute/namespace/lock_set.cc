@@ -14,6 +14,23 @@ Xlator& subvolume(const Context& context, Child child) { return *context.xlator.
 
 LockSet::LockSet(Context& context, const Call& call) : context_(&context), call_(as_root(call)) {
   call_.lk_owner = LkOwner::from_number(context.xlator.lane().random());
+  if (const std::shared_ptr<const LockGuard> outer = context.guard_of(call))
+    guard_ = *outer;
+  else
+    guard_ = {.since = context.xlator.lane().now(),
+              .connection_changes = context.connection_changes,
+              .connections = {}};
+}
+
+/// The call gets the set's lock owner, by which Component::at finds the guard.
+Call LockSet::guard(Call call) {
+  if (held_.empty()) return call;
+  LockGuard whole = guard_;
+  for (const Held& lock : held_) whole.connections.emplace_back(lock.child, lock.connection);
+  context_->guards[std::string(call_.lk_owner.view())] =
+      std::make_shared<LockGuard>(std::move(whole));
+  call.lk_owner = call_.lk_owner;
+  return call;
 }
 
 Result<Void> LockSet::lock_inode(Child child, const InodePtr& inode, const char* domain,
@@ -51,6 +68,7 @@ bool LockSet::is_lost() const {
 }
 
 void LockSet::release() {
+  if (!held_.empty()) context_->guards.erase(std::string(call_.lk_owner.view()));
   for (auto held = held_.rbegin(); held != held_.rend(); ++held) {
     const LocalNames::Name local(held->child, held->inode->gfid(), held->name);
     const bool is_entry = held->is_entry;

@@ -21,6 +21,7 @@ class LockSet {
     release();
     context_ = other.context_;
     call_ = std::move(other.call_);
+    guard_ = std::move(other.guard_);
     held_ = std::move(other.held_);
     return *this;
   }
@@ -33,6 +34,10 @@ class LockSet {
   Result<Void> lock_inode(Child child, const InodePtr& inode, const char* domain,
                           std::uint32_t type);
   Result<Void> lock_entry(Child child, const InodePtr& parent, const std::string& name);
+  /// Returns `call` as a guarded call: until the set is released, Component::at refuses its changes
+  /// if a lock of the set is lost. If the set was created for a guarded call, the locks of that
+  /// call count too. Take all locks of the set first. Does not suspend
+  Call guard(Call call);
   /// Does not suspend.
   void release();
   bool is_empty() const { return held_.empty(); }
@@ -51,6 +56,7 @@ class LockSet {
 
   Context* context_;
   Call call_;
+  LockGuard guard_;  ///< Without the locks in `held_`.
   std::vector<Held> held_;
 };
 

@@ -15,7 +15,10 @@ Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& 
   for (int attempt = 0; attempt < retry_limits::layout_changes; ++attempt) {
     NamespaceLock lock{LockSet(context_, call), {}};
     TRY(const bool is_current, lock_and_check(call, names, lock));
-    if (is_current) return lock;
+    if (is_current) {
+      lock.call = lock.locks.guard(call);
+      return lock;
+    }
     lock.locks.release();
     for (const Loc& loc : names) TRY_VOID(directories_.refresh_layout(call, loc.parent));
   }
@@ -59,12 +62,6 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
     if (!is_current) return false;
   }
   return true;
-}
-
-Result<Void> NameLocks::check_held(const NamespaceLock& lock) {
-  if (lock.locks.is_lost())
-    return raise(Errno::notconn, "the namespace lock was lost with the connection to its brick");
-  return Void{};
 }
 
 }  // namespace ashlar::distribute

@@ -15,6 +15,7 @@ class Directories;
 struct NamespaceLock {
   LockSet locks;
   std::vector<Child> hashed;  ///< Of each name, as the layouts on disk have it.
+  Call call = {};             ///< The caller, guarded by `locks`. Work under the lock uses it.
 };
 
 /// Takes namespace locks.
@@ -31,10 +32,6 @@ class NameLocks : Component {
   /// errors  notconn: a hashed subvolume is down · io: the layout keeps changing
   /// Suspends; cost  2 round trips for each name
   Result<NamespaceLock> lock_names(Call& call, const std::vector<Loc>& names);
-  /// For a caller that found the name free and is about to create it.
-  /// errors  notconn: the lock was lost, so a file may have migrated past the lookups. Does not
-  ///         suspend
-  Result<Void> check_held(const NamespaceLock& lock);
 
  private:
   Result<bool> lock_and_check(Call& call, const std::vector<Loc>& names, NamespaceLock& out);

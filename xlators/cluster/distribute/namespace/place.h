@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "core/fops.h"
 #include "xlators/cluster/distribute/child.h"
@@ -19,6 +20,8 @@ struct Place {
   bool is_unconfirmed = false;    ///< All subvolumes missed the name, but not atomically.
   bool is_partial = false;        ///< As `is_unconfirmed`, and one did not answer.
   std::optional<Child> stray_at;  ///< A leftover there could not be removed.
+  /// The subvolumes on which another file has the name. Empty unless all were asked.
+  std::vector<Child> hidden = {};
   Iatt stat, postparent;
   Dict xdata;
 

@@ -4,7 +4,7 @@
 // put a linkto file there or holds the file lock. Such a file is removed under the file lock and
 // the namespace lock, data first: the linkto file reserves the name while the data exists, and a
 // client that dies leaves only a stale linkto file. A migrating file is removed in the same way,
-// after its migration.
+// after its migration, and so is a file that hides another of its name.
 //
 // Rmdir holds the namespace lock, for which heal waits, and removes the copy on the hashed
 // subvolume last: the directory exists as long as that copy does. If a copy cannot be removed
@@ -19,6 +19,7 @@
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -35,8 +36,11 @@ namespace ashlar::distribute {
 Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   if (!op.loc.parent) return raise(Errno::inval);
   bool is_done = false;
+  TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
+  // Under earlier ranges, another subvolume may have got a file of this name. With this hint, the
+  // lookup asks all of them.
+  if (layout->commit() == Range::changed) hints_.record(op.loc, NameHints::Kind::linked);
   if (hints_.find(op.loc) == NameHints::Kind::at_hashed) {
-    TRY(const LayoutPtr layout, directories_.complete_layout(call, op.loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, op.loc.name));
     const Gfid wanted = op.loc.inode ? op.loc.gfid() : Gfid::null();
     Result<Unlink::Reply> reply = unlink_at_hashed(call, op, hashed, wanted, is_done);
@@ -53,7 +57,8 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   if (!place.exists()) return raise(Errno::noent);
   if (place.is_dir()) return raise(Errno::isdir);
   // A migrating file is removed after its migration. Until then its other end is locked.
-  if (place.cached == place.hashed && phase_of(place.stat) != Phase::migrating) {
+  if (place.cached == place.hashed && phase_of(place.stat) != Phase::migrating &&
+      place.hidden.empty()) {
     Result<Unlink::Reply> reply =
         unlink_at_hashed(call, op, place.hashed, place.stat.gfid, is_done);
     if (is_done) return reply;
@@ -94,8 +99,12 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
   return reply;
 }
 
-/// Locks the file before the name, as a rename and a migration do.
 Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
+  return restart_if_locks_lost([&] { return lock_and_unlink(call, op); });
+}
+
+/// Locks the file before the name, as a rename and a migration do.
+Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, Unlink& op) {
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
     TRY(const LayoutPtr layout, directories_.layout_of(call, loc.parent));
@@ -111,19 +120,38 @@ Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
     if (seen.exists())
       TRY_VOID(files.lock_inode(*seen.cached, inodes().intern(seen.stat), dht_keys::migrate_domain,
                                 Flock::write));
-    TRY(const NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-    TRY(const Place place, linkto_.repair_locked(call, loc, lock.hashed[0], {}));
-    // Without the file lock, a migrator may be working on the file.
-    if (files.is_lost() || (!place.exists() && lock.locks.is_lost())) continue;
+    Call with_file = files.guard(call);
+    TRY(NamespaceLock lock, name_locks_.lock_names(with_file, {loc}));
+    TRY(const Place place, linkto_.repair_locked(lock.call, loc, lock.hashed[0], {}));
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
     if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
-      TRY_VOID(remove_other_holders(call, loc, place));
+      if (replace_condition::expected_in(op.xdata).value_or(place.stat.gfid) != place.stat.gfid)
+        return replace_condition::refusal(name());
+      TRY_VOID(remove_other_holders(lock.call, loc, place));
+      TRY_VOID(remove_hidden_files(lock.call, op, place));
       return unlink_file(call, op, place);
     }
   }
   return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",
                                       describe(loc), retry_limits::remove));
+}
+
+/// Removes the other files of the name, one of which would otherwise take it over. The bricks check
+/// the caller's permission for each. Suspends; cost 1 round trip for each
+Result<Void> RemoveFops::remove_hidden_files(Call& call, const Unlink& op, const Place& place) {
+  for (const Child child : place.hidden) {
+    Unlink hidden{.loc = Loc::of(op.loc.parent, op.loc.name), .xdata = op.xdata};
+    hidden.xdata.erase(replace_condition::key);
+    hidden.xdata.erase(unlink_keys::durable_unlink);
+    file_lock::ignore_holder(hidden.xdata);
+    const Result<Unlink::Reply> removed = at(child, call, hidden);
+    if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+    if (removed)
+      log_.warning("{}: the unlink also removed a second file of that name from {}",
+                   describe(op.loc), child_name(child));
+  }
+  return Void{};
 }
 
 Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const Place& place) {
@@ -175,7 +203,8 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
     if (op.xflags == 0) TRY_VOID(check_empty(call, op.loc.inode));
   }
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
-    Result<Rmdir::Reply> removed = rmdir_locked(call, op, op.loc.gfid(), is_lost);
+    Result<Rmdir::Reply> removed =
+        restart_if_locks_lost([&] { return rmdir_locked(call, op, op.loc.gfid(), is_lost); });
     if (reply && !removed && is_absent(removed.error().code)) return reply;
     if (!removed || !is_lost) return removed;
     reply = std::move(removed);
@@ -219,7 +248,9 @@ std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, 
   reading.join();
   const bool is_complete = std::ranges::all_of(
       all_, [&](Child child) { return view.layout[child].presence == Presence::present; });
-  if (!xattrs || !is_complete || view.mds != mds || heal_.needs_heal(view)) return {};
+  if (!xattrs || !is_complete || view.mds != mds || heal_.needs_heal(view) ||
+      !check_locks(lock->call))
+    return {};
   return remove_copies(call, op, *lock, view, *xattrs, is_lost);
 }
 
@@ -239,6 +270,7 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
   if (op.xflags == 0) {
     TRY(xattrs, heal_.user_xattrs(root, inodes().intern(view.stat), view.model()));
   }
+  TRY_VOID(check_locks(lock.call));
   return remove_copies(call, op, lock, view, xattrs, is_lost);
 }
 
@@ -249,7 +281,7 @@ Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const Name
   const Child hashed = lock.hashed[0];
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   const Gfid gfid = op.loc.gfid();
-  Call root = as_root(call);
+  Call root = as_root(lock.call);
   const std::vector<Child> others = others_than(hashed);
   const Answers<Rmdir> answers = at_some<Rmdir>(others, call, [&](Child) { return op; });
   std::optional<Error> failure;

@@ -52,6 +52,8 @@ class RemoveFops : Component {
   Result<Unlink::Reply> unlink_at_hashed(Call& call, Unlink& op, Child hashed, const Gfid& wanted,
                                          bool& is_done);
   Result<Unlink::Reply> unlink_locked(Call& call, Unlink& op);
+  Result<Unlink::Reply> lock_and_unlink(Call& call, Unlink& op);
+  Result<Void> remove_hidden_files(Call& call, const Unlink& op, const Place& place);
   Result<Unlink::Reply> unlink_file(Call& call, Unlink& op, const Place& place);
   Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
   std::optional<Result<Rmdir::Reply>> rmdir_if_consistent(Call& call, Rmdir& op, bool& is_lost);

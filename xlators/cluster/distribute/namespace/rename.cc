@@ -9,10 +9,10 @@
 //                 linkto file of the old name on DH, creating it first if necessary.
 // SC == DC != DH  Rename the data on SC over the destination. Then rename the linkto file on DH.
 //
-// A replaced file on another subvolume than SC is flagged first (reply_evaluator.cc). After the
-// commit point the old names are removed, data before linkto file. Each step is synced before
-// another subvolume takes the next one. Otherwise a power loss could undo only the new name, and
-// leave neither the replaced file nor a name that leads to the renamed one.
+// If a replaced file is on another subvolume, both files are flagged first (reply_evaluator.cc).
+// After the commit point the old names are removed, data before linkto file. Each step is synced
+// before another subvolume takes the next one. Otherwise a power loss could undo only the new name,
+// and leave neither the replaced file nor a name that leads to the renamed one.
 //
 // Other clients: changes of either name and heals wait for the namespace locks, and a migration
 // waits for the file lock. A lookup of the new name finds the old destination before the commit
@@ -28,7 +28,6 @@
 #include "xlators/cluster/distribute/namespace/rename.h"
 
 #include <fmt/format.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 
@@ -55,7 +54,7 @@ struct RenameFops::FileRename {
   Child source_hashed, source, hashed;  ///< SH, SC, DH.
   Loc old_name, new_name;
   InodePtr inode, victim_inode;
-  const LockSet& locks;
+  const NamespaceLock& lock;
 
   bool replaces() const { return to.exists(); }
   /// The request for the subvolume with the data. protocol/client resends a rename only if it knows
@@ -70,6 +69,11 @@ struct RenameFops::FileRename {
   }
   Child victim() const { return *to.cached; }  ///< DC.
   bool replaces_elsewhere() const { return replaces() && victim() != source; }
+  /// A subvolume on which another file has the new name after the commit point.
+  std::optional<Child> rival() const {
+    if (!to.hidden.empty()) return to.hidden.front();
+    return replaces_elsewhere() && victim() != hashed ? to.cached : std::nullopt;
+  }
   bool needs_linkto() const { return source != hashed && source_hashed != hashed; }
 };
 
@@ -82,6 +86,12 @@ Rename::Reply unchanged(const Place& from, const Place& to) {
           .postoldparent = from.postparent,
           .prenewparent = to.postparent,
           .postnewparent = to.postparent};
+}
+
+/// Whether the name leads to another file or subvolume than before it was locked.
+bool has_changed(const Place& seen, const Place& now) {
+  return now.exists() != seen.exists() ||
+         (now.exists() && (now.stat.gfid != seen.stat.gfid || now.cached != seen.cached));
 }
 
 /// Evaluates the condition of a rename, if it has one. rename_file() restarts the rename unless it
@@ -120,7 +130,8 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
       return unchanged(*from, *to);
     if (from->is_dir()) {
       if (to->exists() && !to->is_dir()) return raise(Errno::notdir);
-      Result<Rename::Reply> reply = rename_directory(call, op);
+      Result<Rename::Reply> reply =
+          restart_if_locks_lost([&] { return rename_directory(call, op); });
       // The new parent may not exist on all subvolumes yet.
       if (!reply && is_absent(reply.error().code) && old_name.parent != new_name.parent &&
           !std::exchange(is_parent_healed, true)) {
@@ -132,7 +143,8 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
     }
     if (to->is_dir()) return raise(Errno::isdir);
     bool must_restart = false;
-    Result<Rename::Reply> reply = rename_file(call, op, *from, *to, must_restart);
+    Result<Rename::Reply> reply =
+        restart_if_locks_lost([&] { return rename_file(call, op, *from, *to, must_restart); });
     if (!must_restart) return reply;
     // A subvolume of one name does not have the parent directory of the other name yet.
     if (is_absent(reply.error().code))
@@ -164,21 +176,15 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
   }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
-  TRY(const Place from, linkto_.repair_locked(call, old_name, lock.hashed[0], {}));
-  TRY(const Place to, linkto_.repair_locked(call, new_name, lock.hashed[1], {}));
-  // Without the file lock, a migrator may be working on the file.
-  must_restart = files.is_lost() || ((!from.exists() || !to.exists()) && lock.locks.is_lost());
-  if (must_restart) return raise(Errno::again);
+  Call with_files = files.guard(call);
+  TRY(NamespaceLock lock, name_locks_.lock_names(with_files, {old_name, new_name}));
+  TRY(const Place from, linkto_.repair_locked(lock.call, old_name, lock.hashed[0], {}));
+  TRY(const Place to, linkto_.repair_locked(lock.call, new_name, lock.hashed[1], {}));
   if (!from.exists()) return raise(Errno::noent);
-  const auto differs = [](const Place& seen, const Place& now) {
-    return now.exists() != seen.exists() ||
-           (now.exists() && (now.stat.gfid != seen.stat.gfid || now.cached != seen.cached));
-  };
-  must_restart = differs(seen_from, from) || differs(seen_to, to);
+  must_restart = has_changed(seen_from, from) || has_changed(seen_to, to);
   if (must_restart) return raise(Errno::again);
-  TRY_VOID(remove_.remove_other_holders(call, old_name, from));
-  if (to.exists()) TRY_VOID(remove_.remove_other_holders(call, new_name, to));
+  TRY_VOID(remove_.remove_other_holders(lock.call, old_name, from));
+  if (to.exists()) TRY_VOID(remove_.remove_other_holders(lock.call, new_name, to));
   // Two names of one file: POSIX leaves both.
   if (to.exists() && to.stat.gfid == from.stat.gfid) return unchanged(from, to);
   const FileRename job{.op = op,
@@ -191,16 +197,19 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, Rename& op, const Plac
                        .new_name = new_name,
                        .inode = inode,
                        .victim_inode = to.exists() ? inodes().intern(to.stat) : InodePtr(),
-                       .locks = lock.locks};
+                       .lock = lock};
   hints_.forget(old_name);
   hints_.forget(new_name);
-  if (const Result<Void> prepared = prepare_names(call, job); !prepared) {
+  if (const Result<Void> prepared = prepare_names(lock.call, job); !prepared) {
     must_restart = is_absent(prepared.error().code) ||
                    (prepared.error() == Errno::notconn && is_up_[job.hashed] &&
                     (!job.replaces() || is_up_[job.victim()]));
     return std::unexpected(prepared.error());
   }
+  // A rename cannot start again after its commit point, so the later steps are not guarded.
+  TRY_VOID(check_locks(lock.call));
   Result<Rename::Reply> carried = commit_rename(call, job);
+  if (!carried && !may_have_happened(carried.error())) unflag_renamed(lock.call, job);
   // A brick sees only its own part of the name, so the next lookup confirms its refusal.
   must_restart = !carried && (is_absent(carried.error().code) ||
                               replace_condition::is_refusal(carried.error()));
@@ -246,24 +255,37 @@ Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& jo
   return reply;
 }
 
-/// If the data stays off DH, gives DH a linkto file of the old name. Flags a replaced file on
-/// another subvolume. On an error nothing has changed.
+/// If the data stays off DH, gives DH a linkto file of the old name. Flags the files that
+/// are going to share the new name. On an error no name has changed.
 /// Suspends; cost 0 to 1 round trip
 Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
-  Result<Void> flagged, made;
+  Result<Void> flagged, renamed_flagged, made;
   Nursery nursery;
   if (job.replaces_elsewhere())
-    nursery.spawn([&] { flagged = set_replaced(call, job.to, job.from); });
+    nursery.spawn(
+        [&] { flagged = linkto_.flag_rival(call, job.to, job.source, job.from.stat.gfid); });
+  if (const std::optional<Child> rival = job.rival())
+    nursery.spawn(
+        [&, rival] { renamed_flagged = linkto_.flag_rival(call, job.from, *rival, Gfid::null()); });
   if (job.needs_linkto())
     if (const Result<Iatt> linkto =
             linkto_.make_linkto(call, job.old_name, job.hashed, job.source, job.from.stat);
         !linkto)
       made = std::unexpected(linkto.error());
   nursery.join();
+  if (flagged) flagged = renamed_flagged;
+  if (!made || !flagged) unflag_renamed(call, job);
   // Some replicas may have made it.
   if (job.needs_linkto() && (!made || !flagged))
     linkto_.drop_linkto(call, job.old_name, job.hashed);
   return made ? flagged : made;
+}
+
+/// Takes back the flag that prepare_names() gave the renamed file. Xattrs that the file had before
+/// may concern a migration or another of its names, and stay. Suspends; cost 0 or 1 round trip
+void RenameFops::unflag_renamed(Call& call, const FileRename& job) {
+  if (job.rival() && !migration_state(job.from.stat, job.from.xdata).has_linkto_xattr)
+    linkto_.unflag(call, job.new_name, job.from);
 }
 
 /// The cases in which SC is not DH.
@@ -325,13 +347,13 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
   // The link must stay until DH answers, because the old destination may be gone.
   if (may_have_happened(reply.error())) {
     drop_later(call, job, job.source, job.from.stat.gfid);
-  } else {
-    if (const Result<Void> undone = drop_name(root, job, job.new_name, job.source); !undone) {
-      log_.warning(
-          "{}: cannot undo the link of a failed rename on {}: {}; retrying in the background",
-          describe(job.new_name), child_name(job.source), describe(undone.error()));
-      drop_later(call, job, job.source, job.from.stat.gfid);
-    }
+  } else if (const Result<Void> undone =
+                 drop_name(root, job, job.new_name, job.source, job.from.stat.gfid);
+             !undone) {
+    log_.warning(
+        "{}: cannot undo the link of a failed rename on {}: {}; retrying in the background",
+        describe(job.new_name), child_name(job.source), describe(undone.error()));
+    drop_later(call, job, job.source, job.from.stat.gfid);
   }
   undo_linkto();
   return reply;
@@ -340,17 +362,21 @@ Result<Rename::Reply> RenameFops::rename_across(Call& call, const FileRename& jo
 /// Removes an obsolete name from one subvolume. After a transient error it retries for a while and
 /// keeps the application waiting, because a leftover would take over the name once its holder is
 /// removed. It stops if the namespace lock is lost. Suspends
-Result<Void> RenameFops::drop_name(Call& call, const FileRename& job, const Loc& name,
-                                   Child child) {
+Result<Void> RenameFops::drop_name(Call& call, const FileRename& job, const Loc& name, Child child,
+                                   const Gfid& gfid) {
   constexpr Nanos pause_max = std::chrono::seconds(1);
   const Nanos end = lane().now() + retry_limits::rename_cleanup_timeout;
   Unlink op{.loc = name};
   op.xdata.set_text(keys::internal_fop, "yes");
+  // Without the lock, another client may have given the name to another file.
+  if (!check_locks(job.lock.call)) op.xdata.set_gfid(replace_condition::key, gfid);
   for (Nanos pause = std::chrono::milliseconds(1);; pause = std::min(2 * pause, pause_max)) {
     const Result<Unlink::Reply> removed = at(child, call, op);
-    if (removed || is_absent(removed.error().code)) return Void{};
+    if (removed || is_absent(removed.error().code) ||
+        replace_condition::is_refusal(removed.error()))
+      return Void{};
     if (!is_transient(removed.error().code) || lane().now() >= end ||
-        this_fiber::sleep_for(pause) == Wake::canceled || job.locks.is_lost())
+        this_fiber::sleep_for(pause) == Wake::canceled || !check_locks(job.lock.call))
       return std::unexpected(removed.error());
   }
 }
@@ -372,8 +398,9 @@ void RenameFops::drop_later(const Call& caller, const FileRename& job, Child chi
 /// Removes the file that `child` has under the name if the name leads to another file. It is the
 /// link of a failed rename, or a replaced file. The link may be its file's last name by now, if the
 /// old name was removed since.
-Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
-  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
+Result<Void> RenameFops::drop_link(Call& caller, const Loc& name, Child child, const Gfid& gfid) {
+  TRY(NamespaceLock lock, name_locks_.lock_names(caller, {name}));
+  Call& call = lock.call;
   Lookup look{.loc = name};
   const Result<Lookup::Reply> left = at(child, call, look);
   if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
@@ -393,8 +420,10 @@ Result<Void> RenameFops::drop_link(Call& call, const Loc& name, Child child, con
 
 /// Removes the old name of a renamed file from `child`, where it still adds to the link count. If a
 /// lookup has found it there meanwhile, it is a valid name and stays.
-Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid) {
-  TRY(const NamespaceLock lock, name_locks_.lock_names(call, {name}));
+Result<Void> RenameFops::drop_old_link(Call& caller, const Loc& name, Child child,
+                                       const Gfid& gfid) {
+  TRY(NamespaceLock lock, name_locks_.lock_names(caller, {name}));
+  Call& call = lock.call;
   if (lock.hashed[0] == child) return Void{};
   Lookup ask{.loc = name};
   const Result<Lookup::Reply> holder = at(lock.hashed[0], call, ask);
@@ -415,8 +444,8 @@ Result<Void> RenameFops::drop_old_link(Call& call, const Loc& name, Child child,
 ///         Other errors are logged
 Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
   Call root = as_root(call);
-  auto remove_data = [&](const Loc& loc, Child child) {
-    const Result<Void> outcome = drop_name(root, job, loc, child);
+  auto remove_data = [&](const Loc& loc, Child child, const Gfid& gfid) {
+    const Result<Void> outcome = drop_name(root, job, loc, child, gfid);
     if (!outcome)
       log_.error(
           "{}: cannot remove the obsolete name from {} after a rename: {}; retrying in the "
@@ -425,12 +454,17 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
     return outcome;
   };
   // The new name already leads to the file, whatever happens to the replaced one.
-  if (job.replaces_elsewhere() && job.victim() != job.hashed)
-    if (!remove_data(job.new_name, job.victim()))
-      drop_later(call, job, job.victim(), job.to.stat.gfid);
+  bool has_rival = !job.to.hidden.empty();
+  if (job.replaces_elsewhere() && job.victim() != job.hashed &&
+      !remove_data(job.new_name, job.victim(), job.to.stat.gfid)) {
+    drop_later(call, job, job.victim(), job.to.stat.gfid);
+    has_rival = true;
+  }
+  Call guarded = job.lock.call;
+  if (!has_rival) unflag_renamed(guarded, job);
   const bool is_linked = job.source != job.hashed && (!job.replaces() || job.replaces_elsewhere());
   if (is_linked) {
-    const Result<Void> removed = remove_data(job.old_name, job.source);
+    const Result<Void> removed = remove_data(job.old_name, job.source, job.from.stat.gfid);
     if (!removed)
       retry_in_background(
           call, {job.source_hashed, job.source},
@@ -450,22 +484,6 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job) {
         !dropped)
       log_.info("{}: the replaced file keeps its rename xattrs until the next rebalance: {}",
                 describe(job.new_name), describe(dropped.error()));
-  return Void{};
-}
-
-/// Flags a file that the rename replaces on another subvolume. A file with the mode of a linkto
-/// file or of a migration is not flagged, because the xattrs would mean something else there.
-/// Existing xattrs stay, since a migration may have set them. For the same reason the request is
-/// not resent after a lost connection, which also loses the file lock.
-/// errors  notconn: restart the rename. Suspends; cost 1 round trip
-Result<Void> RenameFops::set_replaced(Call& caller, const Place& old, const Place& by) {
-  if (phase_of(old.stat) != Phase::normal) return Void{};
-  Call call = as_root(caller);
-  Setxattr set_state{.loc = Loc::of(inodes().intern(old.stat)), .flags = XATTR_CREATE};
-  set_state.dict.set_text(DictKey(xattrs_.linkto), child_name(*by.cached));
-  set_state.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(by.stat.gfid));
-  const Result<Setxattr::Reply> flagged = at(*old.cached, call, set_state);
-  if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
   return Void{};
 }
 

@@ -44,12 +44,13 @@ class RenameFops : Component {
   Result<Rename::Reply> commit_rename(Call& call, const FileRename& job);
   Result<Rename::Reply> rename_and_sync(Call& call, const FileRename& job, Rename& op, Child child);
   Result<Void> prepare_names(Call& call, const FileRename& job);
-  Result<Void> set_replaced(Call& call, const Place& old, const Place& by);
+  void unflag_renamed(Call& call, const FileRename& job);
   Result<Rename::Reply> rename_across(Call& call, const FileRename& job);
-  Result<Void> drop_name(Call& call, const FileRename& job, const Loc& name, Child child);
+  Result<Void> drop_name(Call& call, const FileRename& job, const Loc& name, Child child,
+                         const Gfid& gfid);
   void drop_later(const Call& caller, const FileRename& job, Child child, const Gfid& gfid);
-  Result<Void> drop_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
-  Result<Void> drop_old_link(Call& call, const Loc& name, Child child, const Gfid& gfid);
+  Result<Void> drop_link(Call& caller, const Loc& name, Child child, const Gfid& gfid);
+  Result<Void> drop_old_link(Call& caller, const Loc& name, Child child, const Gfid& gfid);
   Result<Void> clean_up(Call& call, const FileRename& job);
   Result<Rename::Reply> rename_directory(Call& call, Rename& op);
   Result<std::optional<DirectoryView>> locked_directory(Call& call, const Loc& loc, Child home);

@@ -31,8 +31,10 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
   TRY(const Place target, lookup_.find(call, new_name, {}));
   if (target.is_dir()) TRY_VOID(remove_.check_empty(call, inodes().intern(target.stat)));
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
-  TRY(const std::optional<DirectoryView> source, locked_directory(call, old_name, lock.hashed[0]));
-  TRY(const std::optional<DirectoryView> victim, locked_directory(call, new_name, lock.hashed[1]));
+  TRY(const std::optional<DirectoryView> source,
+      locked_directory(lock.call, old_name, lock.hashed[0]));
+  TRY(const std::optional<DirectoryView> victim,
+      locked_directory(lock.call, new_name, lock.hashed[1]));
   if (!source) return raise(Errno::noent);
   if (victim && victim->stat.gfid == source->stat.gfid) return raise(Errno::again);
   Dict victim_xattrs;
@@ -40,6 +42,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
     Call root = as_root(call);
     TRY(victim_xattrs, heal_.user_xattrs(root, inodes().intern(victim->stat), victim->model()));
   }
+  // Stopping halfway could leave two directories with one name, so the renames are not guarded.
+  TRY_VOID(check_locks(lock.call));
   std::vector<Child> moved;
   Result<Rename::Reply> reply = rename_copies(call, op, lock, *source, victim, moved);
   hints_.forget(old_name);

@@ -7,6 +7,10 @@
 // the linkto xattr keeps a brick from removing the name without the namespace lock. If the old file
 // has other names, the rename removes the xattrs at its end. After a failed or interrupted rename
 // they stay until a rebalance; they only make the file's removal take more steps.
+//
+// The new file gets the same xattrs, with a null gfid and the subvolume of the old file, until that
+// file is gone. So does any file that a repair finds to hide another. Its name is then removed only
+// under the lock, and only while that subvolume is up.
 #include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 
 #include <algorithm>
@@ -73,6 +77,27 @@ bool ReplyEvaluator::is_abandoned(const Answers<Lookup>& answers, Child child) c
          phase_of(file) == Phase::normal;
 }
 
+/// Whether the answer is a linkto file that an earlier file of the name has left.
+bool ReplyEvaluator::is_of_earlier_file(const Result<Lookup::Reply>& answer,
+                                        const Place& place) const {
+  return !place.is_dir() && is_linkto(answer) && answer->stat.gfid != place.stat.gfid;
+}
+
+/// Chooses among several files with one name, none of which the hashed subvolume knows, because the
+/// layout has changed.
+Child ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
+                                  const std::vector<Child>& files) const {
+  // The linkto file on the former hashed subvolume shows whether an interrupted rename took effect.
+  for (const Child child : files)
+    if (const auto successor = successor_of(answers, child))
+      return has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
+  // A create that failed leaves an empty file, so that is the last choice.
+  return std::ranges::max(files, {}, [&](Child child) {
+    const Iatt& file = answers[child]->stat;
+    return std::pair(has_linkto_to(answers, file.gfid), file.size > 0);
+  });
+}
+
 Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hashed,
                                        const Answers<Lookup>& answers) const {
   Place place{.hashed = hashed.value_or(0)};
@@ -121,13 +146,11 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.cached = *linked;
     place.has_linkto = true;
   }
-  if (files.size() > 1 && !place.has_linkto && place.cached != hashed) {
-    // The layout has changed since a rename was interrupted. The linkto file on the former hashed
-    // subvolume shows whether the rename took effect.
-    for (const Child child : files)
-      if (const auto successor = successor_of(answers, child))
-        place.cached = has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
-  }
+  if (files.size() > 1 && !place.has_linkto && place.cached != hashed)
+    place.cached = choose_file(answers, files);
+  for (const Child child : files)
+    if (answers[child]->stat.gfid != answers[*place.cached]->stat.gfid)
+      place.hidden.push_back(child);
   if (files.size() > 1)
     log_.warning("{} has data on {} subvolumes; clients use the copy on {}", describe(loc),
                  files.size(), child_name(*place.cached));
@@ -141,7 +164,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
         (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child)))
       place.is_consistent = false;
   for (const Child child : all_)
-    if (is_abandoned(answers, child)) place.is_consistent = false;
+    if (is_abandoned(answers, child) || (hashed_knows && is_of_earlier_file(answers[child], place)))
+      place.is_consistent = false;
   return place;
 }
 

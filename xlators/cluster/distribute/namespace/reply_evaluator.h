@@ -39,6 +39,8 @@ class ReplyEvaluator : Component {
   bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
 
  private:
+  bool is_of_earlier_file(const Result<Lookup::Reply>& answer, const Place& place) const;
+  Child choose_file(const Answers<Lookup>& answers, const std::vector<Child>& files) const;
   std::optional<Child> successor_of(const Answers<Lookup>& answers, Child child) const;
   bool has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const;
 };

@@ -157,19 +157,20 @@ Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
       // No client heals the directory while its name is locked.
       TRY(const NamespaceLock lock,
           name_locks_.lock_names(call, {Loc::of(name.parent, name.name)}));
+      Call locked = lock.call;
       const Child heir = lock.hashed[0];
       // A negative counter makes heal write the owner, mode and all xattrs, even if the copies look
       // equal.
-      TRY_VOID(directories_.count(call, inode, *mds, -1));
-      TRY(const DirectoryView view, heal_.heal_locked(call, name, inode->gfid(), lock.hashed[0]));
+      TRY_VOID(directories_.count(locked, inode, *mds, -1));
+      TRY(const DirectoryView view, heal_.heal_locked(locked, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
       if (is_quiet && !is_decommissioned_[heir]) {
         Setxattr assign{.loc = Loc::of(inode)};
         assign.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
         assign.xdata.set_text(keys::internal_fop, "yes");
-        TRY_VOID(at(heir, call, assign));
+        TRY_VOID(at(heir, locked, assign));
         Removexattr remove{.loc = Loc::of(inode), .name_ = xattrs_.mds};
-        TRY_VOID(at(*mds, call, remove));
+        TRY_VOID(at(*mds, locked, remove));
       }
     }
     TRY_VOID(directories_.refresh_layout(call, inode));

@@ -102,6 +102,10 @@ Histogram Rebalance::survey(const InodePtr& directory) {
 /// changed.
 /// errors  nospc, io: a subdirectory would hash to a subvolume that lacks it. Suspends
 Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classes) {
+  return restart_if_locks_lost([&] { return lock_and_fix_layout(inode, classes); });
+}
+
+Result<bool> Rebalance::lock_and_fix_layout(const InodePtr& inode, const ClassSet& classes) {
   Call call = call_;
   Histogram files;
   Result<Void> complete = Void{};
@@ -115,10 +119,10 @@ Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classe
   } else if (is_node_job() || is_class_task()) {
     return false;
   }
-  if (is_node_job()) call.locks_since = lane().now();
   LockSet locks(context_, call);
   for (const Child child : by_name())
     TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
+  call = locks.guard(call);
   TRY(const std::optional<LayoutChange> planned, plan_layout(inode, classes, files));
   if (!planned) return false;
   if (!complete) {

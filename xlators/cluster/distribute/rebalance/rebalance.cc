@@ -567,6 +567,7 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
   const std::vector<Child> order = by_name();
   for (const Child child : order)
     if (!locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write)) return;
+  call = locks.guard(call);
   const DirectoryView view =
       directories_.merge(inode->gfid(), ask_all(call, Loc::of(inode), with_own_keys({})));
   std::vector<Child> behind;

@@ -117,6 +117,7 @@ class Rebalance : Component {
                                                   const ClassSet& classes, const Histogram& files);
   Histogram survey(const InodePtr& directory);
   Result<bool> fix_layout(const InodePtr& directory, const ClassSet& classes);
+  Result<bool> lock_and_fix_layout(const InodePtr& inode, const ClassSet& classes);
 
   // class_run.cc
   bool has_classes() const;

@@ -62,8 +62,9 @@ class Transaction {
       if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::io) &&
           replicas_.is_gone(call_, changed_object(op_)))
         return group_.raise(Errno::stale);
-    // Distribute must know whether a rename that failed may have been carried out all the same.
-    if constexpr (std::same_as<F, Rename>)
+    // Distribute must know whether a rename that failed may have been carried out all the same,
+    // and the recycle bin must know that of an unlink.
+    if constexpr (AnyOf<F, Rename, Unlink>)
       if (!reply && !is_sent_) reply.error().xdata.set_int(rename_keys::not_sent, 1);
     return reply;
   }
@@ -217,16 +218,20 @@ class Transaction {
     for (auto& ref : refs_) ref.held->exclude(ref.held->members() - agreed);
   }
 
-  /// Evaluates the condition of a rename before the pre-op, so that a refusal leaves no trace. If
-  /// the members differ, those with a good replica of the directory decide.
+  /// Evaluates the condition of a rename or unlink before the pre-op, so that a refusal leaves no
+  /// trace. If the members differ, those with a good replica of the directory decide. The bricks
+  /// alone decide an unlink while none of them is known to be stale.
   /// cost  0 without a condition; else 1 round trip, and 1 more if the members differ
   Result<Void> check_replaced_name() {
     if (!op_.xdata.contains(replace_condition::key)) return Void{};
+    if (std::same_as<F, Unlink> && pending_heal_.empty() && members() == group_.all())
+      return Void{};
     const cluster::ReplacedName replaced(group_, call_, members(), op_);
     ChildSet judges = is_quorum(replaced.answered()) ? replaced.answered() : ChildSet();
     if (replaced.alike(judges) != judges) {
-      replicas_.forget(*op_.to.parent);
-      TRY(const ChildSet good, replicas_.good_now(ChangeType::entry, call_, op_.to.parent));
+      const InodePtr parent = cluster::lookup_of_removed(op_).loc.parent;
+      replicas_.forget(*parent);
+      TRY(const ChildSet good, replicas_.good_now(ChangeType::entry, call_, parent));
       judges &= good;
     }
     drops_condition_ = !replaced.is_unanimous();
@@ -234,7 +239,7 @@ class Transaction {
   }
 
   Result<Reply> change() {
-    if constexpr (std::same_as<F, Rename>) TRY_VOID(check_replaced_name());
+    if constexpr (AnyOf<F, Rename, Unlink>) TRY_VOID(check_replaced_name());
     agree_on_members();
     for (auto& ref : refs_)
       if (ref.uses_changelog) {

@@ -53,6 +53,19 @@ std::optional<ParentXattr> expected_parent_xattr(const Dict& xdata) {
   return ParentXattr{.name = std::string(*key), .value = *value};
 }
 
+/// Refuses a second name for a directory, which a request can ask for if its sender has lost its
+/// locks. Self-heal, the trash and geo-replication may recreate a directory whose old copy they
+/// remove later.
+/// cost  1 syscall
+Result<Void> check_gfid_unused(const Brick& brick, const Call& call, const Gfid& gfid,
+                               const Node& name, std::string_view origin) {
+  if (call.pid == pids::self_heal || call.pid == pids::trash || call.pid == pids::gsyncd)
+    return Void{};
+  if (!brick.open_directory(gfid)) return Void{};
+  if (struct stat st; name.stat(st) == Errno::ok) return fail(Errno::exist, origin);
+  return fail(Errno::busy, origin, "directory " + gfid.text() + " has another name on this brick");
+}
+
 }  // namespace
 
 Result<Void> set_requested_xattrs(const Creation& creation, const Node& node, int flags) {
@@ -213,8 +226,8 @@ Result<Create::Reply> Posix::create_existing(Call& call, Create& op) {
 
 // --- mkdir --------------------------------------------------------------------------------------
 
-/// cost  a directory of root with default options: 8 syscalls (fstat parent, mkdir, open, gfid,
-///       mdata, symlink handle, fstat, fstat parent; the descriptor stays, cached)
+/// cost  a directory of root with default options: 9 syscalls (fstat parent, open handle, mkdir,
+///       open, gfid, mdata, symlink handle, fstat, fstat parent; the descriptor stays, cached)
 Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
@@ -229,6 +242,8 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
     TRY_VOID(parent.resolve_parent());
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_xattr(parent.node(), op.xdata, name()));
+    TRY_VOID(
+        check_gfid_unused(*brick_, call, gfid, Node::of_name(parent.fd(), op.loc.name), name()));
     const Ownership owner = ownership_below(parent.before(), call);
     const std::uint32_t mode = settings.directory_mode(masked(op.mode, op.umask)) |
                                (owner.has_setgid ? std::uint32_t{S_ISGID} : 0u);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
 
@@ -41,6 +42,17 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
   if (!has_linkto) return has_linkto.error().code;
   const bool is_allowed = must_be_linkto ? is_linkto(victim.st) && *has_linkto : !*has_linkto;
   return is_allowed ? Errno::ok : Errno::busy;
+}
+
+/// The expected gfid comes last, because a caller that meets a linkto file must learn that first.
+Result<Void> check_victim_of_unlink(const Dict& xdata, const Node& node, const Victim& victim,
+                                    std::string_view origin) {
+  if (const Errno allowed = check_unlink_conditions(xdata, node, victim); allowed != Errno::ok)
+    return fail(allowed, origin);
+  const std::optional<Gfid> expected = replace_condition::expected_in(xdata);
+  if (!expected) return Void{};
+  return replace_condition::check(*expected, replace_condition::Holder{.gfid = victim.gfid},
+                                  origin);
 }
 
 /// Removes the back references to one of several names. cost  1 syscall, 3 with pgfid
@@ -105,8 +117,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   removal_log_.add_if_internal(call, op, lane().now());
   auto act = [&]() -> Result<Void> {
     Node node = Node::of_name(parent.fd(), op.loc.name);
-    const Errno allowed = check_unlink_conditions(op.xdata, node, victim);
-    if (allowed != Errno::ok) return fail(allowed, name());
+    TRY_VOID(check_victim_of_unlink(op.xdata, node, victim, name()));
     // A link may have been made since.
     if (struct stat now; is_last && node.stat(now) == Errno::ok) victim.st.st_nlink = now.st_nlink;
     // Keep the file open to report its last attributes. A failure only leaves them out.

@@ -3,7 +3,7 @@ test('replicate-changelog', executable('replicate_changelog_test', 'changelog_te
   dependencies: [rpc_dep, gtest_main_dep]))
 # On simulated bricks; `meson test` builds their modules first.
 test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc', 'fault_test.cc', 'few_messages_test.cc', 'heal_daemon_test.cc', 'heal_names_test.cc', 'heal_removal_test.cc', 'heal_rename_test.cc', 'heal_sources_test.cc', 'heal_test.cc',
-  'heal_while_away_test.cc', 'power_loss_test.cc',
+  'heal_while_away_test.cc', 'power_loss_test.cc', 'interrupted_heal_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
 test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

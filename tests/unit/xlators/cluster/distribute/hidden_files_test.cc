@@ -1,0 +1,133 @@
+// Failures have left files of one name on several subvolumes. A removed name must stay removed.
+#include <sys/xattr.h>
+
+#include <chrono>
+#include <string>
+
+#include "tests/unit/xlators/cluster/distribute/gated_volume.h"
+
+namespace ashlar::distribute {
+namespace {
+
+using namespace std::chrono_literals;
+
+class HiddenFiles : public GatedVolumeTest {
+ public:
+  static constexpr const char* linkto = "trusted.glusterfs.dht.linkto";
+
+  /// Creates a file on one brick, or a linkto file that points to brick 1.
+  void put_on(std::size_t brick, PathClient& user, const std::string& name, const Gfid& gfid,
+              std::uint32_t mode, off_t size = 0) {
+    Mknod make{.loc = Loc::of(user.root(), name), .mode = S_IFREG | mode};
+    make.xdata.set_gfid(keys::gfid_req, gfid);
+    if (mode == S_ISVTX) make.xdata.set_text(DictKey(linkto), "vol-client-1");
+    ASSERT_TRUE(send_to_brick(brick, make));
+    ASSERT_EQ(::truncate(on_brick(brick, name).c_str(), size), 0);
+  }
+  /// Renames a file on brick `source` over one on brick 1, to a name that hashes to brick 0.
+  /// Returns that name.
+  std::string replace_elsewhere(PathClient& user, std::size_t source, bool leaves_old_file) {
+    std::string name = name_on(0, "", "name");
+    const std::string before = name_on(1, "", "before"), file = name_on(source, "", "file");
+    EXPECT_TRUE(user.make_file(before, "old"));
+    EXPECT_TRUE(user.rename(before, name));
+    EXPECT_TRUE(user.make_file(file, "new"));
+    gate(1).before = [leaves_old_file](std::string_view fop) {
+      return leaves_old_file && fop == "unlink" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_TRUE(user.rename(file, name));
+    EXPECT_EQ(is_data_on(1, name), leaves_old_file);
+    graphs.back()->stop();
+    graphs.pop_back();
+    return name;
+  }
+};
+
+TEST_F(HiddenFiles, AReplacedFileDoesNotComeBack) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = replace_elsewhere(user, 0, true);
+    EXPECT_EQ(other.content(name), "new");
+    EXPECT_TRUE(other.unlink(name));
+    EXPECT_FALSE(is_on_any_brick(name));
+  });
+}
+
+TEST_F(HiddenFiles, ANameStaysWhileTheSubvolumeOfTheReplacedFileIsDown) {
+  for (const std::size_t source : {0U, 2U})
+    with(3, [&] {
+      PathClient other = client(), user = gated_client();
+      const std::string name = replace_elsewhere(user, source, true);
+      const std::string away = name_on(0, "", "away");
+      bricks[1]->stop();
+      this_fiber::sleep_for(1s);
+      EXPECT_EQ(other.content(name), "new");
+      EXPECT_FALSE(other.rename(name, away));
+      EXPECT_FALSE(other.unlink(name));
+      bricks[1]->start();
+      this_fiber::sleep_for(20s);
+      EXPECT_TRUE(other.rename(name, away));
+      EXPECT_FALSE(is_on_any_brick(name));
+      EXPECT_EQ(xattr_on(source, away, linkto), "");
+    });
+}
+
+TEST_F(HiddenFiles, ACompleteRenameLeavesNoFlag) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    EXPECT_EQ(xattr_on(0, replace_elsewhere(user, 0, false), linkto), "");
+  });
+}
+
+/// The layout has changed since a rename put the file on brick 1 and its linkto file on brick 3.
+TEST_F(HiddenFiles, FailedCreatesNeitherHideAFileNorSurviveItsUnlink) {
+  with(5, [&] {
+    PathClient user = gated_client();
+    const std::string name = name_on(4, "", "name");
+    const Gfid file = lane->new_gfid();
+    put_on(0, user, name, lane->new_gfid(), 0644);
+    put_on(1, user, name, file, 0644);
+    put_on(2, user, name, lane->new_gfid(), 0644);
+    put_on(3, user, name, file, S_ISVTX);
+    ASSERT_TRUE(user.list(""));
+    EXPECT_EQ(user.stat(name)->gfid, file);
+    EXPECT_TRUE(user.unlink(name));
+    EXPECT_FALSE(is_on_any_brick(name));
+  });
+}
+
+TEST_F(HiddenFiles, AnUnlinkUnderChangedRangesAlsoRemovesTheHiddenFile) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const std::string name = name_on(0, "", "name");
+    put_on(0, user, name, lane->new_gfid(), 0644);
+    put_on(1, user, name, lane->new_gfid(), 0644, 100);
+    for (const std::size_t brick : {0U, 1U}) {
+      Range range = range_on(brick, "").value_or(Range{});
+      range.commit = Range::changed;
+      Setxattr set{.loc = Loc::of(user.root())};
+      set.dict.set_bytes(DictKey("trusted.glusterfs.dht"), range.bytes());
+      ASSERT_TRUE(send_to_brick(brick, set));
+    }
+    PathClient other = client();
+    ASSERT_TRUE(other.stat(name));
+    EXPECT_TRUE(other.unlink(name));
+    EXPECT_FALSE(is_on_any_brick(name));
+  });
+}
+
+/// A client died in a rename of an earlier file of this name, after it had created the linkto file.
+TEST_F(HiddenFiles, TheLinktoFileOfAnEarlierFileGoesAfterAListing) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const std::string name = name_on(1, "", "name");
+    put_on(0, user, name, lane->new_gfid(), S_ISVTX);
+    put_on(1, user, name, lane->new_gfid(), 0644);
+    ASSERT_TRUE(user.list(""));
+    EXPECT_TRUE(user.stat(name));
+    EXPECT_FALSE(is_on(0, name));
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute
