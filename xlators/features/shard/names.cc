@@ -1,6 +1,8 @@
 // Namespace fops: lookup, stat, listing, create, open, unlink and rename.
 #include <algorithm>
 
+#include "protocol/names/replace_condition.h"
+#include "protocol/recycle.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -184,13 +186,42 @@ Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc, co
   });
 }
 
+/// Sends an unlink or rename that removes `loc`, on the condition that the name still leads to the
+/// object whose removal was prepared. Otherwise a file that another client has put there meanwhile
+/// would leave its shards behind.
+template <class F>
+Result<typename F::Reply> Shard::remove_name(Call& call, const F& op, const Loc& loc) {
+  // The last attempt has no condition, because a busy name must not make the operation fail.
+  constexpr int attempts_max = 64;
+  constexpr Nanos upgrade_interval = std::chrono::minutes(1);
+  // Nobody else knows a new name in the recycle bin.
+  bool adds_condition =
+      !op.xdata.contains(replace_condition::key) && !op.xdata.contains(recycle::keep_key);
+  if constexpr (std::same_as<F, Rename>)
+    if (lane().now() < unconditional_until_ || (op.from.inode && op.from.inode->is_dir()))
+      adds_condition = false;
+  for (int attempt = 1;; ++attempt) {
+    if (attempt == attempts_max) adds_condition = false;
+    TRY(const Removals::Name name, begin_removal(call, loc, op.xdata));
+    F request = op;
+    if (adds_condition) request.xdata.set_gfid(replace_condition::key, name.holder);
+    Result<typename F::Reply> reply = next(call, request);
+    if (reply) record_removal(name);
+    removals_.end(call, name);
+    if (reply || !adds_condition) return reply;
+    if (replace_condition::is_refusal(reply.error())) continue;
+    // A conditional rename takes neither a directory nor a brick of an earlier release.
+    const bool is_unsupported = reply.error() == Errno::opnotsupp;
+    if (!std::same_as<F, Rename> || !(is_unsupported || reply.error() == Errno::isdir))
+      return reply;
+    if (is_unsupported) unconditional_until_ = lane().now() + upgrade_interval;
+    adds_condition = false;
+  }
+}
+
 /// cost  2 round trips; 10 for the last name of a file that has shards
 Result<Unlink::Reply> Shard::handle(Call& call, Unlink& op) {
-  TRY(const Removals::Name name, begin_removal(call, op.loc, op.xdata));
-  Result<Unlink::Reply> reply = next(call, op);
-  if (reply) record_removal(name);
-  removals_.end(call, name);
-  return reply;
+  return remove_name(call, op, op.loc);
 }
 
 /// Moves the shard directory to the root if it is in the way, because it serves the whole volume.
@@ -223,15 +254,10 @@ Result<Rmdir::Reply> Shard::handle(Call& call, Rmdir& op) {
 }
 
 /// A file that has the new name is removed as by unlink.
-/// cost  as unlink
+/// cost  as unlink; 1 more round trip on a replicated or dispersed volume
 Result<Rename::Reply> Shard::handle(Call& call, Rename& op) {
-  TRY(const Removals::Name name, begin_removal(call, op.to, op.xdata));
-  Result<Rename::Reply> reply = next(call, op);
-  if (reply) {
-    record_removal(name);
-    to_logical_stat(reply->stat);
-  }
-  removals_.end(call, name);
+  Result<Rename::Reply> reply = remove_name(call, op, op.to);
+  if (reply) to_logical_stat(reply->stat);
   return reply;
 }
 

@@ -45,7 +45,9 @@ Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
 // --- Removing a name ----------------------------------------------------------------------------
 
 /// Returns nothing unless the name belongs to a sharded file.
-Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const Loc& loc) {
+/// holder  if set, receives the gfid of any object that has the name
+Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const Loc& loc,
+                                                     Gfid* holder) {
   Call call = as_root(caller);
   Lookup op{.loc = loc};
   op.xdata.set_uint(block_size_key, 0);
@@ -56,6 +58,7 @@ Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const L
   const Result<Lookup::Reply> found = owner_.next(call, op);
   if (!found && is_absent(found.error().code)) return std::nullopt;
   if (!found) return std::unexpected(found.error());
+  if (holder != nullptr) *holder = found->stat.gfid;
   const auto block_size = parse_block_size(found->xdata.get_bytes(block_size_key).value_or(""));
   const auto sizes = Sizes::parse(found->xdata.get_bytes(sizes_key).value_or(""));
   if (!found->stat.is_regular() || !block_size || !sizes) return std::nullopt;
@@ -74,7 +77,7 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc, const
   constexpr int attempts_max = 8;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Name name;
-    TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name)));
+    TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name), &name.holder));
     if (!seen) return name;
     if (const auto expected = replace_condition::expected_in(xdata);
         expected && *expected != seen->stat.gfid)

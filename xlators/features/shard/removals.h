@@ -26,6 +26,7 @@ class Removals {
   /// A name that is about to be removed, and the locks held for it.
   struct Name {
     InodePtr inode;  ///< Null unless the name belongs to a sharded file.
+    Gfid holder;     ///< What the name led to, sharded or not; null if it was free.
     bool is_last = false;
     std::uint64_t marker_size = 0;  ///< The file size that the marker covers, in bytes.
     bool is_locked = false, is_marker_locked = false;
@@ -67,7 +68,7 @@ class Removals {
       return reach == 0 ? sizes.size : std::max(sizes.size, (reach + 1) * block_size);
     }
   };
-  Result<std::optional<Seen>> look(const Call& caller, const Loc& loc);
+  Result<std::optional<Seen>> look(const Call& caller, const Loc& loc, Gfid* holder = nullptr);
   Result<bool> lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
                                    Name& name);
   Result<Void> lock_file(const Name& name, EntrylkCmd cmd);

@@ -112,6 +112,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Dict with_sizes(const Dict& xdata) const;
   Result<Removals::Name> begin_removal(const Call& call, const Loc& loc, const Dict& xdata);
   void record_removal(const Removals::Name& name);
+  template <class F>
+  Result<typename F::Reply> remove_name(Call& call, const F& op, const Loc& loc);
 
   // attributes.cc
   Result<Setattr::Reply> handle(Call& call, Setattr& op);
@@ -198,6 +200,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Store store_;
   SizeKeeper sizes_;
   Removals removals_;
+  /// A brick has no conditional rename, so renames go without the condition until this time.
+  Nanos unconditional_until_{0};
 };
 
 }  // namespace ashlar::shard

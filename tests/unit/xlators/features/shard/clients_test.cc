@@ -22,6 +22,32 @@ TEST_F(ShardTest, ATruncationEndsAtItsSizeThoughTheOneBeforeWasAnother) {
     });
 }
 
+/// The other client renames a file with shards to the name after the first has looked at it.
+TEST_F(ShardTest, AFileThatGetsItsNameJustBeforeTheRemovalLeavesNoShards) {
+  for (const std::string_view fop : {"rename", "unlink"})
+    with_volume([&] {
+      SimClient user = client(), other = client();
+      const Loc name = Loc::of(user.root(), "name");
+      create(user, fop == "rename" ? "small" : "name");
+      write(other, create(other, "large"), 0, pattern(3 * block));
+      ASSERT_EQ(shards(), 2U);
+      bool has_raced = false;
+      static_cast<Faults&>(*graphs[0]->find("faults")).before = [&](std::string_view seen) {
+        if (seen != fop || std::exchange(has_raced, true)) return;
+        EXPECT_TRUE(other.send(
+            Rename{.from = Loc::of(other.root(), "large"), .to = Loc::of(other.root(), "name")}));
+      };
+      if (fop == "rename")
+        EXPECT_TRUE(user.send(Rename{.from = Loc::of(user.root(), "small"), .to = name}));
+      else
+        EXPECT_TRUE(user.send(Unlink{.loc = name}));
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      EXPECT_TRUE(has_raced);
+      EXPECT_EQ(shards(), 0U) << fop;
+      static_cast<Faults&>(*graphs[0]->find("faults")).before = {};
+    });
+}
+
 /// Each writes blocks of its own; the file is as long as the furthest one says.
 TEST_F(ShardTest, ClientsThatMakeOneFileLongerCountEachByteOnce) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)

@@ -23,9 +23,11 @@ class Faults final : public EveryFopXlator<Faults> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if (countdown > 0 && --countdown == 0) return raise(Errno::io, "as the test wants it");
+    if (before) before(F::name);
     return next(call, op);
   }
-  int countdown = 0;  ///< The request that fails; 0: none.
+  std::function<void(std::string_view)> before;  ///< Gets the name of each fop. May suspend.
+  int countdown = 0;                             ///< The request that fails; 0: none.
 
   static const XlatorModule& module() {
     static const XlatorModule faults = {xlator_abi_hash(), "test/faults",
