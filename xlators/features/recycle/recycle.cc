@@ -6,7 +6,7 @@
 //           kept, which is logged and counted.
 // Skips     internal callers, names within the bin, excluded names, and empty files that have not
 //           been closed since their creation.
-// Cost      unlink: none; 2 more round trips for a hard link, 1 for a long name. rmdir: 2 more.
+// Cost      unlink: none; 3 more round trips for a hard link, 1 for a long name. rmdir: 2 more.
 //           With several subvolumes, 1 more for the first deletion in a directory.
 // source    docs/internals/recycle-bin.md
 #include "protocol/recycle.h"
@@ -32,6 +32,8 @@
 #include "paths.h"
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
+#include "protocol/lookup_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/recycle/restore.h"
 #include "protocol/s3/keys.h"
 #include "subvolumes.h"
@@ -118,11 +120,14 @@ class Recycle final : public Xlator {
   bool is_lack_of_space(const Error& error);
   template <class F>
   Result<ParentReply> cannot_keep(Call& call, F& op, const Error& why);
+  Result<Unlink::Reply> keep_name_and_file(Call& call, Unlink& op);
   Result<Unlink::Reply> keep_file(Call& call, Unlink& op, const Entry& entry);
   Result<Unlink::Reply> link_and_unlink(Call& call, Unlink& op, const Entry& entry);
   Result<Loc> link_into_bin(Call& call, const Loc& from, const Entry& entry, const Iatt& file);
   Result<Unlink::Reply> record_and_unlink(Call& call, Unlink& op, Entry entry, const Iatt& file);
   void finish_file(const Call& call, Entry entry, const Loc& kept, const Iatt& file);
+  bool is_temporary(const Loc& kept, const Iatt& file);
+  std::uint32_t discard_earlier_links(const Entry& entry, const Loc& kept);
   void discard(const Loc& name, Dict xdata = {});
   void discard_link(const Loc& name);
   template <class Remove>
@@ -256,16 +261,26 @@ Result<Unlink::Reply> Recycle::fop(Call& call, Unlink& op) {
   const InodePtr parent = op.loc.parent;
   return with_mtime(call, *parent, [&]() -> Result<Unlink::Reply> {
     if (is_excluded(op.loc.name)) return next(call, op);
-    const Entry entry = new_entry(Entry::Kind::file, op.loc);
-    if (entry.name.size() <= Entry::name_bytes_max) return keep_file(call, op, entry);
-    Entry name = entry;
-    name.kind = Entry::Kind::name;
-    const Result<Loc> record = bin_.add_record(call, name, {.open = {.name = name.name}});
-    if (!record) return cannot_keep(call, op, record.error());
-    Result<Unlink::Reply> reply = keep_file(call, op, entry);
-    if (!reply && !is_uncertain(reply.error())) discard(*record);
-    return reply;
+    constexpr int attempts_max = 16;
+    for (int attempt = 0; attempt < attempts_max; ++attempt) {
+      Result<Unlink::Reply> reply = keep_name_and_file(call, op);
+      if (reply || !replace_condition::is_refusal(reply.error())) return reply;
+    }
+    return raise(Errno::busy, "other clients keep replacing the file; try again");
   });
+}
+
+/// errors  replace_condition::refusal: another file has got the name, and nothing was deleted
+Result<Unlink::Reply> Recycle::keep_name_and_file(Call& call, Unlink& op) {
+  const Entry entry = new_entry(Entry::Kind::file, op.loc);
+  if (entry.name.size() <= Entry::name_bytes_max) return keep_file(call, op, entry);
+  Entry name = entry;
+  name.kind = Entry::Kind::name;
+  const Result<Loc> record = bin_.add_record(call, name, {.open = {.name = name.name}});
+  if (!record) return cannot_keep(call, op, record.error());
+  Result<Unlink::Reply> reply = keep_file(call, op, entry);
+  if (!reply && !is_uncertain(reply.error())) discard(*record);
+  return reply;
 }
 
 Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& entry) {
@@ -318,9 +333,16 @@ Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Ent
     if (!kept && kept.error() == Errno::mlink && file.nlink > 1)
       return record_and_unlink(call, op, entry, file);
     if (!kept) return cannot_keep(call, op, kept.error());
-    Result<Unlink::Reply> reply = next(call, op);
-    if (reply) finish_file(call, entry, *kept, file);
-    if (!reply && !is_uncertain(reply.error())) discard_link(*kept);
+    // A file that has got the name since the lookup is not in the bin, and must stay.
+    Unlink unlink = op;
+    unlink.xdata.set_gfid(replace_condition::key, file.gfid);
+    Result<Unlink::Reply> reply = next(call, unlink);
+    if (reply)
+      finish_file(call, entry, *kept, file);
+    else if (!is_uncertain(reply.error()))
+      discard_link(*kept);
+    else if (file.nlink > 1)
+      discard_earlier_links(entry, *kept);
     return reply;
   }
 }
@@ -342,16 +364,56 @@ Result<Unlink::Reply> Recycle::record_and_unlink(Call& call, Unlink& op, Entry e
 /// file's link count is right.
 /// file  its attributes with either the old name or the one in the bin
 void Recycle::finish_file(const Call& call, Entry entry, const Loc& kept, const Iatt& file) {
-  const InodePtr inode = inodes().find(file.gfid);
-  if (file.is_regular() && file.size == 0 && file.nlink == 1 && inode &&
-      inode->slots().get<Unclosed>(index()))
-    return discard(kept);
+  if (is_temporary(kept, file)) return discard(kept);
   ++kept_;
-  if (file.nlink <= 1) return;
+  if (file.nlink <= 1 || file.nlink <= 1 + discard_earlier_links(entry, kept)) return;
   entry.kind = Entry::Kind::link;
   // Without the record, the link stays.
   if (bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}}))
     discard_link(kept);
+}
+
+/// Whether the file is empty, and this client has not closed it since its creation. The reply to a
+/// rename does not prove that, because it may have the size of one fragment, or a cached size.
+/// Suspends; cost 0, or 1 round trip if it seems so
+bool Recycle::is_temporary(const Loc& kept, const Iatt& file) {
+  const InodePtr inode = inodes().find(file.gfid);
+  if (!file.is_regular() || file.size != 0 || file.nlink != 1 || !inode ||
+      !inode->slots().get<Unclosed>(index()))
+    return false;
+  Call own = bin_.own_call();
+  Lookup look{.loc = Loc::of(kept.parent, kept.name)};
+  const Result<Lookup::Reply> found = next(own, look);
+  return found && found->stat.size == 0;
+}
+
+/// Removes the links that earlier, failed deletions of the same name have left in the bin, now that
+/// `kept` takes their place. Of two concurrent deletions, the later one keeps its link. Returns
+/// their number.
+/// Suspends; cost 1 round trip, and 1 for each link
+std::uint32_t Recycle::discard_earlier_links(const Entry& entry, const Loc& kept) {
+  Call own = bin_.own_call();
+  Lookup look{.loc = Loc::of(kept.parent, kept.name)};
+  look.xdata.set_int(lookup_keys::all_gfid2path, 0);
+  const Result<Lookup::Reply> found = next(own, look);
+  if (!found) return 0;  // the links stay until they expire
+  std::uint32_t count = 0;
+  for (const auto& [key, value] : found->xdata) {
+    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
+    // The value is PARENT/NAME.
+    const std::string stored = on_disk(value);
+    const std::string_view link = std::string_view(stored).substr(0, stored.find('\0'));
+    const std::optional<Gfid> directory = Gfid::parse(link.substr(0, Gfid::text_length));
+    if (!directory || !is_bin(*directory) || link.size() <= Gfid::text_length) continue;
+    const std::string_view text = link.substr(Gfid::text_length + 1);
+    const std::optional<Entry> earlier = Entry::parse(text);
+    if (!earlier || earlier->time_ns >= entry.time_ns || earlier->parent != entry.parent ||
+        earlier->name != entry.name.substr(0, Entry::name_bytes_max))
+      continue;
+    discard_link(Loc::of(inodes().intern(*directory, S_IFDIR), std::string(text)));
+    ++count;
+  }
+  return count;
 }
 
 /// Keeps the name if the file's other names have been deleted meanwhile.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/unit/xlators/cluster/common/sim_group.h"
 #include "tests/unit/xlators/performance/delegations/volume_test.h"
 
 namespace ashlar::recycle {
@@ -30,6 +31,22 @@ class RecycleTest : public delegation_test::VolumeTest {
     std::ranges::sort(all);
     return all;
   }
+
+  /// Mounts with a Gate directly below features/recycle.
+  App mount_with_gate(const std::string& name) {
+    static const XlatorModule gate = {xlator_abi_hash(), "test/gate", &XlatorFactory<Gate>::make,
+                                      &XlatorFactory<Gate>::options};
+    loader().add(gate);
+    adapt_client = [](GraphSpec& spec) {
+      const auto bin = std::ranges::find(spec, "features/recycle", &XlatorSpec::type);
+      XlatorSpec below{"gate", "test/gate", {}, std::exchange(bin->children, {"gate"})};
+      spec.insert(bin, std::move(below));
+    };
+    App app = mount(name, "off");
+    adapt_client = {};
+    return app;
+  }
+  static Gate& gate_of(const App& app) { return static_cast<Gate&>(*app.graph().find("gate")); }
 
   /// How many times longer `rm -rf` takes with the bin, for 15 files in each directory.
   double cost_of_deleting(const std::string& layout) {
@@ -100,6 +117,65 @@ TEST_F(RecycleTest, KeepsTheAnswersOfUnlinkAndRmdir) {
     app.uid = 1000;
     EXPECT_EQ(app.attempt(Unlink{.loc = app.name("d/file")}).error(), Errno::acces);
     EXPECT_TRUE(kept(app).empty());
+  });
+}
+
+/// Any brick can answer the rename, also one that has missed the write.
+TEST_F(RecycleTest, KeepsAnOpenFileThatIsEmptyOnOneBrick) {
+  run("4+2", [&] {
+    App creator = mount("a", "off"), other = mount("b", "off");
+    for (std::size_t brick = 0; brick < volume.bricks.size(); ++brick) {
+      const Loc name = creator.name(std::to_string(brick));
+      const FdPtr fd =
+          creator.send(Create{.loc = name, .flags = O_RDWR | O_CREAT, .mode = 0600}).fd;
+      creator.stat(name.name);
+      this_fiber::sleep_for(5s);
+      stop_brick(brick);
+      other.overwrite(name.name, "data");
+      this_fiber::sleep_for(5s);
+      start_brick(brick);
+      this_fiber::sleep_for(15s);
+      creator.send(Unlink{.loc = name});
+    }
+    EXPECT_EQ(kept(other).size(), volume.bricks.size());
+  });
+}
+
+TEST_F(RecycleTest, FailedDeletionsLeaveOneLinkAndASuccessfulOneTakesItsPlace) {
+  run("2x3", [&] {
+    App app = mount_with_gate("a"), other = mount("b", "off");
+    app.create(app.name("f"), "data");
+    for (int i = 0; i < 3; ++i) {
+      // The link is made, and the outcome of the unlink that follows it is unknown.
+      gate_of(app).before = [is_first = true](std::string_view fop) mutable {
+        if (fop == "rename") return Errno::busy;
+        return fop == "unlink" && std::exchange(is_first, false) ? Errno::notconn : Errno::ok;
+      };
+      EXPECT_FALSE(app.attempt(Unlink{.loc = app.name("f")}));
+      EXPECT_EQ(other.stat("f").nlink, 2U);
+    }
+    other.send(Unlink{.loc = other.name("f")});
+    EXPECT_EQ(kept(other), std::vector<std::string>{"f f"});
+  });
+}
+
+TEST_F(RecycleTest, KeepsAFileThatGetsTheNameBetweenTheLinkAndTheUnlink) {
+  run("replica3", [&] {
+    App app = mount_with_gate("a"), other = mount("b", "off");
+    app.create(app.name("f"), "first");
+    other.create(other.name("new"), "second");
+    const Loc second = other.at("new");
+    bool has_raced = false;
+    gate_of(app).before = [&](std::string_view fop) {
+      if (fop == "unlink" && !std::exchange(has_raced, true))
+        other.send(Rename{.from = other.name("new"), .to = other.name("f")});
+      return fop == "rename" ? Errno::busy : Errno::ok;
+    };
+    app.send(Unlink{.loc = app.name("f")});
+    gate_of(app).before = {};
+    EXPECT_TRUE(has_raced);
+    EXPECT_EQ(other.send(Lookup{.loc = second}).stat.nlink, 1U);
+    EXPECT_EQ(other.error_of("f"), Errno::noent);
   });
 }
 
