@@ -104,8 +104,7 @@ class Node {
   /// Symbolic links have no mode of their own: opnotsupp.
   Errno chmod(std::uint32_t mode) const;
   Errno set_times(const timespec (&times)[2]) const;
-  /// fsync or fdatasync of an open node. After a failure it drops the file's cached pages, because
-  /// the kernel marks them clean and would serve data that is not on the disk.
+  /// fsync or fdatasync of an open node. For a regular file, use DataFile::sync().
   Errno sync(bool is_data_only) const;
 
  private:

@@ -194,9 +194,7 @@ Errno Node::set_times(const timespec (&times)[2]) const {
 }
 
 Errno Node::sync(bool is_data_only) const {
-  const Errno outcome = as_errno(is_data_only ? ::fdatasync(fd_) : ::fsync(fd_));
-  if (outcome != Errno::ok) ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
-  return outcome;
+  return as_errno(is_data_only ? ::fdatasync(fd_) : ::fsync(fd_));
 }
 
 Result<Gfid> read_gfid(const Node& node) {

@@ -337,6 +337,11 @@ void FileChecksums::extend(const Node& node, const Sums& sums,
   discard_after(node, is_hole ? store(node) : store_sums(node, first, sums, true));
 }
 
+void FileChecksums::invalidate(const Node& node, Errno cause) {
+  const std::lock_guard lock(mutex_);
+  if (load(node) != Errno::ok || covered_blocks() > 0) discard_after(node, cause);
+}
+
 /// The removal is durable before the file is changed without a stamp.
 Errno FileChecksums::discard(const Node& node) {
   record_ = {};

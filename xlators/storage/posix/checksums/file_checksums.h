@@ -74,6 +74,8 @@ class FileChecksums {
   /// Records the length after a truncation, or else that the file has at least this length. The
   /// next put() or clear() stores it.
   void set_length(std::uint64_t length, bool is_truncation);
+  /// Discards the checksums, because an error has made them unreliable. Known damage stays.
+  void invalidate(const Node& node, Errno cause);
 
   // file_length.cc
   /// Whether the cached record has nothing against this size. Never waits.

@@ -73,15 +73,16 @@ class PartialBlocks {
   PartialBlocks(const Node& node, std::uint64_t offset, std::uint64_t file_bytes)
       : node_(node), fd_(node.fd()), offset_(offset), file_bytes_(file_bytes) {}
 
-  /// Call this before the change of `size` bytes.
+  /// Call this before the change of `size` bytes. If a block cannot be read, the change must fail,
+  /// as it does in a file system: the data that the block keeps could not be verified afterwards.
   Errno examine(FileChecksums& file, std::uint64_t size) {
     for (const std::uint64_t block : of(size)) {
       const Result<Sums> stored = file.get(node_, {block, block + 1});
       if (!stored) return stored.error().code;
       if (stored->empty()) continue;
       const std::optional<std::uint32_t> sum = read(block);
-      if (!sum && errno != EIO) return last_errno();
-      errors_.emplace_back(block, sum ? *sum ^ stored->front() : FileChecksums::bad_sum);
+      if (!sum) return last_errno();
+      errors_.emplace_back(block, *sum ^ stored->front());
     }
     return Errno::ok;
   }
@@ -96,9 +97,11 @@ class PartialBlocks {
       partial.push_back(blocks.end - 1);
     return partial;
   }
-  /// Call this after the change.
-  std::uint32_t new_sum(std::uint64_t block) {
-    std::uint32_t sum = read(block).value_or(FileChecksums::bad_sum);
+  /// Call this after the change. If the block cannot be read, the file loses its checksums.
+  std::uint32_t new_sum(FileChecksums& file, std::uint64_t block) {
+    const std::optional<std::uint32_t> found = read(block);
+    if (!found) file.invalidate(node_, last_errno());
+    std::uint32_t sum = found.value_or(0);
     for (const auto& [examined, error] : errors_)
       if (examined == block) sum ^= error;
     return sum;
@@ -261,9 +264,9 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   Blocks replaced = blocks;
   for (const std::uint64_t block : partial.of(edit.size)) {
     if (edit.data != nullptr)
-      sums[block - blocks.first] = partial.new_sum(block);
+      sums[block - blocks.first] = partial.new_sum(file, block);
     else
-      file.put(node_, block, {partial.new_sum(block)});
+      file.put(node_, block, {partial.new_sum(file, block)});
     if (block == blocks.first)
       ++replaced.first;
     else
@@ -326,6 +329,21 @@ Errno DataFile::allocate(int mode, std::uint64_t offset, std::uint64_t size) con
         ::fallocate(fd(), mode, static_cast<off_t>(offset), static_cast<off_t>(size));
     return outcome == 0 ? 0 : -errno;
   }));
+}
+
+Errno DataFile::sync(bool is_data_only) const {
+  const Errno synced = node_.sync(is_data_only);
+  if (synced == Errno::ok) return synced;
+  // The lock keeps the scrubber from computing new checksums until the cached pages are gone.
+  std::shared_ptr<FileChecksums> file;
+  std::optional<FileChecksums::Lock> whole;
+  if (brick_.checksums().epochs().is_enabled()) file = checksums().value_or(nullptr);
+  if (file) {
+    whole.emplace(*file, Blocks{});
+    file->invalidate(node_, synced);
+  }
+  ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);
+  return synced;
 }
 
 }  // namespace ashlar::posix

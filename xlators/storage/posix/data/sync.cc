@@ -14,7 +14,7 @@ Errno flush_times_of(const Target& target) {
 Errno sync_file(const Target& target, bool is_data_only) {
   ChangeCounter& xattrs = target.object().xattr_changes;
   const std::optional<std::uint64_t> changes = xattrs.unsynced();
-  const Errno synced = target.node().sync(is_data_only && !changes);
+  const Errno synced = target.data().sync(is_data_only && !changes);
   if (synced == Errno::ok && changes) xattrs.record_synced(*changes);
   return synced;
 }
@@ -65,7 +65,7 @@ void Posix::sync_and_close(Object& object, SharedFd fd) {
   nursery_.spawn([this, gfid = object.gfid(), writers = std::exchange(object.writers, {}),
                   fd = std::move(fd)]() mutable {
     auto sync = [&] {
-      const Errno synced = Node::of_fd(fd->get()).sync(true);
+      const Errno synced = DataFile(*brick_, gfid, Node::of_fd(fd->get())).sync(true);
       fd.reset();
       return synced;
     };

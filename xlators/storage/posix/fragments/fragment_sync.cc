@@ -31,16 +31,15 @@ Result<Void> store_mark(const Node& file, const SyncMark& mark) {
   return checked(file.set_xattr(sync_mark_xattr, mark.encode(), 0));
 }
 
-Result<Void> sync_fragment(const Node& file) { return checked(file.sync(false)); }
-
-Result<Void> store_mark_durably(const Node& file, const SyncMark& mark) {
+Result<Void> store_mark_durably(const Node& file, const SyncMark& mark, const SyncFile& sync) {
   TRY_VOID(store_mark(file, mark));
-  return sync_fragment(file);
+  return checked(sync());
 }
 
 /// Each step is durable before the next one begins, so an interrupted rollback can be repeated.
 Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node& file,
-                                SyncMark mark, const SyncPoint& target, std::uint64_t version) {
+                                SyncMark mark, const SyncPoint& target, std::uint64_t version,
+                                const SyncFile& sync) {
   struct stat st;
   TRY_VOID(checked(file.stat(st)));
   if (static_cast<std::uint64_t>(st.st_size) < target.length)
@@ -48,17 +47,17 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
   mark.base = target;
   mark.synced.reset();
   mark.has_failed = true;
-  TRY_VOID(store_mark_durably(file, mark));
+  TRY_VOID(store_mark_durably(file, mark, sync));
   remove_change_record(brick, gfid);
   const DataFile data(brick, gfid, file, st.st_ino);
   TRY_VOID(checked(data.truncate(target.length)));
   TRY_VOID(brick.undo_logs().restore(gfid, data, target));
   TRY_VOID(set_data_version(file, version, target.size));
-  TRY_VOID(sync_fragment(file));
+  TRY_VOID(checked(sync()));
   mark.synced = SyncPoint{.version = version, .size = target.size, .length = target.length};
   mark.has_failed = false;
   mark.is_rolled_back = true;
-  TRY_VOID(store_mark_durably(file, mark));
+  TRY_VOID(store_mark_durably(file, mark, sync));
   brick.undo_logs().remove(gfid);
   return Void{};
 }
@@ -116,7 +115,7 @@ bool has_sync_request(const Dict& xdata) {
 }
 
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
-                              const Dict& xdata) {
+                              const Dict& xdata, const SyncFile& sync) {
   const auto point = [&](KeyName key) { return SyncPoint::decode(xdata.get_bytes(key)); };
   TRY(const std::optional<SyncMark> old, read_sync_mark(file));
   SyncMark mark = old.value_or(SyncMark{});
@@ -126,19 +125,19 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     if (logged == synced) brick.undo_logs().remove(gfid);  // every write was rolled back
     mark.is_rolled_back &= mark.synced == synced;
     mark.synced = synced;
-    return store_mark_durably(file, mark);
+    return store_mark_durably(file, mark, sync);
   }
   if (xdata.get_bytes(disperse_keys::mark_synced) == "") {
     // Without a base, the mark is all that would vouch for the fragment after a power loss.
     if (!mark.base || !mark.synced) return Void{};
     mark.synced.reset();
-    return store_mark_durably(file, mark);
+    return store_mark_durably(file, mark, sync);
   }
   if (xdata.contains(disperse_keys::mark_failed)) {
     mark.base = point(disperse_keys::mark_failed);
     mark.synced.reset();
     mark.has_failed = true;
-    return store_mark_durably(file, mark);
+    return store_mark_durably(file, mark, sync);
   }
   if (const auto current = point(disperse_keys::mark_unreadable)) {
     if (!old) mark.synced = current;
@@ -152,7 +151,8 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
   const auto target = point(disperse_keys::roll_back);
   const auto version = xdata.get_int(disperse_keys::new_version);
   if (!target || !version) return fail(Errno::inval, {}, "the request names no valid sync point");
-  return roll_fragment_back(brick, gfid, file, mark, *target, static_cast<std::uint64_t>(*version));
+  return roll_fragment_back(brick, gfid, file, mark, *target, static_cast<std::uint64_t>(*version),
+                            sync);
 }
 
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file) {

@@ -3,6 +3,7 @@
 // requests. See docs/internals/erasure-coding.md.
 #pragma once
 
+#include <functional>
 #include <span>
 
 #include "core/dict.h"
@@ -38,10 +39,12 @@ Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node&
 
 /// True if the xdata of an xattrop has a request that waits for the disk.
 bool has_sync_request(const Dict& xdata);
+/// Makes the data and the xattrs of the fragment durable.
+using SyncFile = std::function<Errno()>;
 /// Executes that request. `file` is open for writing.
 /// errors  inval: malformed · io: the fragment cannot reach that state · those of the file system
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
-                              const Dict& xdata);
+                              const Dict& xdata, const SyncFile& sync);
 
 /// Removes the SyncMark and the undo log, after heal has rebuilt and synced the fragment.
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file);

@@ -135,7 +135,8 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
   const auto sync_request = [&]() -> Result<Void> {
     std::lock_guard lock(target.object().update);
     TRY_VOID(target.resolve_open());
-    return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata);
+    return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata,
+                            [&] { return target.data().sync(false); });
   };
   if (has_sync_request(op.xdata)) TRY_VOID(offload(sync_request, call.priority));
   const Settings& settings = *settings_;

@@ -2,9 +2,11 @@
 #include <sys/mman.h>
 
 #include <atomic>
+#include <fstream>
 
 #include "core/file_read.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/disperse_keys.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
@@ -12,6 +14,7 @@ namespace {
 
 struct Faults {
   std::atomic<int> syncs_to_fail = 0;
+  std::atomic<int> reads_until_failure = 0;  ///< At 1, the next read of one whole block fails.
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
@@ -40,6 +43,7 @@ bool is_named(const char* name, const char* faulty) {
 extern "C" {
 int __real_fsync(int fd);
 int __real_fdatasync(int fd);
+ssize_t __real_pread64(int fd, void* buffer, size_t size, off_t offset);
 ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
 ssize_t __real_flistxattr(int fd, char* list, size_t size);
 int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
@@ -51,6 +55,11 @@ int __wrap_fsync(int fd) {
 int __wrap_fdatasync(int fd) {
   ++faults.data_syncs;
   return takes_sync_fault() ? fail_with(EIO) : __real_fdatasync(fd);
+}
+ssize_t __wrap_pread64(int fd, void* buffer, size_t size, off_t offset) {
+  const bool fails =
+      size == 4096 && faults.reads_until_failure > 0 && --faults.reads_until_failure == 0;
+  return fails ? fail_with(EIO) : __real_pread64(fd, buffer, size, offset);
 }
 ssize_t __wrap_fgetxattr(int fd, const char* name, void* value, size_t size) {
   return is_named(name, faults.unreadable_xattr) ? fail_with(EIO)
@@ -78,7 +87,7 @@ constexpr const char* blame = "trusted.afr.vol-client-1";
 class PosixFaultTest : public PosixTest {
  public:
   void TearDown() override {
-    faults.syncs_to_fail = faults.list_errno = 0;
+    faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
     faults.unreadable_xattr = faults.unwritable_xattr = nullptr;
     PosixTest::TearDown();
   }
@@ -224,6 +233,87 @@ TEST_F(PosixFaultTest, SelfHealLearnsOfAWriteBackErrorThatNoRequestHasSeen) {
     call.pid = pids::self_heal;
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::ok);
+  });
+}
+
+class ChecksumFaultTest : public PosixFaultTest {
+ public:
+  void SetUp() override {
+    PosixFaultTest::SetUp();
+    options["ashlar.bitrot"] = "on";
+  }
+  /// Creates a synced file, and proves that the brick verifies it.
+  FdPtr make_synced(const std::string& name) {
+    FdPtr fd = create(root(), name);
+    write(fd, synced);
+    must(Fsync{.fd = fd});
+    std::ofstream(path(name)) << std::string(synced.size(), '?');
+    EXPECT_EQ(content_of(fd), "Input/output error");
+    write(fd, synced);
+    must(Fsync{.fd = fd});
+    return fd;
+  }
+  std::string content_of(const FdPtr& fd) {
+    Read op{.fd = fd, .size = 1 << 20};
+    const Result<Read::Reply> reply = graph->top().fop(call, op);
+    return reply ? reply->data.to_string() : std::string(describe(reply.error().code));
+  }
+  /// Overwrites the file. The disk then loses that, and fails the next sync.
+  void lose_write(const FdPtr& fd, const std::string& name) {
+    write(fd, std::string(synced.size(), 'n'));
+    std::ofstream(path(name)) << synced;
+    faults.syncs_to_fail = 1;
+  }
+
+  const std::string synced = std::string(12 * 4096, 's');
+};
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedWriteBack) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    lose_write(fd, "f");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedSyncInTheBackground) {
+  serve([&] {
+    const Gfid gfid = make_synced("f")->gfid();
+    const auto anonymous = [&] { return Fd::anonymous(graph->inodes().intern(gfid), O_RDWR); };
+    lose_write(anonymous(), "f");
+    graph->inodes().forget(gfid);
+    wait_for([] { return faults.syncs_to_fail == 0; });
+    EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
+    EXPECT_TRUE(content_of(anonymous()) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedSyncOfAFragment) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    lose_write(fd, "f");
+    const Dict request = with(disperse_keys::mark_synced.text.data(), SyncPoint{}.encode());
+    EXPECT_EQ(error_of(Fxattrop{.fd = fd, .flags = XattropFlags::add64, .xdata = request}),
+              Errno::io);
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, AFailedReadDuringAPartialWriteLeavesTheBlockReadable) {
+  serve([&] {
+    // The brick reads the block before the write, and again after it.
+    for (const int failing_read : {1, 2}) {
+      const FdPtr fd = make_synced("f" + std::to_string(failing_read));
+      faults.reads_until_failure = failing_read;
+      const Errno outcome =
+          error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))});
+      EXPECT_EQ(faults.reads_until_failure, 0);
+      EXPECT_EQ(outcome, failing_read == 1 ? Errno::io : Errno::ok);
+      std::string expected = synced;
+      if (outcome == Errno::ok) expected.replace(10, 3, "new");
+      EXPECT_TRUE(content_of(fd) == expected) << "read " << failing_read << " failed";
+    }
   });
 }
 
