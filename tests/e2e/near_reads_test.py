@@ -1,5 +1,6 @@
 """Reads of a brick on the client's own host go past the brick (docs/internals/local-transport.md), and see the same."""
 
+import fcntl
 import mmap
 import os
 import random
@@ -55,6 +56,20 @@ def test_they_see_what_others_write(box):
     os.ftruncate(writer, BLOCK)
     assert os.preadv(file, [mmap.mmap(-1, BLOCK)], BLOCK) == 0
     os.close(writer)
+    os.close(file)
+
+
+def test_they_stop_while_the_brick_has_revoked_them(box):
+    """The test takes the lock that a brick takes after a failed write-back."""
+    volume, mount = box.mounted_volume()
+    content, file = make_file(volume, mount)
+    read_until_near(volume, mount, file, content)
+    with open(volume.bricks[0] / "f", "rb") as stored:
+        fcntl.lockf(stored, fcntl.LOCK_SH, 1, 2**63 - 1)
+        before = near_reads(volume, mount)
+        for block, expected in enumerate(content):
+            assert read_direct(file, block) == expected
+        assert near_reads(volume, mount) == before
     os.close(file)
 
 

@@ -9,6 +9,7 @@
 
 #include "core/xlator.h"
 #include "protocol/cluster/file_lock.h"
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
@@ -232,7 +233,7 @@ class ChildGroup {
   /// A child that crashed reports once that it has lost unsynced changes. If the children that had
   /// all of them can restore them, recovery and heal repair that child, and the report must not put
   /// it behind again. Otherwise the changes are lost, and the success of a child that never had
-  /// them proves nothing.
+  /// them proves nothing. No success counts if a child knows that the loss is final.
   template <class F>
   Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
     const FdPtr keep = op.fd;
@@ -240,6 +241,14 @@ class ChildGroup {
     const ChildSet missed = record ? *record : ChildSet();
     const auto send = [&](std::size_t child) { return wind(child, call, op); };
     Answers<F> answers = ask_all<F>(targets, send);
+    for (const std::size_t child : failed(answers)) {
+      Error error = answers[child]->error();
+      if (!error.xdata.contains(lost_writes::final_key)) continue;
+      error.xdata.set_int(recovery_keys::earlier_loss, 1);
+      for (const std::size_t other : succeeded(answers))
+        answers[other].emplace(std::unexpected(error));
+      return answers;
+    }
     const ChildSet lost = with_earlier_loss(answers);
     if (!lost.empty() && !can_restore_from(succeeded(answers) - missed)) {
       for (const std::size_t child : succeeded(answers) & missed)

@@ -6,13 +6,20 @@
 
 namespace ashlar::cluster {
 
-/// A loss on one child counts despite redundancy, because the migrator may have read that child.
+/// The migrator has copied from intact children, so a local loss counts only if too few of them are
+/// left. Bricks of earlier releases let the migrator read a damaged copy, and call no loss local.
 /// is_known  the translator itself has an error that no fsync has reported
 /// cost  1 round trip. Suspends.
 inline Result<Ipc::Reply> report_lost_writes(ChildGroup& group, Call& call, const Ipc& query,
                                              bool is_known) {
-  for (auto& answer : group.wind_all(group.up(), call, query))
-    if (answer && lost_writes::is_loss(*answer)) return *std::move(answer);
+  const Answers<Ipc> answers = group.wind_all(group.up(), call, query);
+  ChildSet intact = group.all();
+  for (const std::size_t child : failed_with(answers, Errno::io)) {
+    intact.remove(child);
+    const Error& error = answers[child]->error();
+    if (!error.xdata.contains(lost_writes::local_key) || !group.can_restore_from(intact))
+      return group.raise(Errno::io, error.detail);
+  }
   if (is_known) return group.raise(Errno::io, "a sync failed on too many bricks");
   return Ipc::Reply{};
 }

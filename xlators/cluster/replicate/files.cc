@@ -161,7 +161,7 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
     const bool is_good =
         is_known ? state->readable.data.contains(child) && state->readable.metadata.contains(child)
                  : all_clean;
-    if (!is_good) entry.stat = {};
+    if (!is_good || entry.dict.contains(lost_writes::loss_key)) entry.stat = {};
   }
 }
 

@@ -29,6 +29,13 @@ ChildSet answered(const ReplicaStates& seen) {
   return children;
 }
 
+ChildSet with_loss(const ReplicaStates& seen) {
+  ChildSet children;
+  for (const std::size_t child : answered(seen))
+    if (seen[child]->loss != 0) children.add(child);
+  return children;
+}
+
 namespace {
 
 /// The replicas whose link count differs from the majority's. One of the file's names is not healed
@@ -66,6 +73,8 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
         judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
   }
   if (!is_dir) readable.metadata -= with_other_nlink(seen, answered(seen));
+  if (const ChildSet intact = readable.data - with_loss(seen); !intact.empty())
+    readable.data = intact;
   // A shorter replica lacks a write that is under way, or was just created by heal.
   std::uint64_t size_max = 0;
   for (const std::size_t child : readable.data)
@@ -81,12 +90,14 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
 void GoodReplicas::request(Dict& xdata) const {
   group_.names().request(xdata);
   recovery_keys::request(xdata);
+  xdata.set_int(lost_writes::loss_key, 1);
 }
 
 ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
   return {.stat = reply.stat,
           .witness = Witness::read(group_.names(), reply.xdata),
           .is_bad = reply.xdata.contains(keys::bad_inode),
+          .loss = lost_writes::loss_in(reply.xdata),
           .unverified_since = recovery_keys::unverified_in(reply.xdata),
           .down = group_.all() - group_.up()};
 }

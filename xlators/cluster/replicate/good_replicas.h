@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "protocol/cluster/agreement.h"
+#include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
@@ -13,7 +14,8 @@ namespace ashlar::replicate {
 struct ReplicaState {
   Iatt stat;
   Witness witness;
-  bool is_bad = false;  ///< The brick knows that its replica is damaged.
+  bool is_bad = false;           ///< The brick knows that its replica is damaged.
+  lost_writes::LossId loss = 0;  ///< The failed write-back that has damaged the replica, or 0.
   /// Set when the brick may have lost changes after this time, see unverified.h.
   std::optional<std::int64_t> unverified_since;
   ChildSet down;  ///< The children that could not be asked when this one answered.
@@ -25,6 +27,8 @@ using ReplicaStates = std::vector<std::optional<ReplicaState>>;
 Readable assess(const ReplicaStates& seen, ChildSet arbiters);
 /// The children that answered.
 ChildSet answered(const ReplicaStates& seen);
+/// The children whose replica is damaged by a failed write-back.
+ChildSet with_loss(const ReplicaStates& seen);
 Witnesses witnesses_of(const ReplicaStates& seen);
 /// As find_direction(), for all children of the group.
 std::optional<Direction> direction_of(const Group& group, const Witnesses& witnesses,

@@ -102,7 +102,7 @@ std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, con
   finds_names_ = true;
   if (!op.xdata.contains(lookup_keys::may_be_old) || !xdata.contains(keys::mdata)) return {};
   const ReplicaState seen = replicas_.read(*reply);
-  if (seen.witness.has_any() || seen.is_bad || seen.stat.nlink == 0) return {};
+  if (seen.witness.has_any() || seen.is_bad || seen.loss != 0 || seen.stat.nlink == 0) return {};
   if (op.loc.inode && op.loc.gfid() != seen.stat.gfid) return {};
   const InodePtr inode = inodes().intern(seen.stat);
   if (!replicas_.trust_all(*inode, clean_at_ + clean_for)) return {};

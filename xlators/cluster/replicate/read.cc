@@ -14,7 +14,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   if constexpr (std::same_as<F, Stat>)
     if (inode->is_root() && (options_.entry_heal || options_.metadata_heal))
       if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
-  ChildSet tried;
+  ChildSet tried, seen_damaged;
   bool has_looked_again = false;
   Error last(Errno::notconn);
   for (;;) {
@@ -41,6 +41,13 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     Nanos& latency = group_[child].latency;
     latency += (took - latency) / 8;
     if constexpr (std::same_as<F, Read>) hedges_.record_latency(child, took);
+    // If the child is chosen again after the new assessment, there is no better one.
+    const Dict& xdata = reply ? reply->xdata : reply.error().xdata;
+    if (lost_writes::loss_in(xdata) != 0 && !seen_damaged.contains(child)) {
+      seen_damaged.add(child);
+      report_lost_write_back(call, inode);
+      continue;
+    }
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
     // ACCESS denies with EACCES. EPERM means that this brick's copy is immutable.
@@ -77,6 +84,25 @@ void Replicate::report_unreadable(const Call& call, const InodePtr& file) {
   if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
 }
 
+/// Assesses the replicas again after one has reported a failed write-back, and marks the file for
+/// heal unless that replica is blamed. Readers hold no lock, so they leave the blame to heal.
+/// cost  1 to 3 round trips. Suspends.
+void Replicate::report_lost_write_back(const Call& call, const InodePtr& file) {
+  replicas_.forget(*file);
+  const Result<ReplicaStates> seen = replicas_.look(call, file);
+  if (!seen) return;  // the read asks again, and fails if it gets no answer
+  const Witnesses witnesses = witnesses_of(*seen);
+  const ChildSet unblamed = with_loss(*seen) - accused(witnesses, ChangeType::data);
+  if (unblamed.empty()) return;
+  // A damaged replica that is read may be copied elsewhere, so its writers must learn of the loss.
+  // A brick that cannot be reached does not serve the read either.
+  Call own{.pid = call.pid};
+  (void)group_.wind_all(unblamed & assess(*seen, group_.arbiters()).data, own,
+                        lost_writes::make_final(file->gfid()));
+  mark_fault(group_, file, ChangeType::data, witnesses);
+  if (group_.options().data_heal_on_lookup()) heal_in_background(file, {.data = true});
+}
+
 /// If no child has both the latest attributes and all data, takes the size from another child.
 /// cost  0 or 1 round trip; 1 more for each failure. Suspends.
 /// errors  that of the last child with good data
@@ -89,6 +115,7 @@ Result<Void> Replicate::add_size(Call& call, F& op, std::size_t child, typename 
     const std::size_t one = replicas_.choose(good_data, inode.gfid(), false);
     const Result<typename F::Reply> sized = group_.wind(one, call, op);
     good_data.remove(one);
+    if (sized && lost_writes::loss_in(sized->xdata) != 0 && !good_data.empty()) continue;
     if (sized) {
       take_sizes(reply, *sized);
       return Void{};

@@ -124,6 +124,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Void> add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply);
   Result<Read::Reply> read_data(Call& call, const Read& op, std::size_t child, ChildSet good);
   void report_unreadable(const Call& call, const InodePtr& file);
+  void report_lost_write_back(const Call& call, const InodePtr& file);
 
   // lookup.cc
   bool is_hidden(const Loc& loc, const Call& call) const;

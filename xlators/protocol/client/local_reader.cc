@@ -6,6 +6,7 @@
 
 #include "core/file_read.h"
 #include "protocol/block_checksums.h"
+#include "protocol/local/file_revocation.h"
 
 namespace ashlar::client {
 namespace {
@@ -76,7 +77,8 @@ std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) 
       (is_brief ? offload_paced(pace_, read_rest, priority) : offload(read_rest, priority));
   // Only the brick knows whether a new length is right.
   const bool is_resized = sums_descriptor_ >= 0 && st.st_size != checked_length_;
-  if (!has_all || is_resized || (st.st_mode & S_ISVTX) != 0) {
+  if (!has_all || is_resized || (st.st_mode & S_ISVTX) != 0 ||
+      local_file_revocation::is_revoked(descriptor_)) {
     good_until_ = Nanos(0);
     return {};
   }

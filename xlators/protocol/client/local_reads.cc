@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/block_checksums.h"
+#include "protocol/local/file_revocation.h"
 #include "protocol/local_file.h"
 #include "xlators/protocol/client/client.h"
 
@@ -13,7 +14,7 @@ namespace {
 constexpr std::uint32_t reads_before_request = 8;
 /// After this time the client asks the brick again. The brick's translators may need to see reads
 /// by then, and a brick that gets no requests for a file assumes that the client no longer uses it.
-constexpr Nanos good_for = std::chrono::seconds(5);
+constexpr Nanos good_for = local_file_revocation::permission_lasts;
 
 }  // namespace
 

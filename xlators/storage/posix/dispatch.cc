@@ -69,32 +69,68 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   }
   Result<typename F::Reply> reply = serve_and_sync(call, op);
   if constexpr (WritesToDisk<F>) change_permits_.release();
+  // ENXIO is the answer of a SEEK that finds no more data.
+  if (reply || (std::same_as<F, Seek> && reply.error() == Errno::nxio)) report_damage(op, reply);
   if (!reply && is_storage_error(reply.error().code) &&
       !reply.error().xdata.contains(keys::preop_check_failed))
     log_storage_error(F::name, describe_object(op), reply.error());
   return reply;
 }
 
+/// This follows the fop, because a sync can fail while the fop runs.
+template <class F>
+void Posix::report_damage(const F& op, Result<typename F::Reply>& reply) {
+  const auto add_loss = [this](const Gfid& gfid, Dict& dict) {
+    if (const auto loss = writeback_errors_.loss_of(gfid); loss != 0)
+      dict.set_uint(lost_writes::loss_key, loss);
+  };
+  if constexpr (AnyOf<F, Read, Seek, Rchecksum>) {
+    add_loss(op.fd->gfid(), reply ? reply->xdata : reply.error().xdata);
+    if (writeback_errors_.is_damaged_fragment(op.fd->gfid()))
+      reply = raise(Errno::io, "a write-back of the fragment has failed, and it is not healed yet");
+  } else if constexpr (AnyOf<F, Stat, Fstat>) {
+    add_loss(reply->stat.gfid, reply->xdata);
+  } else if constexpr (std::same_as<F, Lookup>) {
+    // Clients that do not know the key would take it for an xattr in which the replicas differ.
+    if (op.xdata.contains(lost_writes::loss_key)) add_loss(reply->stat.gfid, reply->xdata);
+    if (writeback_errors_.is_damaged_fragment(reply->stat.gfid)) reply->xdata.erase(keys::content);
+  } else if constexpr (std::same_as<F, Readdirp>) {
+    for (DirEntry& entry : reply->entries) add_loss(entry.stat.gfid, entry.dict);
+  }
+}
+
 template <class F>
 Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
-  std::optional<WritebackErrors::Watch> watch;
+  if constexpr (AnyOf<F, Read, Seek>) sync_for_migrator(call, op.fd);
   if constexpr (ChangesData<F>) {
     const FdPtr& fd = changed_fd(op);
-    record_writer(call, fd);
-    if (fd && is_synchronous(op)) watch.emplace(writeback_errors_, fd->gfid());
+    if (!fd) return serve_change(call, op);
+    const Gfid gfid = fd->gfid();
+    const Writer writer = writer_of(call);
+    const lost_writes::LossId failure_before = writeback_errors_.last_failure(gfid);
+    const auto record_write = [&] {
+      writeback_errors_.record_write(gfid, writer, failure_before);
+      Object& object = object_of(*fd->inode());
+      if (fd->is_anonymous()) object.is_written_anonymously = true;
+    };
+    record_write();  // the descriptor may leave the cache meanwhile
+    Result<typename F::Reply> reply = serve_change(call, op);
+    record_write();  // a sync that ran meanwhile may not have covered this change
+    if (!reply || !is_synchronous(op)) return reply;
+    const Result<Fsync::Reply> synced = sync_file(call, fd, false);
+    Errno lost = writeback_errors_.report_current_to(gfid, writer, failures_seen_by(*fd));
+    if (!synced) return std::unexpected(synced.error());
+    // Another request of this client may have received the error.
+    if (lost == Errno::ok && writeback_errors_.last_failure(gfid) != failure_before)
+      lost = Errno::io;
+    if (lost != Errno::ok) return raise(lost, "a write-back of the file has failed");
+    return reply;
+  } else {
+    Result<typename F::Reply> reply = serve_change(call, op);
+    if constexpr (std::same_as<F, Fsetxattr>)
+      if (reply && is_synchronous(op)) TRY_VOID(sync_file(call, op.fd, false));
+    return reply;
   }
-  Result<typename F::Reply> reply = serve_change(call, op);
-  // A sync that ran meanwhile has removed the writer, but may not have covered this change.
-  if constexpr (ChangesData<F>) record_writer(call, changed_fd(op));
-  if constexpr (ChangesData<F> || std::same_as<F, Fsetxattr>) {
-    if (reply && is_synchronous(op)) {
-      Fsync sync{.fd = changed_fd(op)};
-      TRY_VOID(serve(call, sync));
-      if (watch && watch->error() != Errno::ok)
-        return raise(watch->error(), "a write-back of the file failed during this change");
-    }
-  }
-  return reply;
 }
 
 template <class F>
@@ -151,13 +187,6 @@ Result<typename F::Reply> Posix::serve_during_capture(Capture& capture, Call& ca
   std::optional<Gate::Pass> pass;
   if constexpr (AnyOf<F, Rename, Rmdir>) pass.emplace(capture.moves());
   return serve(call, op);
-}
-
-void Posix::record_writer(const Call& call, const FdPtr& fd) {
-  if (!fd) return;
-  Object& object = object_of(*fd->inode());
-  object.writers.add(writer_of(call));
-  if (fd->is_anonymous()) object.is_written_anonymously = true;
 }
 
 void Posix::log_storage_error(std::string_view fop_name, const std::string& object,

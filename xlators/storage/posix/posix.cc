@@ -16,6 +16,7 @@ namespace ashlar::posix {
 Object::~Object() {
   posix_.fds_.drop(*this);  // first, because the file still has a name and may need a sync
   posix_.set_dying(*this);
+  posix_.writeback_errors_.forget_writers(gfid_);
 }
 
 // --- FdCache ------------------------------------------------------------------------------------
@@ -77,6 +78,7 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   }
   object.is_unlinked = false;
   fds_.drop(object);
+  if (object.is_dying) writeback_errors_.record_removal(object.gfid());
   auto remove = [brick = brick_.get(), gfid = inode.gfid(), fd = std::move(descriptor)]() mutable {
     ::unlinkat(brick->unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
     struct stat st;
@@ -105,10 +107,10 @@ void Posix::close_later(SharedFd fd) {
 }
 
 void Posix::close_cached(Object& object, SharedFd fd) {
-  const bool needs_sync = std::exchange(object.is_written_anonymously, false) &&
-                          !object.writers.empty() && !object.is_dying;
+  const bool needs_sync = std::exchange(object.is_written_anonymously, false) && !object.is_dying &&
+                          writeback_errors_.has_unsynced_writes(object.gfid());
   if (needs_sync && !nursery_.is_closing() && this_fiber::exists())
-    sync_and_close(object, std::move(fd));
+    sync_and_close(object.gfid(), std::move(fd));
   else
     close_later(std::move(fd));
 }
@@ -234,6 +236,7 @@ FdPtr Posix::open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid
   FdPtr fd(new Fd(inode, flags, pid));
   auto file = std::make_unique<OpenFile>(*this, inode, std::move(descriptor), flags);
   file->creations = object_of(*inode).creations;
+  file->failures_seen = writeback_errors_.failures();
   fd->slots().put(index(), std::move(file));
   return fd;
 }
@@ -251,12 +254,8 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
-  if (lost_writes::is_query(op)) {
-    const Errno lost =
-        writeback_errors_.take_after_migration(lost_writes::file_in(op), writer_of(call));
-    if (lost == Errno::ok) return Ipc::Reply{};
-    return raise(Errno::io, "the write-back of earlier writes failed");
-  }
+  if (lost_writes::is_query(op) || op.op == lost_writes::make_final_ipc)
+    return serve_lost_writes(call, op);
   if (op.op == quota_keys::repairs_ipc) {
     Ipc::Reply reply;
     reply.xdata.set_int(quota_keys::repairs, brick_->repairs());
@@ -288,6 +287,7 @@ void NewObject::made(const struct stat& st) {
   ++object.creations;
   inode->set_type(st.st_mode);
   posix.fds_.drop(object);  // may belong to an earlier object with this gfid
+  posix.writeback_errors_.record_creation(gfid, st.st_ino);
   posix.clear_dying(object);
   posix.cache_ino(object, st);
   posix.queue_if_dirty(*inode, object);

@@ -73,7 +73,7 @@ class Object final : public Slot {
   /// The value of `creations` at the last change that reached the newest inode. Older descriptors
   /// stay on their inode until then, because the holder of the file's lock may still use it.
   std::uint64_t creations_in_use = 0;
-  UnsyncedWriters writers;
+  bool is_synced_by_migrator = false;
   /// On a directory: held while one of its names is removed or renamed, so that the name still
   /// leads to the object that was examined. On a file: held while one of its names is removed, so
   /// that the last name is recognized. Directories are locked first.
@@ -115,7 +115,8 @@ class OpenFile final : public Slot {
   std::int32_t flags() const { return flags_; }
   /// Later requests use this descriptor. The present one stays open for those in progress.
   void replace(Descriptor descriptor);
-  std::uint64_t creations = 0;  ///< Object::creations when the descriptor was opened.
+  std::uint64_t creations = 0;      ///< Object::creations when the descriptor was opened.
+  std::uint64_t failures_seen = 0;  ///< See WritebackErrors::report_to.
   /// Any thread: orders the steps of one readdir.
   std::mutex reading;
   std::uint64_t position = 0;  ///< Of the descriptor; with `reading` held.
@@ -270,7 +271,9 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<typename F::Reply> serve_change(Call& call, F& op);
   template <class F>
   Result<typename F::Reply> serve_during_capture(Capture& capture, Call& call, F& op);
-  void record_writer(const Call& call, const FdPtr& fd);
+  /// Adds the state of a damaged copy to a reply, or replaces the reply by an error.
+  template <class F>
+  void report_damage(const F& op, Result<typename F::Reply>& reply);
   void log_storage_error(std::string_view fop_name, const std::string& object,
                          const Error& error) const;
 
@@ -327,6 +330,16 @@ class Posix final : public EveryFopXlator<Posix> {
   // sync.cc
   Result<Fsync::Reply> serve(Call& call, Fsync& op);
   Result<Fsyncdir::Reply> serve(Call& call, Fsyncdir& op);
+  /// Syncs the file, but reports no error of an earlier sync. Suspends.
+  Result<Fsync::Reply> sync_file(const Call& call, const FdPtr& fd, bool is_data_only);
+  /// Runs `work`, which may call Sync::run(), in the thread pool and records the outcome. Suspends.
+  void run_sync(WritebackErrors::Sync& sync, Priority priority, const std::function<void()>& work);
+  /// Returns null for an anonymous fd.
+  std::uint64_t* failures_seen_by(Fd& fd) const;
+  void mark_damaged_fragment(const WritebackErrors::Sync& sync);
+  Result<Void> apply_repair(const Fsync& op);
+  void sync_for_migrator(const Call& call, const FdPtr& fd);
+  Result<Ipc::Reply> serve_lost_writes(const Call& call, const Ipc& op);
   // space.cc
   Result<Truncate::Reply> serve(Call& call, Truncate& op);
   Result<Ftruncate::Reply> serve(Call& call, Ftruncate& op);
@@ -349,6 +362,7 @@ class Posix final : public EveryFopXlator<Posix> {
   // xattrop.cc
   Result<Xattrop::Reply> serve(Call& call, Xattrop& op);
   Result<Fxattrop::Reply> serve(Call& call, Fxattrop& op);
+  Result<Void> serve_sync_request(const Call& call, Target& target, const Dict& xdata);
   // posix.cc
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
   // check.cc
@@ -400,7 +414,7 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Closes a descriptor that has left the cache.
   void close_cached(Object& object, SharedFd fd);
   /// Syncs the descriptor in the background, records a failure for its writers, and closes it.
-  void sync_and_close(Object& object, SharedFd fd);
+  void sync_and_close(const Gfid& gfid, SharedFd fd);
   /// Returns the inode of `loc`, which is looked up by name if `loc` has none. Suspends.
   Result<InodePtr> inode_of(Call& call, const Loc& loc);
   /// Validates the parent and the name of a directory entry.
@@ -459,10 +473,10 @@ class Posix final : public EveryFopXlator<Posix> {
   BusyNames busy_names_;
   RemovalLog removal_log_{lane().now()};
   std::shared_ptr<Capture> capture_;  ///< The latest one.
+  WritebackErrors writeback_errors_;
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;
-  WritebackErrors writeback_errors_;
   Semaphore change_permits_{changes_max};
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.

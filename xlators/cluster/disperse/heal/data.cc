@@ -1,6 +1,7 @@
 // Rebuilds the fragments of a file, one window at a time.
 #include <fcntl.h>
 
+#include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 #include "xlators/cluster/disperse/heal/sparse_write.h"
@@ -15,6 +16,7 @@ struct Healer::DataPlan {
   std::uint64_t version = 0;            ///< The sources' data version when the heal began.
   std::vector<std::uint64_t> versions;  ///< The sinks' data versions when the heal began.
   std::vector<std::uint64_t> lengths;   ///< The sinks' fragment lengths; beyond them is a hole.
+  std::string losses;                   ///< The failed write-backs from before the heal began.
 };
 
 /// The number of file bytes that are rebuilt under one lock.
@@ -67,6 +69,8 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
   ChildSet sources, too_long;
   for (const std::size_t child : succeeded(stats)) {
     plan.lengths[child] = (*stats[child])->stat.size;
+    if (const auto loss = lost_writes::loss_in((*stats[child])->xdata); loss != 0)
+      plan.losses += lost_writes::list_item(loss);
     if (with_data(held).contains(child) && plan.lengths[child] >= due) sources.add(child);
     if (plan.lengths[child] > due) too_long.add(child);
   }
@@ -144,7 +148,9 @@ Result<Healed> Healer::finish_data(Call& call, HeldLock& held, const FdPtr& fd, 
   if (!plan.sinks.empty()) {
     const Ftruncate cut{.fd = fd, .offset = group_.in_fragment(group_.align_up(held.size()))};
     plan.sinks &= succeeded(group_.wind_all(plan.sinks, call, cut));
-    const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, Fsync{.fd = fd});
+    Fsync sync{.fd = fd};
+    sync.xdata.set_bytes(lost_writes::repaired_key, plan.losses);
+    const Answers<Fsync> synced = group_.wind_all(plan.sinks, call, sync);
     group_.log_disk_errors("heal", held.inode()->gfid(), synced);
     plan.sinks &= succeeded(synced);
   }

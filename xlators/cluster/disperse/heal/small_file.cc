@@ -43,6 +43,7 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
   look.xdata.set_text(
       ashlar::keys::inodelk_dom_count,
       BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call).domain);
+  look.xdata.set_int(lost_writes::loss_key, 1);
   there.answers = group_.ask_all<Lookup>(held.locked(), [&](std::size_t child) {
     Lookup part = look;
     if (senders.contains(child)) part.xdata.set_uint(ashlar::keys::content, there.bytes);
@@ -51,6 +52,7 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
   for (const std::size_t child : succeeded(there.answers)) {
     const Lookup::Reply& reply = **there.answers[child];
     if (reply.xdata.get_int(ashlar::keys::inodelk_count).value_or(0) > 0) return std::nullopt;
+    if (lost_writes::loss_in(reply.xdata) != 0) return std::nullopt;
     if (!up_to_date.contains(child)) continue;
     if (reply.stat.size != there.bytes) return std::nullopt;
     there.right.add(child);

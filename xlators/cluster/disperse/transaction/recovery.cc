@@ -142,6 +142,10 @@ bool HeldLock::roll_back() {
       "<gfid:{}>: too many bricks have lost unsynced writes; the file is rolled back to its last "
       "synced state, of {} bytes",
       lock_.inode->gfid().text(), target->size);
+  // Heal will rebuild the other fragments without the lost writes, which must not cancel the errors
+  // for their writers. Bricks of earlier releases refuse the request, and cancel no error.
+  (void)group_.wind_all(answered_ - able_to_reach(*target), lock_.call,
+                        lost_writes::make_final(lock_.inode->gfid()));
   Dict xdata;
   xdata.set_bytes(keys::roll_back, target->encode());
   xdata.set_uint(keys::new_version, highest_data_version() + group_.random_step());

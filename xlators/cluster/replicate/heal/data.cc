@@ -21,6 +21,19 @@ bool is_zero(const Payload& data) {
   return true;
 }
 
+/// The sync also ends the damage that failed write-backs had done to the sinks when the heal began.
+Fsync sync_of_sinks(const FdPtr& fd, const ReplicaStates& seen, bool is_source_intact) {
+  Fsync op{.fd = fd};
+  std::string losses;
+  for (const std::size_t child : with_loss(seen))
+    losses += lost_writes::list_item(seen[child]->loss);
+  if (is_source_intact)
+    op.xdata.set_bytes(lost_writes::repaired_key, std::move(losses));
+  else
+    op.xdata.set_int(lost_writes::accepted_key, 1);
+  return op;
+}
+
 }  // namespace
 
 struct Healer::DataPlan : Plan {
@@ -95,11 +108,15 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   }
   if (plan->unreadable) return std::unexpected(*plan->unreadable);
   const bool has_copied = !(plan->sinks - group_.arbiters()).empty();
-  if (has_copied && !verify_source(call, inode, plan->source, plan->sources))
-    return Healed::incomplete;
+  const Source source = has_copied || with_loss(plan->seen).contains(plan->source)
+                            ? verify_source(call, inode, plan->source, plan->sources, plan->seen)
+                            : Source::intact;
+  if (source == Source::unusable) return Healed::incomplete;
   // The data is synced before the lock is taken, as that may take long.
-  if (group_.options().ensure_durability)
-    plan->healed &= succeeded(group_.wind_all(plan->healed, call, Fsync{.fd = fd}));
+  if (group_.options().ensure_durability || !with_loss(plan->seen).empty()) {
+    const Fsync sync = sync_of_sinks(fd, plan->seen, source == Source::intact);
+    plan->healed &= succeeded(group_.wind_all(plan->healed, call, sync));
+  }
   if (!lock_all(lock, present, false)) return Healed::incomplete;
   plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
   plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
@@ -115,7 +132,7 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
 std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& inode,
                                                   ChildSet present, const HealRequest& request,
                                                   Healed& outcome) {
-  const Inspection found = look(call, Loc::of(inode), {}, present);
+  const Inspection found = look_and_blame_damaged(call, inode, present);
   const auto direction = this->direction(found, ChangeType::data);
   if (!direction) return std::nullopt;
   DataPlan plan;
@@ -140,7 +157,10 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
     bool sizes_differ = false;
     for (const std::size_t child : counting)
       sizes_differ = sizes_differ || plan.size_of(child) != plan.size_of(counting.front());
-    if (sizes_differ || direction->has_witness(plan.sources)) {
+    // Damaged replicas may differ in any way, and none of them is better than another.
+    const bool are_all_damaged = !counting.empty() && with_loss(plan.seen).contains(counting);
+    if (sizes_differ || direction->has_witness(plan.sources) ||
+        (are_all_damaged && present == group_.all())) {
       ChildSet best;
       const auto rank = [&](std::size_t child) {
         return std::tuple(plan.size_of(child), direction->witness[child],
@@ -149,8 +169,12 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       for (const std::size_t child : counting.empty() ? plan.sources : counting)
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
       // Otherwise the next heal could take a partly written sink for the source.
-      if (best != plan.sources && (!verify_source(call, inode, best.front(), plan.sources) ||
-                                   !commit_source(call, inode, best.front(), plan))) {
+      const auto is_usable = [&] {
+        return are_all_damaged || verify_source(call, inode, best.front(), plan.sources,
+                                                plan.seen) != Source::unusable;
+      };
+      if (best != plan.sources &&
+          !(is_usable() && commit_source(call, inode, best.front(), plan))) {
         outcome = Healed::incomplete;
         return std::nullopt;
       }
@@ -158,7 +182,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
   }
   plan.sinks = plan.healed = present - plan.sources;
   choose_data_source(plan);
-  for (const std::size_t child : direction->sources - group_.arbiters())
+  for (const std::size_t child : direction->sources - group_.arbiters() - with_loss(plan.seen))
     if (plan.size_of(child) == plan.size &&
         !accused(found.witnesses, ChangeType::data).contains(child))
       plan.spares.add(child);
@@ -285,6 +309,8 @@ ChildSet Healer::still_good(Call& call, const FdPtr& fd, const DataPlan& plan) {
       if (now.witnesses[child]->pending[other][ChangeType::data] !=
           plan.before[child]->pending[other][ChangeType::data])
         right.remove(other);
+  for (const std::size_t child : with_loss(now.seen))
+    if (now.seen[child]->loss != plan.seen[child]->loss) right.remove(child);
   return right;
 }
 

@@ -225,19 +225,33 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
 
 /// A failed write-back discards data that the brick has acknowledged, and only a sync reveals it.
 /// Heal syncs a source before the other replicas depend on it. If its disk fails, the source is
-/// blamed, and the next heal uses another one of `good`. The last good replica is not checked.
-/// Returns false if this heal must not go on. cost  1 round trip; 2 more to blame. Suspends.
-bool Healer::verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good) {
-  const ChildSet alternatives = good - group_.arbiters() - ChildSet::of(source);
-  if (alternatives.empty() || !group_.options().ensure_durability) return true;
-  const auto synced = group_.wind(source, call, Fsync{.fd = Fd::anonymous(inode, O_RDWR)});
-  if (synced) return true;
+/// blamed, and the next heal uses another one of `good`. The damage of the last good replica is
+/// accepted. cost  1 round trip; 2 more to blame. Suspends.
+Healer::Source Healer::verify_source(Call& call, const InodePtr& inode, std::size_t source,
+                                     ChildSet good, const ReplicaStates& seen) {
+  if (!group_.options().ensure_durability && with_loss(seen).empty()) return Source::intact;
+  const bool is_last = (good - group_.arbiters() - ChildSet::of(source)).empty();
+  Fsync op{.fd = Fd::anonymous(inode, O_RDWR)};
+  if (is_last) op.xdata.set_int(lost_writes::accepted_key, 1);
+  const auto synced = group_.wind(source, call, std::move(op));
+  if (synced && lost_writes::loss_in(synced->xdata) == 0) return Source::intact;
+  const bool is_damaged = synced || is_disk_error(synced.error().code);
+  if (is_damaged && is_last) return Source::damaged_but_last;
   group_.log().warning("<gfid:{}>: brick {} cannot sync it, so heal does not copy from there: {}",
                        inode->gfid().text(), group_[source].xlator->name(),
-                       describe(synced.error()));
-  if (is_disk_error(synced.error().code))
-    blame_unless_last(group_, replicas_, inode, ChildSet::of(source));
-  return false;
+                       synced ? "an earlier write-back has failed" : describe(synced.error()));
+  if (is_damaged) blame_unless_last(group_, replicas_, inode, ChildSet::of(source));
+  return Source::unusable;
+}
+
+/// As look(), but first blames the replicas that a failed write-back has damaged, if an intact one
+/// is left. The caller has locked the whole file. cost  1 round trip; 3 more to blame. Suspends.
+Healer::Inspection Healer::look_and_blame_damaged(Call& call, const InodePtr& inode,
+                                                  ChildSet present) {
+  Inspection found = look(call, Loc::of(inode), {}, present);
+  const ChildSet damaged = with_loss(found.seen) - accused(found.witnesses, ChangeType::data);
+  if (damaged.empty() || blame_unless_last(group_, replicas_, inode, damaged).empty()) return found;
+  return look(call, Loc::of(inode), {}, present);
 }
 
 /// The replicas in `torn` that a client could regard as good, because it may reach a quorum in

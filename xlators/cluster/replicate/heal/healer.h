@@ -129,7 +129,10 @@ class Healer final : public HealWork {
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
   ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
-  bool verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good);
+  enum class Source : std::uint8_t { intact, damaged_but_last, unusable };
+  Source verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good,
+                       const ReplicaStates& seen);
+  Inspection look_and_blame_damaged(Call& call, const InodePtr& inode, ChildSet present);
   using Words = std::initializer_list<ChangeType>;
   Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
                         ChildSet unhealed, BrickLock* last = nullptr);

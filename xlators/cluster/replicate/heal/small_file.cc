@@ -70,7 +70,8 @@ std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& f
   const auto data = direction(found, ChangeType::data);
   const auto attributes = direction(found, ChangeType::metadata);
   if (!data || !attributes || has_fault(found.witnesses, ChangeType::data) ||
-      data->has_witness(data->sources) || attributes->has_witness(attributes->sources))
+      !with_loss(found.seen).empty() || data->has_witness(data->sources) ||
+      attributes->has_witness(attributes->sources))
     return std::nullopt;
   const auto reply = [&](std::size_t child) -> const Lookup::Reply& {
     return **found.answers[child];
@@ -139,8 +140,10 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
   bool is_source_intact = true;
   Nursery verification;
   if (size > 0 && !written.empty())
-    verification.spawn(
-        [&] { is_source_intact = verify_source(call, inode, plan.source, plan.data_sources); });
+    verification.spawn([&] {
+      is_source_intact = verify_source(call, inode, plan.source, plan.data_sources, found.seen) !=
+                         Source::unusable;
+    });
   parallel(plan.sinks(), [&](std::size_t sink) {
     const Result<Void> copied = copy(sink);
     if (copied)

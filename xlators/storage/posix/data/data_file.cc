@@ -331,9 +331,10 @@ Errno DataFile::allocate(int mode, std::uint64_t offset, std::uint64_t size) con
   }));
 }
 
-Errno DataFile::sync(bool is_data_only) const {
+Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_failure) const {
   const Errno synced = node_.sync(is_data_only);
   if (synced == Errno::ok) return synced;
+  on_failure(synced);
   // The lock keeps the scrubber from computing new checksums until the cached pages are gone.
   std::shared_ptr<FileChecksums> file;
   std::optional<FileChecksums::Lock> whole;

@@ -5,6 +5,7 @@
 #include <sys/uio.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <vector>
@@ -59,9 +60,10 @@ class DataFile {
   /// fallocate(2), with no other modes than KEEP_SIZE, PUNCH_HOLE and ZERO_RANGE.
   Errno allocate(int mode, std::uint64_t offset, std::uint64_t size) const;
 
-  /// Calls fsync(2) or fdatasync(2). After a failure the disk may have the old or the new content of
-  /// any unsynced block, so the file loses its checksums and its cached pages.
-  Errno sync(bool is_data_only) const;
+  /// Calls fsync(2) or fdatasync(2). After a failure the disk may have the old or the new content
+  /// of any unsynced block, so the file loses its checksums and its cached pages.
+  /// on_failure  is called before either is dropped
+  Errno sync(bool is_data_only, const std::function<void(Errno)>& on_failure) const;
 
  private:
   struct Edit;

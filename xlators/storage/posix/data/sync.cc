@@ -1,4 +1,8 @@
-// fsync and fsyncdir.
+// fsync and fsyncdir, and the requests about failed write-backs
+// (docs/internals/write-back-errors.md).
+#include "protocol/local/file_revocation.h"
+#include "protocol/recovery_keys.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -11,15 +15,50 @@ Errno flush_times_of(const Target& target) {
 
 /// The gfid, the handle and the xattrs of the cluster translators are needed to retrieve the data,
 /// but fdatasync on ext4 does not commit them. While they are unsynced, this does a full fsync.
-Errno sync_file(const Target& target, bool is_data_only) {
+Errno sync_data_and_xattrs(const Brick& brick, WritebackErrors::Sync& sync, const Target& target,
+                           bool is_data_only) {
   ChangeCounter& xattrs = target.object().xattr_changes;
   const std::optional<std::uint64_t> changes = xattrs.unsynced();
-  const Errno synced = target.data().sync(is_data_only && !changes);
+  const Errno synced = sync.run(brick, target.node(), is_data_only && !changes);
   if (synced == Errno::ok && changes) xattrs.record_synced(*changes);
   return synced;
 }
 
 }  // namespace
+
+void Posix::run_sync(WritebackErrors::Sync& sync, Priority priority,
+                     const std::function<void()>& work) {
+  sync.begin();
+  offload([&] { work(); }, priority);
+  sync.end();
+  if (sync.error() == Errno::ok) return;
+  if (sync.has_damaged_fragment()) mark_damaged_fragment(sync);
+  if (nursery_.is_closing()) return;
+  // The brick gives no new permission for a damaged copy, so it only has to outlast the old ones.
+  nursery_.spawn(
+      [this, held = std::make_shared<const Descriptor>(sync.release_revocation())]() mutable {
+        this_fiber::sleep_for(2 * local_file_revocation::permission_lasts);
+        close_later(std::move(held));
+      });
+}
+
+/// The mark makes the next holder of the lock rebuild the fragment or roll it back, even if no
+/// client has seen the sync fail. Suspends.
+void Posix::mark_damaged_fragment(const WritebackErrors::Sync& sync) {
+  Target target(*this, inodes().intern(sync.gfid(), S_IFREG));
+  const Result<Void> marked = offload_brief([&]() -> Result<Void> {
+    const std::lock_guard lock(target.object().update);
+    TRY_VOID(target.resolve());
+    if (target.before().st_ino != sync.ino()) return fail(Errno::noent);
+    return mark_fragment_failed(target.node());
+  });
+  if (marked) return;
+  if (marked.error() == Errno::noent)
+    writeback_errors_.record_removal(sync.gfid());
+  else
+    log_.error("cannot mark the fragment of <gfid:{}> for heal after a failed write-back: {}",
+               sync.gfid().text(), describe(marked.error()));
+}
 
 /// Runs in the thread pool. Times that are not written yet go to the disk with the data.
 /// cost  3 syscalls, 1 more when times are due; on btrfs a transaction commit if directories are
@@ -27,53 +66,114 @@ Errno sync_file(const Target& target, bool is_data_only) {
 ///
 /// batch-fsync makes no difference here: requests of many fibers wait in the pool at the same time,
 /// and the file system's journal combines them.
-Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
-  if (!op.fd) return raise(Errno::badf);
-  Target target(*this, op.fd);
+Result<Fsync::Reply> Posix::sync_file(const Call& call, const FdPtr& fd, bool is_data_only) {
+  Target target(*this, fd);
   Fsync::Reply reply;
   auto resolve = [&]() -> Result<Iatt> {
     TRY_VOID(target.resolve_open());
     return target.iatt();
   };
   TRY(reply.prestat, offload_brief(resolve));
+  if (call.pid == pids::rebalance) target.object().is_synced_by_migrator = true;
   // A failure of the other steps fails this request, but it does not mean that data was lost.
-  Errno other_steps = Errno::ok;
-  auto sync = [&] {
-    other_steps = flush_times_of(target);
-    const Errno synced = sync_file(target, op.datasync);
-    if (other_steps == Errno::ok) other_steps = brick_->commit_directories();
-    return synced;
-  };
-  const Errno synced =
-      writeback_errors_.run_sync(target.gfid(), target.object().writers, op.fd->is_anonymous(),
-                                 [&] { return offload(sync, call.priority); });
-  Errno earlier = writeback_errors_.take(target.gfid(), writer_of(call));
-  const bool is_linkto = (reply.prestat.mode & 07777) == S_ISVTX;
-  if (earlier != Errno::ok && is_linkto && call.pid != pids::rebalance)
-    writeback_errors_.keep_for_migration(target.gfid(), writer_of(call), earlier);
-  if (call.pid == pids::self_heal)
-    earlier = std::max(earlier, writeback_errors_.take(target.gfid(), any_healer));
+  Errno synced = Errno::ok, other_steps = Errno::ok;
+  {
+    WritebackErrors::Sync sync(writeback_errors_, target.gfid(), fd->is_anonymous());
+    run_sync(sync, call.priority, [&] {
+      other_steps = flush_times_of(target);
+      synced = sync_data_and_xattrs(*brick_, sync, target, is_data_only);
+      if (other_steps == Errno::ok) other_steps = brick_->commit_directories();
+    });
+  }
   if (synced != Errno::ok) return raise(synced);
-  if (earlier != Errno::ok) return raise(earlier, "the write-back of earlier writes failed");
   if (other_steps != Errno::ok) return raise(other_steps);
   TRY(reply.poststat, offload_brief([&] { return target.iatt_now(); }));
   return reply;
 }
 
+std::uint64_t* Posix::failures_seen_by(Fd& fd) const {
+  auto* file = fd.slots().get<OpenFile>(index());
+  return file != nullptr ? &file->failures_seen : nullptr;
+}
+
+/// cost  as sync_file()
+Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
+  if (!op.fd) return raise(Errno::badf);
+  const Gfid gfid = op.fd->gfid();
+  Result<Fsync::Reply> reply = sync_file(call, op.fd, op.datasync);
+  // The caller could not tell a report from the failure of its own request.
+  if (!reply && !is_storage_error(reply.error().code)) return reply;
+  if (const auto loss = writeback_errors_.loss_of(gfid); loss != 0 && reply)
+    reply->xdata.set_uint(lost_writes::loss_key, loss);
+  if (op.xdata.contains(lost_writes::accepted_key)) {
+    writeback_errors_.make_final(gfid);
+    writeback_errors_.record_repair(gfid);
+  }
+  if (reply) TRY_VOID(apply_repair(op));
+  WritebackErrors::Report lost =
+      writeback_errors_.report_to(gfid, writer_of(call), failures_seen_by(*op.fd));
+  if (call.client && call.pid == pids::self_heal)
+    lost.current = std::max(lost.current, writeback_errors_.report_current_to(gfid, any_healer));
+  constexpr const char* cause = "the write-back of earlier writes failed";
+  if (reply && lost.current != Errno::ok) reply = raise(lost.current, cause);
+  if (reply && lost.earlier != Errno::ok) {
+    reply = raise(lost.earlier, cause);
+    reply.error().xdata.set_int(recovery_keys::earlier_loss, 1);
+  }
+  if (lost.is_final) reply.error().xdata.set_int(lost_writes::final_key, 1);
+  return reply;
+}
+
+/// Ends the damage if the request, whose sync has succeeded, completes a heal of the copy.
+Result<Void> Posix::apply_repair(const Fsync& op) {
+  const std::optional<std::string_view> known = op.xdata.get_bytes(lost_writes::repaired_key);
+  const lost_writes::LossId loss = writeback_errors_.loss_of(op.fd->gfid());
+  if (!known || loss == 0) return Void{};
+  if (!known->contains(lost_writes::list_item(loss)))
+    return raise(Errno::io, "a write-back has failed during the heal");
+  writeback_errors_.record_repair(op.fd->gfid());
+  return Void{};
+}
+
+/// Only a sync reveals a failed write-back. The migrator syncs the file before it copies it, and
+/// this does the same for what clients have written since. Suspends.
+void Posix::sync_for_migrator(const Call& call, const FdPtr& fd) {
+  if (call.pid != pids::rebalance || !fd || !object_of(*fd->inode()).is_synced_by_migrator ||
+      !writeback_errors_.has_unsynced_writes(fd->gfid()))
+    return;
+  // The reply to the read shows the damage.
+  if (const Result<Fsync::Reply> synced = sync_file(call, fd, true); !synced)
+    log_.warning("cannot sync <gfid:{}> for its migration: {}", fd->gfid().text(),
+                 describe(synced.error()));
+}
+
+Result<Ipc::Reply> Posix::serve_lost_writes(const Call& call, const Ipc& op) {
+  const Gfid gfid = lost_writes::file_in(op);
+  if (op.op == lost_writes::make_final_ipc) {
+    writeback_errors_.make_final(gfid);
+    return Ipc::Reply{};
+  }
+  const WritebackErrors::Report lost = writeback_errors_.report_to(gfid, writer_of(call));
+  if (lost.current == Errno::ok && lost.earlier == Errno::ok) return Ipc::Reply{};
+  auto failure = raise(Errno::io, "the write-back of earlier writes failed");
+  if (!lost.is_final) failure.error().xdata.set_int(lost_writes::local_key, 1);
+  return failure;
+}
+
 /// Without an open descriptor the kernel may evict the inode, and a write-back error with it.
-void Posix::sync_and_close(Object& object, SharedFd fd) {
-  nursery_.spawn([this, gfid = object.gfid(), writers = std::exchange(object.writers, {}),
-                  fd = std::move(fd)]() mutable {
-    auto sync = [&] {
-      const Errno synced = DataFile(*brick_, gfid, Node::of_fd(fd->get())).sync(true);
+void Posix::sync_and_close(const Gfid& gfid, SharedFd fd) {
+  writeback_errors_.record_write(gfid, any_healer, writeback_errors_.last_failure(gfid));
+  // The brick keeps the file's writers for as long as this object exists.
+  auto sync = std::make_shared<WritebackErrors::Sync>(writeback_errors_, gfid, true);
+  nursery_.spawn([this, pending = std::move(sync), fd = std::move(fd)]() mutable {
+    const std::shared_ptr<WritebackErrors::Sync> running = std::move(pending);
+    run_sync(*running, Priority::low, [&] {
+      running->run(*brick_, Node::of_fd(fd->get()), true);
       fd.reset();
-      return synced;
-    };
-    writers.add(any_healer);
-    const Errno synced = writeback_errors_.run_sync(gfid, writers, true,
-                                                    [&] { return offload(sync, Priority::low); });
-    if (synced != Errno::ok)
-      log_.error("write-back of <gfid:{}> failed: {}", gfid.text(), describe(synced));
+    });
+    if (running->error() != Errno::ok)
+      log_.error("write-back of <gfid:{}> failed: {}", running->gfid().text(),
+                 describe(running->error()));
   });
 }
 

@@ -1,95 +1,260 @@
-// Tracks the unsynced writers of each file, and the write-back errors that they have yet to
-// receive.
+// Syncs files, and tracks their unsynced writers, their damage, and the errors that the writers
+// have yet to receive.
 #include "xlators/storage/posix/data/writeback_errors.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
 #include "core/lane.h"
+#include "protocol/local/file_revocation.h"
+#include "xlators/storage/posix/data/data_file.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
 
 namespace ashlar::posix {
 namespace {
 
 /// Limits the memory for errors that no client asks for.
-constexpr std::size_t removed_max = 16384;
+constexpr std::size_t formerly_damaged_max = 16384;
 
-/// The key of a writer's error that no fsync takes.
-Writer migration_key(Writer writer) { return ~writer; }
+Descriptor open_again(const Node& node) {
+  return Descriptor(
+      ::open(fmt::format("/proc/self/fd/{}", node.fd()).c_str(), O_RDONLY | O_CLOEXEC | O_NOATIME));
+}
 
 }  // namespace
 
 Writer writer_of(const Call& call) {
   if (!call.client) return 0;
   const std::string_view uid = call.client->uid();
-  return std::hash<std::string_view>()(uid.substr(0, uid.rfind("-RECON_NO:")));
+  const Writer client = std::hash<std::string_view>()(uid.substr(0, uid.rfind("-RECON_NO:")));
+  return call.pid == pids::self_heal ? ~client : client;
 }
 
-void UnsyncedWriters::add(Writer writer) {
-  if (std::ranges::find(writers_, writer) == writers_.end()) writers_.push_back(writer);
+// --- Syncs --------------------------------------------------------------------------------------
+
+WritebackErrors::Sync::Sync(WritebackErrors& errors, const Gfid& gfid, bool is_shared)
+    : errors_(errors), gfid_(gfid), file_(errors.files_[gfid]), is_shared_(is_shared) {
+  file_.syncs.push_back(this);
 }
 
-void UnsyncedWriters::add(const UnsyncedWriters& others) {
-  for (const Writer writer : others.writers_) add(writer);
+WritebackErrors::Sync::~Sync() {
+  std::erase(file_.syncs, this);
+  if (has_turn_) {
+    file_.is_turn_taken = false;
+    errors_.turn_ended_.notify_all();
+  }
+  errors_.erase_if_unused(gfid_);
 }
 
-WritebackErrors::Watch::Watch(WritebackErrors& errors, const Gfid& gfid)
-    : errors_(errors), gfid_(gfid) {
-  errors_.watches_.push_back(this);
-}
-
-WritebackErrors::Watch::~Watch() { std::erase(errors_.watches_, this); }
-
-Errno WritebackErrors::run_sync(const Gfid& gfid, UnsyncedWriters& writers, bool is_shared,
-                                const std::function<Errno()>& sync) {
-  if (is_shared) {
-    // Otherwise this sync could succeed and reply before the one that took the error records it.
+/// The kernel repeats an error to each descriptor that was open when it occurred, even after heal.
+/// A file that has had a failure is therefore synced through a new descriptor, which reports only
+/// an error that no other has reported. Such syncs take turns, like those on a shared descriptor.
+void WritebackErrors::Sync::begin() {
+  if (is_shared_ || errors_.last_failure(gfid_) != 0) {
     const Shield shield;
-    shared_sync_ended_.wait_until([&] { return !shared_syncs_.contains(gfid); });
-    shared_syncs_.insert(gfid);
+    errors_.turn_ended_.wait_until([&] { return !file_.is_turn_taken; });
+    has_turn_ = file_.is_turn_taken = true;
   }
-  UnsyncedWriters covered = std::exchange(writers, {});
-  const Errno outcome = sync();
-  if (outcome != Errno::ok) {
-    in_doubt_until_ = Lane::current().now() + std::chrono::minutes(1);
-    covered.add(writers);
-    std::erase(removed_, gfid);  // it has come back
-    for (const Writer writer : covered.all()) unreported_[gfid][writer] = outcome;
-    for (Watch* watch : watches_)
-      if (watch->gfid_ == gfid) watch->error_ = outcome;
-  }
-  if (is_shared) {
-    shared_syncs_.erase(gfid);
-    shared_sync_ended_.notify_all();
-  }
+  needs_new_descriptor_ = file_.last_failure != 0;
+  began_at_ = errors_.writes_;
+  began_at_s_ = Lane::current().wall_time().sec;
+}
+
+Errno WritebackErrors::Sync::run(const Brick& brick, const Node& node, bool is_data_only) {
+  // Without a new descriptor, an old error may count as a new one, which loses nothing.
+  const Descriptor fresh = needs_new_descriptor_ ? open_again(node) : Descriptor();
+  const Node synced = Node::of_fd(fresh ? fresh.get() : node.fd());
+  const Errno outcome = DataFile(brick, gfid_, synced).sync(is_data_only, [&](Errno error) {
+    announce_failure(node, error);
+  });
+  has_succeeded_ = outcome == Errno::ok;
   return outcome;
 }
 
-bool WritebackErrors::may_have_lost(const Gfid& gfid) const {
-  return unreported_.contains(gfid) || Lane::current().now() < in_doubt_until_;
+/// Readers must know of the damage before the cached pages are dropped.
+void WritebackErrors::Sync::announce_failure(const Node& node, Errno error) {
+  if (error_ != Errno::ok) return;
+  struct stat st{};
+  if (node.stat(st) == Errno::ok) ino_ = st.st_ino;
+  has_damaged_fragment_ = has_recent_unsynced_writes(node, static_cast<std::uint64_t>(began_at_s_));
+  revocation_ = open_again(node);
+  if (revocation_ && !local_file_revocation::revoke(revocation_.get())) revocation_ = Descriptor();
+  error_ = error;
 }
 
-Errno WritebackErrors::take(const Gfid& gfid, Writer writer) {
-  const auto file = unreported_.find(gfid);
-  if (file == unreported_.end()) return Errno::ok;
-  const auto error = file->second.extract(writer);
-  if (file->second.empty()) unreported_.erase(file);
-  return error ? error.mapped() : Errno::ok;
+void WritebackErrors::Sync::end() {
+  errors_.find(gfid_);  // records a failure of this sync, or of a concurrent one
+  if (!has_succeeded_) return;
+  for (WriterState& one : file_.writers)
+    if (one.written_at <= began_at_) one.written_at = 0;
+}
+
+WritebackErrors::File* WritebackErrors::find(const Gfid& gfid) {
+  const auto found = files_.find(gfid);
+  if (found == files_.end()) return nullptr;
+  File& file = found->second;
+  for (Sync* sync : file.syncs)
+    if (sync->error() != Errno::ok && !sync->is_failure_recorded_) record_failure(file, *sync);
+  return &file;
+}
+
+/// The id is random, so that a healer cannot confuse it with one from before a restart.
+void WritebackErrors::record_failure(File& file, Sync& sync) {
+  sync.is_failure_recorded_ = true;
+  in_doubt_until_ = Lane::current().now() + std::chrono::minutes(1);
+  file.last_failure = (Lane::current().random() >> 1U) | 1U;
+  file.failed_at = ++failures_;
+  file.error = sync.error();
+  file.ino = sync.ino();
+  file.is_damaged = true;
+  file.is_damaged_fragment = file.is_damaged_fragment || sync.has_damaged_fragment();
+  for (WriterState& one : file.writers)
+    if (std::exchange(one.written_at, 0) != 0) one.report.current = file.error;
+}
+
+// --- The state of a file ------------------------------------------------------------------------
+
+WritebackErrors::LossId WritebackErrors::last_failure(const Gfid& gfid) {
+  const File* file = find(gfid);
+  return file != nullptr ? file->last_failure : 0;
+}
+
+WritebackErrors::LossId WritebackErrors::loss_of(const Gfid& gfid) {
+  const File* file = find(gfid);
+  return file != nullptr && file->is_damaged ? file->last_failure : 0;
+}
+
+bool WritebackErrors::is_damaged_fragment(const Gfid& gfid) {
+  const File* file = find(gfid);
+  return file != nullptr && file->is_damaged_fragment;
+}
+
+bool WritebackErrors::may_have_lost(const Gfid& gfid) {
+  const File* file = find(gfid);
+  if (Lane::current().now() < in_doubt_until_) return true;
+  const auto has_lost = [](const WriterState& one) { return one.report.current != Errno::ok; };
+  return file != nullptr &&
+         (file->is_damaged_fragment || std::ranges::any_of(file->writers, has_lost));
+}
+
+bool WritebackErrors::has_unsynced_writes(const Gfid& gfid) {
+  const File* file = find(gfid);
+  const auto is_unsynced = [](const WriterState& one) { return one.written_at != 0; };
+  return file != nullptr && std::ranges::any_of(file->writers, is_unsynced);
+}
+
+// --- Writers ------------------------------------------------------------------------------------
+
+void WritebackErrors::record_write(const Gfid& gfid, Writer writer, LossId failure_before) {
+  File* const known = find(gfid);
+  File& file = known != nullptr ? *known : files_[gfid];
+  file.is_cached = true;
+  auto one = std::ranges::find(file.writers, writer, &WriterState::writer);
+  if (one == file.writers.end()) one = file.writers.insert(one, {.writer = writer});
+  one->written_at = ++writes_;
+  if (file.last_failure != failure_before) one->report.current = file.error;
+}
+
+WritebackErrors::Report WritebackErrors::report_to(const Gfid& gfid, Writer writer,
+                                                   std::uint64_t* seen) {
+  File* file = find(gfid);
+  if (file == nullptr) return {};
+  Report report;
+  const auto one = std::ranges::find(file->writers, writer, &WriterState::writer);
+  if (one != file->writers.end()) report = std::exchange(one->report, {});
+  if (seen != nullptr && *seen < file->final_at) {
+    report.earlier = file->error;
+    report.is_final = true;
+    *seen = file->final_at;
+  }
+  report.current = std::max(report.current, report_current_to(gfid, writer, seen));
+  return report;
+}
+
+Errno WritebackErrors::report_current_to(const Gfid& gfid, Writer writer, std::uint64_t* seen) {
+  File* file = find(gfid);
+  if (file == nullptr) return Errno::ok;
+  Errno error = Errno::ok;
+  const auto one = std::ranges::find(file->writers, writer, &WriterState::writer);
+  if (one != file->writers.end()) error = std::exchange(one->report.current, Errno::ok);
+  // An fd that has yet to report a final loss keeps that for its next fsync.
+  if (seen != nullptr && file->is_damaged && file->final_at <= *seen && *seen < file->failed_at) {
+    error = file->error;
+    *seen = file->failed_at;
+  }
+  return error;
+}
+
+void WritebackErrors::forget_writers(const Gfid& gfid) {
+  File* file = find(gfid);
+  if (file == nullptr) return;
+  file->is_cached = false;
+  erase_if_unused(gfid);
+}
+
+/// A file that has had a failure stays, because old descriptors of it may be open.
+void WritebackErrors::erase_if_unused(const Gfid& gfid) {
+  const auto found = files_.find(gfid);
+  File& file = found->second;
+  if (!file.syncs.empty()) return;
+  std::erase_if(file.writers, [&](const WriterState& one) {
+    return (one.written_at == 0 || !file.is_cached) && one.report.current == Errno::ok &&
+           one.report.earlier == Errno::ok;
+  });
+  if (file.writers.empty() && file.last_failure == 0) files_.erase(found);
+}
+
+// --- The end of the damage ----------------------------------------------------------------------
+
+void WritebackErrors::make_final(const Gfid& gfid) {
+  File* file = find(gfid);
+  if (file == nullptr || !file->is_damaged) return;
+  file->final_at = file->failed_at;
+  for (WriterState& one : file->writers)
+    if (one.report.current != Errno::ok && one.writer != any_healer)
+      one.report = {.earlier = one.report.current, .is_final = true};
+}
+
+void WritebackErrors::record_repair(const Gfid& gfid) {
+  File* file = find(gfid);
+  if (file == nullptr) return;
+  for (WriterState& one : file->writers) one.report.current = Errno::ok;
+  end_damage(gfid, *file);
+}
+
+void WritebackErrors::record_rebuilt_fragment(const Gfid& gfid) {
+  if (File* file = find(gfid)) file->is_damaged_fragment = false;
 }
 
 void WritebackErrors::record_removal(const Gfid& gfid) {
-  take(gfid, any_healer);
-  if (!unreported_.contains(gfid)) return;
-  removed_.push_back(gfid);
-  if (removed_.size() <= removed_max) return;
-  unreported_.erase(removed_.front());
-  removed_.pop_front();
+  File* file = find(gfid);
+  if (file == nullptr) return;
+  for (WriterState& one : file->writers) {
+    const Errno error = std::exchange(one.report.current, Errno::ok);
+    if (error != Errno::ok && one.writer != any_healer) one.report.earlier = error;
+  }
+  end_damage(gfid, *file);
 }
 
-void WritebackErrors::keep_for_migration(const Gfid& gfid, Writer writer, Errno error) {
-  unreported_[gfid][migration_key(writer)] = error;
+void WritebackErrors::record_creation(const Gfid& gfid, ino_t ino) {
+  const File* file = find(gfid);
+  if (file != nullptr && file->is_damaged && file->ino != ino) record_removal(gfid);
 }
 
-Errno WritebackErrors::take_after_migration(const Gfid& gfid, Writer writer) {
-  return std::max(take(gfid, writer), take(gfid, migration_key(writer)));
+/// `file` is invalid afterwards.
+void WritebackErrors::end_damage(const Gfid& gfid, File& file) {
+  file.is_damaged_fragment = false;
+  if (!std::exchange(file.is_damaged, false)) return;
+  std::erase(formerly_damaged_, gfid);
+  formerly_damaged_.push_back(gfid);
+  if (formerly_damaged_.size() <= formerly_damaged_max) return;
+  const Gfid oldest = formerly_damaged_.front();
+  formerly_damaged_.pop_front();
+  const File* old = find(oldest);
+  if (old != nullptr && !old->is_damaged && old->syncs.empty() && !has_unsynced_writes(oldest))
+    files_.erase(oldest);
 }
 
 }  // namespace ashlar::posix

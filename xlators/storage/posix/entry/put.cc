@@ -206,7 +206,9 @@ Result<Put::Reply> Posix::put_atomically(Call& call, Put& op) {
   };
   TRY_VOID(op.data.size() > brief_bytes_max ? offload(work, call.priority) : offload_brief(work));
   made.made(st);
-  if (!op.data.empty()) made.object.writers.add(writer_of(call));
+  if (!op.data.empty())
+    writeback_errors_.record_write(made.gfid, writer_of(call),
+                                   writeback_errors_.last_failure(made.gfid));
   return reply;
 }
 

@@ -17,6 +17,8 @@ constexpr const char* sync_mark_xattr = disperse_keys::sync_mark.text.data();
 /// SyncMark::last_write_s runs ahead of the clock by an amount between these. The lower bound
 /// covers small steps of the clock, and the difference spares most writes a setxattr.
 constexpr std::uint64_t lead_min_s = 2, lead_max_s = 5;
+/// The kernel has written back older writes, so a sync that fails now says nothing about them.
+constexpr std::uint64_t written_back_after_s = 300;
 
 constexpr std::array sync_requests = {disperse_keys::mark_synced, disperse_keys::mark_failed,
                                       disperse_keys::mark_unreadable, disperse_keys::mark_readable,
@@ -98,6 +100,12 @@ Result<Void> mark_fragment_failed(const Node& file) {
   SyncMark mark = old.value_or(SyncMark{});
   mark.has_failed = true;
   return store_mark(file, mark);
+}
+
+bool has_recent_unsynced_writes(const Node& file, std::uint64_t now_s) {
+  // If the mark cannot be read, no client can lock the fragment either.
+  const std::optional<SyncMark> mark = read_sync_mark(file).value_or(std::nullopt);
+  return mark && !mark->synced && now_s < mark->last_write_s + written_back_after_s;
 }
 
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,

@@ -130,15 +130,26 @@ std::string xattrop_result(XattropFlags type, std::string_view current, std::str
   return result;
 }
 
+/// A rollback discards the lost writes for good, and leaves a sound fragment. Suspends.
+Result<Void> Posix::serve_sync_request(const Call& call, Target& target, const Dict& xdata) {
+  const bool rolls_back = xdata.contains(disperse_keys::roll_back);
+  if (rolls_back) writeback_errors_.make_final(target.gfid());
+  WritebackErrors::Sync sync(writeback_errors_, target.gfid(), target.file() == nullptr);
+  Result<Void> outcome = Void{};
+  run_sync(sync, call.priority, [&] {
+    const std::lock_guard lock(target.object().update);
+    outcome = target.resolve_open();
+    if (!outcome) return;
+    outcome = run_sync_request(*brick_, target.gfid(), target.node(), xdata,
+                               [&] { return sync.run(*brick_, target.node(), false); });
+  });
+  if (outcome && rolls_back) writeback_errors_.record_repair(target.gfid());
+  return outcome;
+}
+
 template <class F>
 Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
-  const auto sync_request = [&]() -> Result<Void> {
-    std::lock_guard lock(target.object().update);
-    TRY_VOID(target.resolve_open());
-    return run_sync_request(*brick_, target.gfid(), target.node(), op.xdata,
-                            [&] { return target.data().sync(false); });
-  };
-  if (has_sync_request(op.xdata)) TRY_VOID(offload(sync_request, call.priority));
+  if (has_sync_request(op.xdata)) TRY_VOID(serve_sync_request(call, target, op.xdata));
   const Settings& settings = *settings_;
   const std::int64_t now_s = lane().wall_time().sec;
   Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {
@@ -176,6 +187,8 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
     }
     return reply;
   });
+  if (outcome && op.xdata.contains(disperse_keys::rebuilt))
+    writeback_errors_.record_rebuilt_fragment(target.gfid());
   if (outcome) add_fd_counts(op.xdata, &target.inode(), outcome->xdata);
   return outcome;
 }

@@ -19,3 +19,5 @@ test('copy-range', executable('copy_range_test', '../common/copy_range_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('replace', executable('replace_test', '../common/replace_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('write-back', executable('write_back_test', '../common/write_back_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

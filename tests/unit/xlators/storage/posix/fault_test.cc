@@ -7,6 +7,8 @@
 #include "core/file_read.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/local_file.h"
+#include "protocol/local/file_revocation.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
@@ -175,12 +177,7 @@ TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheSourceOfAMigration) {
       write(fd, writer);
     }
     become("migrator");
-    Setattr retire{.loc = Loc::of(fd->inode()), .valid = setattr_valid::mode};
-    retire.stbuf.mode = S_IFREG | S_ISVTX;
-    must(retire);
     faults.syncs_to_fail = 1;
-    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
-    become("a");
     EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
     must(Unlink{.loc = Loc::of(root(), "f")});
     for (const char* writer : {"a", "b"}) {
@@ -233,6 +230,74 @@ TEST_F(PosixFaultTest, SelfHealLearnsOfAWriteBackErrorThatNoRequestHasSeen) {
     call.pid = pids::self_heal;
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::ok);
+  });
+}
+
+TEST_F(PosixFaultTest, EachOpenDescriptorOfAClientReportsAWriteBackErrorOnce) {
+  serve([&] {
+    become("a");
+    const FdPtr first = create(root(), "f");
+    const Open open{.loc = Loc::of(first->inode()), .flags = O_RDWR};
+    const FdPtr second = must(open).fd;
+    write(first, "lost");
+    write(second, "lost");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = first}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = must(open).fd}), Errno::ok);
+    EXPECT_EQ(error_of(Fsync{.fd = second}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = second}), Errno::ok);
+    EXPECT_EQ(must(Read{.fd = first, .size = 4}).data.to_string(), "lost");
+  });
+}
+
+TEST_F(PosixFaultTest, HealRepairsOnlyTheLossThatItKnewOfWhenItBegan) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    const auto loss = [&] { return lost_writes::loss_in(must(Fstat{.fd = fd}).xdata); };
+    const auto lose = [&] {
+      become("writer");
+      write(fd, "lost");
+      become("other");
+      faults.syncs_to_fail = 1;
+      EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+      return with(lost_writes::repaired_key.text.data(), lost_writes::list_item(loss()));
+    };
+    const Dict first = lose();
+    const Dict second = lose();
+    EXPECT_EQ(error_of(Fsync{.fd = fd, .xdata = first}), Errno::io);
+    EXPECT_NE(loss(), 0U);
+    EXPECT_EQ(error_of(Fsync{.fd = fd, .xdata = second}), Errno::ok);
+    EXPECT_EQ(loss(), 0U);
+    become("writer");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::ok);
+  });
+}
+
+TEST_F(PosixFaultTest, TheMigratorLearnsOfALossOfWritesThatFollowedItsSync) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    call.pid = pids::rebalance;
+    must(Fsync{.fd = fd});
+    call.pid = 1;
+    write(fd, "lost");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(lost_writes::loss_in(must(Read{.fd = fd, .size = 4}).xdata), 0U);
+    call.pid = pids::rebalance;
+    EXPECT_NE(lost_writes::loss_in(must(Read{.fd = fd, .size = 4}).xdata), 0U);
+  });
+}
+
+TEST_F(PosixFaultTest, AFailedSyncEndsShortCircuitReads) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const Fgetxattr ask{.fd = fd, .name_ = std::string(LocalFile::key.text)};
+    const Descriptor reader(::open(path("f").c_str(), O_RDONLY));
+    EXPECT_EQ(error_of(ask), Errno::ok);
+    EXPECT_FALSE(local_file_revocation::is_revoked(reader.get()));
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_TRUE(local_file_revocation::is_revoked(reader.get()));
+    EXPECT_EQ(error_of(ask), Errno::opnotsupp);
   });
 }
 

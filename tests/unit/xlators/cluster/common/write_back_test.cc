@@ -1,0 +1,236 @@
+// Replicas and fragments on disks whose write-back fails. This program replaces fsync and fdatasync,
+// so the failure lies below storage/posix.
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <set>
+
+#include "protocol/cluster/lost_writes.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
+
+namespace {
+
+/// The paths of the files whose next sync fails, by inode number.
+std::map<ino_t, std::string> failing_files;
+/// The descriptors that were open at a failure. As in Linux, each of them reports it once.
+std::set<int> unreported;
+
+ino_t inode_number(int fd) {
+  struct stat st{};
+  return ::fstat(fd, &st) == 0 ? st.st_ino : 0;
+}
+
+/// A failure leaves a file that has zeros for data.
+int sync_or_fail(int fd) {
+  if (const auto file = failing_files.extract(inode_number(fd))) {
+    const std::uintmax_t size = std::filesystem::file_size(file.mapped());
+    std::ofstream(file.mapped()) << std::string(size, '\0');
+    for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))
+      if (const int other = std::stoi(entry.path().filename()); inode_number(other) == file.key())
+        unreported.insert(other);
+  }
+  if (unreported.erase(fd) == 0) return 0;
+  errno = EIO;
+  return -1;
+}
+
+}  // namespace
+
+extern "C" {
+[[gnu::visibility("default")]] int fsync(int fd) { return sync_or_fail(fd); }
+[[gnu::visibility("default")]] int fdatasync(int fildes) { return sync_or_fail(fildes); }
+[[gnu::visibility("default")]] int close(int fd) {
+  if (!unreported.empty()) unreported.erase(fd);
+  return static_cast<int>(::syscall(SYS_close, fd));
+}
+}
+
+namespace ashlar {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A writer with unsynced data in the file "f", and another client.
+class WriteBackScene {
+ public:
+  explicit WriteBackScene(SimGroup& bricks)
+      : group(bricks),
+        writer_graph(group.start_client()),
+        other_graph(group.start_client()),
+        writer(*writer_graph, 1),
+        other(*other_graph, 2) {
+    this_fiber::sleep_for(1s);
+    make_file(writer, "f", "");
+    GroupTest::settle();
+    fd = open_file(writer, "f");
+    other_fd = open_file(other, "f");
+  }
+  void stop() {
+    fd = other_fd = {};
+    writer_graph->stop();
+    other_graph->stop();
+  }
+
+  /// Replicate does not sync an append. The read ends the writer's lock.
+  void append() {
+    EXPECT_TRUE(writer.write(fd, 0, content));
+    EXPECT_EQ(other.read(other_fd, 0, size), content);
+  }
+  /// Fails a sync that only this brick sees, as when a client dies before it can blame the brick.
+  void lose_writes_on(std::size_t brick) const {
+    const std::string path = group.path(brick) + "/f";
+    struct stat st{};
+    ASSERT_EQ(::stat(path.c_str(), &st), 0);
+    failing_files[st.st_ino] = path;
+    Call call;
+    Fsync sync{.fd = Fd::anonymous(other_fd->inode(), O_RDWR)};
+    Xlator& gate = SimGroup::gate(*other_graph, brick);
+    EXPECT_FALSE(gate.fop(call, sync));
+    EXPECT_TRUE(failing_files.empty());
+  }
+  void heal() const {
+    const std::unique_ptr<Graph> daemon = GroupTest::start_daemon(group);
+    this_fiber::sleep_for(30s);
+    daemon->stop();
+  }
+  bool is_read_right() { return other.read(other_fd, 0, size) == content; }
+  bool syncs() { return writer.send(Fsync{.fd = fd}).has_value(); }
+  bool reports_loss_after_migration() {
+    return lost_writes::is_loss(writer.send(lost_writes::query(fd->gfid())));
+  }
+
+  static constexpr std::uint32_t size = 8192;
+  const std::string content = std::string(size / 2, 'a') + std::string(size / 2, 'b');
+  SimGroup& group;
+  std::unique_ptr<Graph> writer_graph, other_graph;
+  GroupClient writer, other;
+  FdPtr fd, other_fd;
+};
+
+class WriteBackTest : public GroupTest {
+ public:
+  using Body = std::function<void(WriteBackScene&)>;
+
+  void with(const SimGroup::Plan& plan, const Body& body) {
+    SCOPED_TRACE(fmt::format("{} bricks, arbiter: {}, redundancy: {}", plan.bricks,
+                             plan.has_arbiter, plan.redundancy));
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+      WriteBackScene scene(group);
+      body(scene);
+      scene.stop();
+    }));
+  }
+  void with_each_form(const Body& body) {
+    for (const SimGroup::Plan& plan :
+         {SimGroup::Plan{.bricks = 2}, {.bricks = 3}, {.has_arbiter = true}, {.redundancy = 1}})
+      with(plan, body);
+  }
+};
+
+TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt) {
+  for (const std::size_t brick : {0U, 1U})
+    with_each_form([brick](WriteBackScene& scene) {
+      scene.append();
+      scene.lose_writes_on(brick);
+      EXPECT_TRUE(scene.is_read_right()) << "brick " << brick;
+      EXPECT_TRUE(scene.syncs());
+      scene.heal();
+      scene.group.stop(1 - brick);
+      settle();
+      EXPECT_TRUE(scene.is_read_right()) << "from the healed brick " << brick;
+    });
+}
+
+TEST_F(WriteBackTest, TheErrorEndsWhenHealHasRewrittenTheCopy) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    scene.lose_writes_on(0);
+    // Its descriptor was open at the failure, so this client blames the brick.
+    EXPECT_TRUE(scene.other.send(Fsync{.fd = scene.other_fd}));
+    scene.heal();
+    scene.group.stop(1);
+    settle();
+    EXPECT_TRUE(scene.syncs());
+    EXPECT_TRUE(scene.is_read_right());
+  });
+}
+
+TEST_F(WriteBackTest, HealDoesNotCancelTheErrorIfNoCopyHasTheWrites) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    for (std::size_t brick = 0; brick < scene.group.size(); ++brick)
+      if (scene.group.has_data(brick)) scene.lose_writes_on(brick);
+    EXPECT_FALSE(scene.other.send(Fsync{.fd = scene.other_fd}));
+    scene.heal();
+    EXPECT_FALSE(scene.syncs());
+    scene.heal();
+    EXPECT_TRUE(scene.syncs()) << "the loss is reported once";
+    scene.append();
+    EXPECT_TRUE(scene.syncs());
+  });
+}
+
+TEST_F(WriteBackTest, AReplicaThatWasHealedFromADamagedOneDoesNotHideTheLoss) {
+  with({.bricks = 2}, [](WriteBackScene& scene) {
+    scene.group.stop(1);
+    settle();
+    scene.append();
+    scene.lose_writes_on(0);
+    scene.group.start(1);
+    settle();
+    scene.heal();
+    EXPECT_FALSE(scene.syncs());
+    EXPECT_TRUE(scene.syncs());
+  });
+}
+
+TEST_F(WriteBackTest, AfterAMigrationTheLossOfARedundantCopyIsNoError) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    scene.lose_writes_on(0);
+    EXPECT_FALSE(scene.reports_loss_after_migration());
+  });
+}
+
+TEST_F(WriteBackTest, AfterAMigrationTheLossOfTooManyCopiesIsAnError) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    for (std::size_t brick = 0; brick < scene.group.size(); ++brick)
+      if (scene.group.has_data(brick)) scene.lose_writes_on(brick);
+    EXPECT_TRUE(scene.reports_loss_after_migration());
+    EXPECT_FALSE(scene.reports_loss_after_migration());
+  });
+}
+
+TEST_F(WriteBackTest, AfterAMigrationTheLossOfACopyThatWasReadIsAnError) {
+  with({.bricks = 2}, [](WriteBackScene& scene) {
+    scene.append();
+    scene.group.stop(1);
+    settle();
+    scene.lose_writes_on(0);
+    EXPECT_EQ(scene.other.read(scene.other_fd, 0, WriteBackScene::size),
+              std::string(WriteBackScene::size, '\0'));
+    scene.group.start(1);
+    settle();
+    EXPECT_TRUE(scene.reports_loss_after_migration());
+  });
+}
+
+TEST_F(WriteBackTest, AfterAMigrationAnyLossOnABrickOfAnEarlierReleaseIsAnError) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    scene.lose_writes_on(0);
+    SimGroup::gate(*scene.writer_graph, 0).on_reply = [](Dict& xdata) {
+      xdata.erase("ashlar.lost-writes.local");
+    };
+    EXPECT_TRUE(scene.reports_loss_after_migration());
+  });
+}
+
+}  // namespace
+}  // namespace ashlar
