@@ -50,9 +50,12 @@ inline std::optional<std::uint32_t> of_block(int fd, std::uint64_t block,
                                              std::span<const std::byte> known = {},
                                              std::size_t known_at = 0) {
   const IoBuf buffer = IoBuf::allocate(block_bytes);
-  const ssize_t got =
-      ::pread(fd, buffer.data(), block_bytes, static_cast<off_t>(block * block_bytes));
-  if (got < 0) return std::nullopt;
+  // A single pread is also short if it reaches a bad sector.
+  const ssize_t got = read_fully(fd, buffer.data(), block_bytes, block * block_bytes);
+  if (got < 0) {
+    errno = static_cast<int>(-got);
+    return std::nullopt;
+  }
   std::fill(buffer.data() + got, buffer.data() + block_bytes, std::byte{0});
   std::ranges::copy(known, buffer.data() + known_at);
   return of(buffer.bytes());

@@ -171,7 +171,9 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   got = static_cast<std::size_t>(again);
   const auto bad = compare();
   if (!bad) return minus_errno_of(bad.error());
-  for (const std::uint64_t block : *bad) (*file)->report_bad({block, block + 1});
+  // A block whose other sectors cannot be read is not known to be corrupt, and may recover.
+  for (const std::uint64_t block : *bad)
+    if (block_checksums::of_block(fd(), block)) (*file)->report_bad({block, block + 1});
   return bad->empty() ? again : -EIO;
 }
 

@@ -1,10 +1,12 @@
 // storage/posix over system calls that fail or block. The linker redirects them to the wrappers here.
 #include <sys/mman.h>
+#include <sys/syscall.h>
 
 #include <atomic>
 #include <fstream>
 
 #include "core/file_read.h"
+#include "protocol/bitrot.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/local_file.h"
@@ -17,6 +19,7 @@ namespace {
 struct Faults {
   std::atomic<int> syncs_to_fail = 0;
   std::atomic<int> reads_until_failure = 0;  ///< At 1, the next read of one whole block fails.
+  std::atomic<off_t> bad_sector = -1;        ///< A read ends before this offset, or fails at it.
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
@@ -45,7 +48,9 @@ bool is_named(const char* name, const char* faulty) {
 extern "C" {
 int __real_fsync(int fd);
 int __real_fdatasync(int fd);
-ssize_t __real_pread64(int fd, void* buffer, size_t size, off_t offset);
+// The linker does not redirect the calls in the shared core library, so this replaces the function.
+[[gnu::visibility("default")]] ssize_t failing_pread(int fd, void* buffer, size_t size,
+                                                     off_t offset) __asm__("pread64");
 ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
 ssize_t __real_flistxattr(int fd, char* list, size_t size);
 int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
@@ -58,10 +63,13 @@ int __wrap_fdatasync(int fd) {
   ++faults.data_syncs;
   return takes_sync_fault() ? fail_with(EIO) : __real_fdatasync(fd);
 }
-ssize_t __wrap_pread64(int fd, void* buffer, size_t size, off_t offset) {
+ssize_t failing_pread(int fd, void* buffer, size_t size, off_t offset) {
+  const off_t bad = faults.bad_sector;
+  if (offset == bad) return fail_with(EIO);
+  if (offset < bad) size = std::min(size, static_cast<size_t>(bad - offset));
   const bool fails =
       size == 4096 && faults.reads_until_failure > 0 && --faults.reads_until_failure == 0;
-  return fails ? fail_with(EIO) : __real_pread64(fd, buffer, size, offset);
+  return fails ? fail_with(EIO) : ::syscall(SYS_pread64, fd, buffer, size, offset);
 }
 ssize_t __wrap_fgetxattr(int fd, const char* name, void* value, size_t size) {
   return is_named(name, faults.unreadable_xattr) ? fail_with(EIO)
@@ -90,6 +98,7 @@ class PosixFaultTest : public PosixTest {
  public:
   void TearDown() override {
     faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
+    faults.bad_sector = -1;
     faults.unreadable_xattr = faults.unwritable_xattr = nullptr;
     PosixTest::TearDown();
   }
@@ -379,6 +388,28 @@ TEST_F(ChecksumFaultTest, AFailedReadDuringAPartialWriteLeavesTheBlockReadable) 
       if (outcome == Errno::ok) expected.replace(10, 3, "new");
       EXPECT_TRUE(content_of(fd) == expected) << "read " << failing_read << " failed";
     }
+  });
+}
+
+TEST_F(ChecksumFaultTest, AReadThatEndsAtABadSectorIsNotTakenForTheEndOfTheFile) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    faults.bad_sector = 512;
+    EXPECT_EQ(error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))}),
+              Errno::io);
+    faults.bad_sector = -1;
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, ABlockThatWasUnreadableOnceIsNotListedAsCorrupt) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    faults.bad_sector = 512;
+    EXPECT_EQ(error_of(Read{.fd = fd, .size = 10}), Errno::io);
+    faults.bad_sector = -1;
+    const Dict status = must(bitrot::request(bitrot::Request::status)).xdata;
+    EXPECT_EQ(status.get_int("damaged_files"), 0);
   });
 }
 

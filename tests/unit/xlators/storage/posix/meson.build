@@ -8,8 +8,7 @@ test('posix', posix_test, timeout: 120)
 
 posix_fault_test = executable('posix_fault_test', 'fault_test.cc',
   link_whole: posix_lib,
-  link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr',
-              '-Wl,--wrap=pread64'],
+  link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr'],
   dependencies: [posix_deps, gtest_main_dep])
 test('posix_fault', posix_fault_test, timeout: 120)
 
