@@ -3,6 +3,7 @@
 // requests. See docs/internals/erasure-coding.md.
 #pragma once
 
+#include <functional>
 #include <span>
 
 #include "core/dict.h"
@@ -31,6 +32,8 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
 /// After such a write has left the fragment with other bytes than its version says: keeps clients
 /// from using the fragment until heal or a rollback has repaired it.
 Result<Void> mark_fragment_failed(const Node& file);
+/// Whether the file is a fragment whose data a failed sync has put in doubt. cost  1 syscall
+bool has_recent_unsynced_writes(const Node& file, std::uint64_t now_s);
 
 /// Adds the fragment's state to the reply to an xattrop. cost  1 syscall
 Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
@@ -38,10 +41,12 @@ Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node&
 
 /// True if the xdata of an xattrop has a request that waits for the disk.
 bool has_sync_request(const Dict& xdata);
+/// Makes the data and the xattrs of the fragment durable.
+using SyncFile = std::function<Errno()>;
 /// Executes that request. `file` is open for writing.
 /// errors  inval: malformed · io: the fragment cannot reach that state · those of the file system
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
-                              const Dict& xdata);
+                              const Dict& xdata, const SyncFile& sync);
 
 /// Removes the SyncMark and the undo log, after heal has rebuilt and synced the fragment.
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file);
