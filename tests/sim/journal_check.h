@@ -55,6 +55,8 @@ class JournalTap final : public EveryFopXlator<JournalTap> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (std::same_as<F, Rename>)  // two names of one file stay as they are
+      if (op.from.inode == op.to.inode) return next(call, op);
     std::vector<JournalCheck::Ticket> tickets;
     const auto add_name = [&](const Loc& loc) {
       tickets.push_back(check->begin({.name = {loc.pargfid(), loc.name}}));
