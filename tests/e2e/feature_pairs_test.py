@@ -1,49 +1,65 @@
 """The table of feature pairs: one workload must give one result, whatever is switched on and whatever fails.
 
-A row has a value for each dimension: volume type, sharding, feature, event, and way of reading. Its test builds a tree,
-changes it during the event, reads it back, and compares it with a local directory that has seen the same calls. The
-deep suite has a row for every pair of values. The values are defined in tests/lib/pairs.
+A row has a volume type, sharding, an event, a way of reading, and some features. Its test builds a tree, proves that
+each feature is active, changes the tree during the event, reads it back, and compares it with a local directory that
+has seen the same calls. A witness keeps descriptors, a lock and a listing going through the event. The deep suite has a
+row for every pair of values. The values are defined in tests/lib/pairs.
 
-ASHLAR_ROW adds a row of your choice, for example ASHLAR_ROW=disperse,sharded,quota,brick-down,bin.
+ASHLAR_ROW adds a row of your choice, for example ASHLAR_ROW=disperse,sharded,brick-down,bin,quota,clones.
 """
 
+import contextlib
 import os
 
+from lib import crashes
 from lib.case import quick, timeout
 from lib.pairs import workload
-from lib.pairs.covering import covering_rows
 from lib.pairs.events import EVENTS
 from lib.pairs.features import FEATURES
 from lib.pairs.readers import READERS
-from lib.pairs.site import TREE, TYPES, Site, is_redundant
-
-DIMENSIONS = (TYPES, ("unsharded", "sharded"), FEATURES, EVENTS, READERS)
-# Rows in which all features are on. The first one is in the quick suite.
-GIVEN_ROWS = (
-    ("disperse", "sharded", "all", "brick-down", "snaps"),
-    ("replica3", "unsharded", "all", "corrupt-replica", "restored-snapshot"),
-    ("arbiter", "sharded", "all", "rebalance", "bin"),
-)
-
-
-def is_permitted(volume_type, _sharding, _feature, event, _reader):
-    return is_redundant(volume_type) or not EVENTS[event].needs_redundancy
+from lib.pairs.site import TREE, Site, is_redundant
+from lib.pairs.table import QUICK_ROW, Row, table
+from lib.pairs.witness import Witness
 
 
 def check_recovery(site):
-    """After heal, the bricks that the event has affected must be able to stand in for another one."""
+    """After heal, every set of every class must survive the loss of as many bricks as its redundancy."""
+    site.event.before_recovery(site)
     site.volume.start("force")
     site.heal()
-    site.volume.kill_brick(index=1)
-    site.assert_equals_model("after heal, without the second brick", site.mount(site.client) / TREE)
+    for mount in [mount for mount in site.box.mounts if mount.node in (site.client, site.node)]:
+        mount.unmount()
+    sets = list(site.sets())
+    if any(len(positions) > 1 for geometry, _ in sets for positions in geometry.losses):
+        site.set(("cluster.quorum-type", "none"))  # so that a single replica can be read
+    for turn in range(max(len(geometry.losses) for geometry, _ in sets)):
+        if turn > 0:
+            site.volume.start("force")
+            site.heal()
+        lost = [first + position for geometry, first in sets
+                for position in geometry.losses[turn % len(geometry.losses)]]
+        for index in lost:
+            site.volume.kill_brick(index=index)
+        what, mount = f"after heal, without the bricks {lost}", site.mount(site.client)
+        site.assert_equals_model(what, mount / TREE)
+        site.witness.check_files(what, mount)
+        mount.unmount()
 
 
-def run_row(box, volume_type, sharding, feature_name, event_name, reader_name):
-    event, reader = EVENTS[event_name](), READERS[reader_name]()
-    wanted = (*FEATURES[feature_name], *event.needs, *reader.needs)
-    features = [feature() for feature in FEATURES["all"] if feature in wanted]
-    site = Site(box, volume_type, sharding == "sharded", event.first_store(box))
-    site.set(*(option for feature in features for option in feature.options))
+def change_tree(site, features, changes):
+    workload.change(site.model, changes)
+    with contextlib.ExitStack() as stack:
+        for feature in features:
+            stack.enter_context(feature.acting(site))
+        workload.change(site.writer / TREE, changes, site.event.attempt)
+
+
+def run_row(box, row):
+    event, reader = EVENTS[row.event](), READERS[row.reader]()
+    features = [feature() for name, feature in FEATURES.items() if name in row.features]
+    needs_disk = any(one.needs_disk for one in (event, *features))
+    site = Site(box, row.volume_type, row.sharding == "sharded", event, needs_disk)
+    site.set(*(option for one in (event, *features) for option in one.options))
     site.volume.start()
     for feature in features:
         feature.switch_on(site)
@@ -52,32 +68,39 @@ def run_row(box, volume_type, sharding, feature_name, event_name, reader_name):
     workload.build(site.model)
     workload.build(site.writer / TREE)
     for feature in features:
-        feature.use(site)
+        feature.prove(site)
 
+    second = site.mount(site.client)
+    site.witness = Witness(site.writer, second, event.write_errors, event.listing_errors)
     event.before_changes(site)
-    workload.change(site.model)
-    workload.change(site.writer / TREE, event.attempt)
+    change_tree(site, features, workload.HALVES[0])
+    event.halfway(site)
+    change_tree(site, features, workload.HALVES[1])
     event.after_changes(site)
+    site.witness.end()
+    site.witness.check_files("the second client", second)
+    second.unmount()
+
     reader.prepare(site)
     event.before_reading(site)
-
-    site.assert_equals_model(reader_name, reader.tree(site))
+    site.assert_equals_model(row.reader, reader.tree(site))
     site.assert_equals_model("the writer's mount", site.writer / TREE)
     for feature in features:
         feature.check(site)
-    if is_redundant(volume_type):
+    if is_redundant(row.volume_type):
         check_recovery(site)
+    assert not crashes.of_daemons(box.scratch)
 
 
 def _add_test(row):
     @timeout(400)
     def test(box):
-        run_row(box, *row)
+        run_row(box, row)
 
-    test.__name__ = "test_" + "_".join(row)
-    globals()[test.__name__] = quick(test) if row == GIVEN_ROWS[0] else test
+    test.__name__ = "test_" + row.name()
+    globals()[test.__name__] = quick(test) if row == QUICK_ROW else test
 
 
-_chosen = [tuple(os.environ["ASHLAR_ROW"].split(","))] if "ASHLAR_ROW" in os.environ else []
-for _row in (*GIVEN_ROWS, *covering_rows(DIMENSIONS, is_permitted, GIVEN_ROWS), *_chosen):
+_chosen = [Row.parse(os.environ["ASHLAR_ROW"])] if "ASHLAR_ROW" in os.environ else []
+for _row in (*table(), *_chosen):
     _add_test(_row)

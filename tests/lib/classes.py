@@ -51,11 +51,11 @@ def class_of(path):
     return os.getxattr(path, "glusterfs.class").decode()
 
 
-def classes_on_bricks(volume):
-    """{path: class} of all files and shards. The directory of a brick with a label begins with that label."""
+def classes_on_bricks(volume, folder=""):
+    """{path: class} of the files and shards in `folder`. The directory of a brick with a label begins with it."""
     found = {}
     for brick in volume.bricks:
         name = brick.name.rstrip("0123456789").replace("brick", "default")
-        for path in rebalance.data_files(brick):
+        for path in rebalance.data_files(brick / folder):
             assert found.setdefault(path, name) == name, f"{path} is in two classes"
     return found

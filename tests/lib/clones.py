@@ -1,5 +1,6 @@
 """Making clones, and measuring the space that they take."""
 
+import collections
 import fcntl
 import os
 import struct
@@ -32,11 +33,20 @@ def _physical_ranges(path):
 
 
 def used_bytes(volume):
-    """The space of all file data on the bricks, which must share one disk. A shared extent counts once."""
+    """The space of all file data on the bricks. A shared extent counts once."""
     paths = [path for brick in volume.bricks for path in brick.rglob("*")
              if ".glusterfs" not in path.parts and path.is_file()]
-    total = reached = 0
-    for begin, end in sorted(extent for path in paths for extent in _physical_ranges(path)):
-        total += max(0, end - max(begin, reached))
-        reached = max(reached, end)
+    extents = [(*extent, path.stat().st_dev) for path in paths for extent in _physical_ranges(path)]
+    total, reached = 0, collections.defaultdict(int)
+    for begin, end, disk in sorted(extents):
+        total += max(0, end - max(begin, reached[disk]))
+        reached[disk] = max(reached[disk], end)
     return total
+
+
+def clone_with_shared_extents(volume, mount, source, target, uid=0):
+    """Makes a clone, and fails if that takes half as much space as the source's data. Nothing else may be writing."""
+    before = used_bytes(volume)
+    clone(mount, source, target, uid=uid)
+    growth, data_bytes = used_bytes(volume) - before, source.stat().st_blocks * 512
+    assert growth < data_bytes / 2, f"the clone of {data_bytes} bytes shares no extents: it takes {growth} bytes"

@@ -2,12 +2,20 @@
 
 import re
 
+from lib.volume import Volume
+
 
 def fresh_statedump(volume, pid):
     """Two dumps within a second have the same name, so this removes the earlier ones."""
     for path in volume.node.file("/run/gluster").glob(f"*.{pid}.dump.*"):
         path.unlink()
     return volume.statedump(pid)
+
+
+def counter(mount, name):
+    """The sum of a counter over the translators of the mount's client."""
+    dump = fresh_statedump(Volume(mount.node, "", mount.path), mount.client_pid())
+    return sum(map(int, re.findall(rf"^{name}=(\d+)$", dump, re.M)))
 
 
 class RequestCounts:

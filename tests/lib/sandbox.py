@@ -25,7 +25,7 @@ class Sandbox:
         self.scratch = Path(scratch)
         self.ours, self.theirs = ours, theirs
         self.nodes, self.mounts = [], []
-        self._kind = kind
+        self.kind = kind
         self.address = address
         self._stores = itertools.count(1)
         self._points = itertools.count(1)
@@ -64,7 +64,7 @@ class Sandbox:
     def new_store(self, size_mib=4096, kind=None):
         """An empty directory for a brick, visible to all nodes."""
         name = f"s{next(self._stores)}"
-        return brick.make_store(self.scratch, name, kind or self._kind, size_mib)
+        return brick.make_store(self.scratch, name, kind or self.kind, size_mib)
 
     def new_mount_point(self, name=None):
         point = self.scratch / "mnt" / (name or f"m{next(self._points)}")

@@ -1,43 +1,77 @@
 """The features of the table. A new feature gets a class here, and a name in FEATURES."""
 
+import contextlib
+import itertools
+import json
 import os
 import shutil
+import subprocess
 
 from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
                  volume_check)
-from lib.clones import clone
+from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
+from lib.disks import FORMS
 from lib.pairs import workload
 from lib.pairs.site import TREE, is_redundant
 from lib.replace import Replacer
+from lib.request_counts import counter
 from lib.shell import wait_for
 from lib.volume import Volume
 
 
 class Feature:
-    """`options` are set before the volume starts. The test calls the methods in their order here."""
+    """The test calls the methods in their order here.
 
-    options = ()
+    options     are set before the volume starts
+    needs       the names of the features that this one switches on
+    excludes    the names of the features that would take away its effect
+    needs_disk  whether the bricks must be on a LoopDisk
+    """
+
+    options = needs = excludes = ()
+    needs_disk = False
+
+    @staticmethod
+    def is_active_on(volume_type, is_sharded):
+        return True
 
     def switch_on(self, site):
         """The volume has started, and is not mounted yet."""
 
-    def use(self, site):
-        """The tree is built, and the event has not begun."""
+    def prove(self, site):
+        """Uses the feature, and fails unless it has an effect. The tree is built, and the event has not begun."""
+        raise NotImplementedError
+
+    def acting(self, site):
+        """A context manager around each half of the changes, during which the feature does its work."""
+        return contextlib.nullcontext()
 
     def check(self, site):
         """The tree has been changed and read, and a brick that is down is still down."""
+
+
+def _is_striped(volume_type):
+    return "stripe" in volume_type
+
+
+def _delete_new_file(site, name):
+    (site.writer / name).write_text(name)
+    workload.sync(site.writer / name)
+    (site.writer / name).unlink()
 
 
 class Quota(Feature):
     def switch_on(self, site):
         quota.quota(site.volume, "enable")
 
-    def use(self, site):
+    def prove(self, site):
         (site.writer / "limited").mkdir()
         quota.quota(site.volume, "limit-usage", "/limited", "1MB")
         quota.quota(site.volume, "limit-usage", f"/{TREE}", "1GB")
         quota.quota(site.volume, "limit-objects", f"/{TREE}", "1000")
+        quota.fill(site.writer / "limited/early", 64 * workload.MIB)
+        (site.writer / "limited/early").unlink()
 
     def check(self, site):
         files = [path.lstat() for path in site.model.rglob("*") if path.is_symlink() or not path.is_dir()]
@@ -62,6 +96,10 @@ class Bitrot(Feature):
     def switch_on(self, site):
         bitrot.enable(site.volume)
 
+    def prove(self, site):
+        bitrot.scrub(site.volume)
+        assert bitrot.total(site.volume, "scrubbedFiles") > 10
+
     def check(self, site):
         bitrot.bitrot(site.volume, "scrub", "ondemand")
 
@@ -75,6 +113,10 @@ class Bitrot(Feature):
 
 class RecycleBin(Feature):
     options = recycle.ON
+
+    def prove(self, site):
+        _delete_new_file(site, "for-the-bin")
+        assert "/for-the-bin" in recycle.listed(site.writer)
 
     def check(self, site):
         target = site.writer / "restored"
@@ -94,22 +136,26 @@ class RecycleBin(Feature):
 
 class Trash(Feature):
     options = (("features.trash", "on"),)
+    excludes = ("bin",)  # a file that the recycle bin keeps does not reach the trash
+
+    def prove(self, site):
+        _delete_new_file(site, "for-the-trash")
+        assert [path.read_text() for path in (site.writer / ".trashcan").glob("for-the-trash*")] == ["for-the-trash"]
 
     def check(self, site):
         for path in (site.writer / ".trashcan" / TREE).rglob("*"):
             assert not path.is_file() or len(path.read_bytes()) == path.stat().st_size, path
-        # A file that the recycle bin keeps does not reach the trash.
-        if site.volume.get("features.recycle-days") == "0":
-            kept = list((site.writer / ".trashcan" / TREE).glob(workload.DELETED + "*"))
-            assert kept and all(path.read_bytes() == workload.DELETED_DATA for path in kept), kept
+        kept = list((site.writer / ".trashcan" / TREE).glob(workload.DELETED + "*"))
+        assert kept and all(path.read_bytes() == workload.DELETED_DATA for path in kept), kept
 
 
 class Snapshots(Feature):
     options = (("features.uss", "on"),)
 
-    def use(self, site):
+    def prove(self, site):
         snapshots.take(site.volume, "built", activate=True)
         self.then = trees.manifest(site.model)
+        wait_for("the snapshot in .snaps", (site.writer / TREE / ".snaps/built/anna/large").is_file)
 
     def check(self, site):
         mount = snapshots.mount_snapshot(site.volume, "built", site.client, "acl")
@@ -119,34 +165,68 @@ class Snapshots(Feature):
 class GeoReplication(Feature):
     def switch_on(self, site):
         node = site.box.node()
-        site.authority.equip(node)
+        site.equip_with_certificates(node)
         options = site.sharding + (recycle.ON if site.volume.get("features.recycle-days") != "0" else ())
         secondary = Volume.create(node, "copy", form=("replica", "3"), bricks=3, options=options)
         site.session = georep.Session(site.volume, secondary)
-        site.session.set_up()
+        site.session.set_up(workers=site.nodes)
 
-    def use(self, site):
+    def prove(self, site):
         site.session.wait_until_synced()
+        assert (site.session.target / TREE / "ben/log").read_bytes() == (site.model / "ben/log").read_bytes()
 
     def check(self, site):
         site.session.wait_until_synced()
         site.assert_equals_model("the secondary", site.session.target / TREE)
 
 
-class WriteDelegations(Feature):
+class ReadDelegations(Feature):
+    """They are on by default. A row with this feature begins its event with the tree in the writer's cache."""
+
+    @staticmethod
+    def is_active_on(volume_type, is_sharded):
+        return not is_sharded and not _is_striped(volume_type)
+
+    def prove(self, site):
+        before = counter(site.writer, "hits")
+
+        def has_hits():
+            for path in (site.writer / TREE).rglob("*"):
+                path.lstat()
+            return counter(site.writer, "hits") > before
+
+        wait_for("hits in the cache of delegations", has_hits, poll_s=0.5)
+
+
+class WriteDelegations(ReadDelegations):
     options = (("performance.delegations", "write"),)
+    excludes = ("quota", "trash")
+
+    def prove(self, site):
+        numbers, before = itertools.count(), counter(site.writer, "logged-changes")
+
+        def logs_changes():
+            workload.unpack(site.writer / f"unpacked{next(numbers)}")
+            return counter(site.writer, "logged-changes") > before
+
+        wait_for("changes under a write delegation", logs_changes, poll_s=0.5)
+        workload.sync(site.writer.path)
+
+    def check(self, site):
+        assert site.had_no_room or counter(site.writer, "failed-changes") == 0
 
 
 class S3Gateway(Feature):
     """The tree is also a bucket. Uploads go to another bucket, so that the tree stays equal to the model."""
 
-    def use(self, site):
+    def prove(self, site):
         self.gateway, self.client = s3.with_bucket(site.volume, "objects", workload.ANNA)
         self.reader = self.gateway.client(self.gateway.add_key("root", 0, "read-only"))
         self.etag = self.client.put("/objects/before/the event", b"before").headers["ETag"]
+        assert self.reader.get(f"/{TREE}/ben/log") == (site.model / "ben/log").read_bytes()
 
     def check(self, site):
-        self.gateway.wait_until_online()
+        wait_for("the gateway", lambda: self.reader.request("GET", "/").status == 200, timeout_s=60)
         files = {str(path.relative_to(site.model)): path for path in site.model.rglob("*")
                  if path.is_file() and not path.is_symlink()}
         keys = sorted((key for key in files if key.encode(errors="replace").decode() == key), key=str.encode)
@@ -160,45 +240,62 @@ class S3Gateway(Feature):
 
 
 class Provisioner(Feature):
-    def switch_on(self, site):
-        if site.volume.get("features.quota") != "on":
-            quota.quota(site.volume, "enable")
+    needs = ("quota",)
 
-    def use(self, site):
-        (site.writer / "claims/one").mkdir(parents=True)
+    def prove(self, site):
+        for name in ("early", "late"):
+            (site.writer / "claims" / name).mkdir(parents=True)
         self.token = provisioner.add(site.volume, "pairs", "/claims")
+        self._limit(site, "early")
 
     def check(self, site):
+        self._limit(site, "late")
+
+    def _limit(self, site, name):
         with provisioner.Session(site.volume, self.token) as session:
-            assert session.limit("/claims/one", workload.MIB)["op_ret"] == 0
-        quota.fill(site.writer / "claims/one/file", 64 * workload.MIB)
+            assert session.limit(f"/claims/{name}", workload.MIB)["op_ret"] == 0
+        quota.fill(site.writer / "claims" / name / "file", 64 * workload.MIB)
 
 
 class RelayedWrites(Feature):
     options = (("cluster.relay-writes", "always"),)
 
+    @staticmethod
+    def is_active_on(volume_type, is_sharded):
+        return volume_type in ("replica3", "arbiter", "2x3", "striped-replica")
+
+    def prove(self, site):
+        assert counter(site.writer, "relayed_writes") > counter(site.writer, "relayed_writes_failed")
+
 
 class ClientRestart(Feature):
-    """Another process takes the writer's mount over, with a file open."""
+    """Another process takes the writer's mount over while the tree is changed and the witness has its files open."""
 
-    def use(self, site):
-        with open(site.writer / "open during the restart", "w+b", buffering=0) as file:
-            file.write(b"before ")
-            restarts.restart(site.writer)
-            file.write(b"after")
-            assert os.pread(file.fileno(), 100, 0) == b"before after"
-
-    def check(self, site):
+    def prove(self, site):
         restarts.restart(site.writer)
-        assert (site.writer / "open during the restart").read_bytes() == b"before after"
+
+    @contextlib.contextmanager
+    def acting(self, site):
+        old = site.writer.client_pid()
+        process = site.client.start(["glusterfs", "--restart", site.writer.path], stderr=subprocess.PIPE, text=True)
+        yield
+        complaint = process.communicate(timeout=120)[1]
+        assert process.returncode == 0 and site.writer.client_pid() != old, complaint
 
 
 class Clones(Feature):
     """The tree gets a clone, which outlasts the changes of its source. Another clone is made after the event."""
 
-    def use(self, site):
+    excludes = ("bitrot",)
+    needs_disk = True
+
+    @staticmethod
+    def is_active_on(volume_type, is_sharded):
+        return not _is_striped(volume_type)
+
+    def prove(self, site):
         source, target = site.writer / TREE / "anna/sparse", site.writer / TREE / "anna/clone"
-        clone(site.writer, source, target, uid=workload.ANNA)
+        clone_with_shared_extents(site.volume, site.writer, source, target, uid=workload.ANNA)
         site.node.run(["cp", "--sparse=always", "--preserve", site.model / "anna/sparse", site.model / "anna/clone"])
         shutil.copystat(site.model / "anna/clone", target)
 
@@ -208,36 +305,46 @@ class Clones(Feature):
 
 
 class ConditionalReplace(Feature):
-    def use(self, site):
+    def prove(self, site):
         (site.writer / "versions").mkdir()
         os.chown(site.writer / "versions", workload.ANNA, workload.ANNA)
-        (site.writer / "versions/current").write_text("old")
+        (site.writer / "versions/current").write_text("first")
+        self._replace(site, "first", "second")
 
     def check(self, site):
-        (site.writer / "versions/next").write_text("new")
+        self._replace(site, "second", "third")
+
+    @staticmethod
+    def _replace(site, old, new):
+        (site.writer / "versions/next").write_text(new)
         with Replacer(site.client, site.volume, workload.ANNA) as client:
             for name in ("current", "next"):
                 assert client.ask("hold", name, f"versions/{name}") == "ok"
             assert client.ask("replace", "versions/next", "versions/current", "next") == "ESTALE"
             assert client.ask("replace", "versions/next", "versions/current", "-") == "EEXIST"
-            assert (site.writer / "versions/current").read_text() == "old"
+            assert (site.writer / "versions/current").read_text() == old
             assert client.ask("replace", "versions/next", "versions/current", "current") == "ok"
-        wait_for("the new version", lambda: (site.writer / "versions/current").read_text() == "new")
+        wait_for("the new version", lambda: (site.writer / "versions/current").read_text() == new)
         assert os.listdir(site.writer / "versions") == ["current"]
 
 
 class Locations(Feature):
     """What lies outside the lines of a file must be zeros."""
 
+    def prove(self, site):
+        assert locations.of(site.writer / TREE / "ben/log")
+
     def check(self, site):
         words = {one["name"]: "fragments" if "disperse" in one["geometry"] or "stripe" in site.type else "copies"
                  for one in classes.listed(site.volume)["class"]}
+        hosts = {node.address for node in site.nodes}
         for path in (path for path in site.model.rglob("*") if path.is_file() and not path.is_symlink()):
             rest, end = bytearray(path.read_bytes()), 0
             mounted = site.writer / TREE / path.relative_to(site.model)
             word = words[classes.class_of(mounted)]
-            for offset, length, *holders in locations.of(mounted):
-                assert end <= offset < offset + length <= len(rest) and holders == [word, [site.node.address]], path
+            for offset, length, kind, holders in locations.of(mounted):
+                assert end <= offset < offset + length <= len(rest), path
+                assert kind == word and holders and hosts.issuperset(holders), (path, kind, holders)
                 end = offset + length
                 rest[offset:end] = bytes(length)
             assert rest.count(0) == len(rest), path
@@ -246,15 +353,29 @@ class Locations(Feature):
 class VolumeCheck(Feature):
     """The check must find nothing, and must refuse to repair while a brick is down."""
 
-    def use(self, site):
+    def prove(self, site):
         volume_check.assert_clean(site.volume)
+
+    @contextlib.contextmanager
+    def acting(self, site):
+        words = ["gluster", "--mode=script", "volume", "check", site.volume.name, "repair", "min-age", "0", "--json"]
+        process = site.node.start(words, stdout=subprocess.PIPE, text=True)
+        yield
+        document = json.loads(process.communicate(timeout=120)[0])
+        error = document["opErrstr"]
+        assert not error or any(cause in error for cause in site.event.refusals), document
+        self._assert_harmless(document.get("volCheck", {}))
+
+    @staticmethod
+    def _assert_harmless(report):
+        """A new layout leaves linkto files behind, and a failed write leaves data beyond the end of its file."""
+        assert all(one["kind"] in ("stale-linkto", "shard-size") for one in report.get("finding", ())), report
 
     def check(self, site):
         report = volume_check.check(site.volume, "repair")
         if all(map(site.volume.is_brick_up, range(len(site.volume.bricks)))):
-            # A new layout leaves linkto files behind, and a failed write leaves data beyond the end of its file.
-            unexpected = [one for one in report["finding"] if one["kind"] not in ("stale-linkto", "shard-size")]
-            assert not unexpected and (not report["error"] or "self-heal" in report["error"]), report
+            self._assert_harmless(report)
+            assert not report["error"] or "self-heal" in report["error"], report
         else:
             assert report["status"] == 2 and report["error"], report
 
@@ -263,24 +384,39 @@ class StorageClasses(Feature):
     """A directory and the files of two rules belong to a class, which has another geometry on a redundant volume."""
 
     def switch_on(self, site):
-        geometry = ("replica", "3") if site.type == "disperse" else classes.DISPERSE3
-        if is_redundant(site.type) and site.set_size == site.subvolume_size:
-            classes.add_class(site.volume, "cold", 3, geometry, site.store)
+        if is_redundant(site.type) and not _is_striped(site.type):
+            site.class_type = "replica3" if site.type == "disperse" else "disperse"
+            classes.add_class(site.volume, "cold", 3, FORMS[site.class_type][0], site.store)
         else:
+            site.class_type = site.type
             classes.add_class(site.volume, "cold", site.subvolume_size, store=site.store)
 
-    def use(self, site):
+    def prove(self, site):
         classes.command(site.volume, "set", f"/{TREE}/ben", "cold")
         classes.command(site.volume, "rule", "add", "large", "cold", "path", f"/{TREE}", "larger-than", "4MB")
         classes.command(site.volume, "rule", "add", "odd", "cold", "path", f"/{TREE}", "name", "file*[13579]")
         assert classes.run(site.volume)["files"] > 10
+        # The witness creates these files later, so they move while it lists them.
+        classes.command(site.volume, "rule", "add", "listed", "cold", "name", "listed?[13579]-*")
+
+    @staticmethod
+    def _start(site):
+        started = classes.command(site.volume, "start", check=False)
+        assert started.returncode == 0 or any(cause in started.stderr for cause in site.event.refusals), started.stderr
+        return started.returncode == 0
+
+    @contextlib.contextmanager
+    def acting(self, site):
+        is_started = self._start(site)
+        yield
+        if is_started:
+            classes.wait_for_run(site.volume)
 
     def check(self, site):
         (directory,) = classes.listed(site.volume)["directory"]
         assert directory == {"path": f"/{TREE}/ben", "isRemoved": False, "class": "cold"}
-        started = classes.command(site.volume, "start", check=False)
-        if started.returncode != 0:
-            assert "is down" in started.stderr and not site.volume.is_brick_up(), started.stderr
+        if not self._start(site):
+            assert not site.volume.is_brick_up()
             return
         classes.wait_for_run(site.volume)
         names = ("ben", "ben/log", "anna", "anna/large", "anna/private")
@@ -291,35 +427,37 @@ class StorageClasses(Feature):
 
 class WebConsole(Feature):
     def switch_on(self, site):
-        self.console = Console.enabled([site.node])
+        self.console = Console.enabled(site.nodes[::-1])
+
+    def prove(self, site):
+        assert [volume["name"] for volume in self.console.get("health")["volumes"]] == [site.volume.name]
 
     def check(self, site):
-        self.console.wait_until_online()
-        details = self.console.get(f"volumes/{site.volume.name}")
+        details = wait_for("the console", lambda: self.console.get(f"volumes/{site.volume.name}"))
         assert not any("error" in details[name] for name in ("snapshots", "geo_replication", "s3", "options")), details
         self.console.act("mute", code="brick-down", duration="1h", volume=site.volume.name)
         assert "brick-down" not in [problem["code"] for problem in self.console.get("health")["problems"]]
         self.console.act("unmute", code="brick-down", volume=site.volume.name)
 
 
+# The test calls the features in this order. A restart resets the counters that the earlier ones read.
 FEATURES = {
-    "defaults": (),
-    "quota": (Quota,),
-    "bitrot": (Bitrot,),
-    "bin": (RecycleBin,),
-    "trash": (Trash,),
-    "snapshots": (Snapshots,),
-    "georep": (GeoReplication,),
-    "write-delegations": (WriteDelegations,),
-    "s3": (S3Gateway,),
-    "provisioner": (Provisioner,),
-    "relay": (RelayedWrites,),
-    "restart": (ClientRestart,),
-    "clones": (Clones,),
-    "replace": (ConditionalReplace,),
-    "locations": (Locations,),
-    "check": (VolumeCheck,),
-    "classes": (StorageClasses,),
-    "console": (WebConsole,),
+    "quota": Quota,
+    "bitrot": Bitrot,
+    "bin": RecycleBin,
+    "trash": Trash,
+    "snapshots": Snapshots,
+    "georep": GeoReplication,
+    "read-delegations": ReadDelegations,
+    "write-delegations": WriteDelegations,
+    "s3": S3Gateway,
+    "provisioner": Provisioner,
+    "relay": RelayedWrites,
+    "restart": ClientRestart,
+    "clones": Clones,
+    "replace": ConditionalReplace,
+    "locations": Locations,
+    "check": VolumeCheck,
+    "classes": StorageClasses,
+    "console": WebConsole,
 }
-FEATURES["all"] = tuple(feature for features in FEATURES.values() for feature in features)

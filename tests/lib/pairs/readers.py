@@ -4,7 +4,6 @@ import shutil
 from pathlib import Path
 
 from lib import georep, recycle, snapshots
-from lib.pairs.features import GeoReplication, RecycleBin, Snapshots
 from lib.pairs.site import TREE
 from lib.shell import wait_for
 
@@ -49,7 +48,7 @@ class Libgfapi(Reader):
 
 
 class SnapsDirectory(Reader):
-    needs = (Snapshots,)
+    needs = ("snapshots",)
 
     def prepare(self, site):
         snapshots.take(site.volume, "changed")
@@ -72,15 +71,16 @@ class RestoredSnapshot(Reader):
         site.writer.unmount()
         site.volume.stop()
         snapshots.snapshot(site.node, "restore", "changed")
-        site.volume.start()
+        site.node.gluster("volume", "start", site.volume.name)
+        site.wait_for_reachable_bricks()
         if site.session:  # the restored volume has a new id
-            georep.gluster(site.session.secondary, "accept", site.node.name, "force")
+            georep.gluster(site.session.secondary, "accept", ",".join(node.name for node in site.nodes), "force")
         site.mount_writer()
         return site.writer / TREE
 
 
 class Bin(Reader):
-    needs = (RecycleBin,)
+    needs = ("bin",)
 
     def tree(self, site):
         shutil.rmtree(site.writer / TREE)
@@ -89,7 +89,7 @@ class Bin(Reader):
 
 
 class Secondary(Reader):
-    needs = (GeoReplication,)
+    needs = ("georep",)
 
     def tree(self, site):
         site.session.wait_until_synced()

@@ -41,6 +41,13 @@ def sync(path):
         os.close(fd)
 
 
+def sync_all(tree):
+    """Makes the tree durable in the only way that the manual promises: by an fsync of each file and directory."""
+    for path in (tree, *tree.rglob("*")):
+        if not path.is_symlink() and not path.is_fifo():
+            sync(path)
+
+
 def _stamp(path, version):
     time_ns = 10**18 + version * 10**9 + 123456789
     os.utime(path, ns=(time_ns, time_ns), follow_symlinks=False)
@@ -122,8 +129,16 @@ def _link(old, new):
         os.link(old, new)
 
 
+def unpack(folder):
+    """A series of small changes without a sync, such as a client can make under a write delegation."""
+    folder.mkdir(exist_ok=True)
+    for number in range(8):
+        _write(folder / f"part{number}", number, (0, 700 * number), is_synced=False)
+
+
 # (user, change of the tree)
 CHANGES = (
+    (BEN, lambda tree: unpack(tree / "ben/first")),
     (ANNA, lambda tree: _write(tree / "anna/large", 10, (4 * MIB - 1000, 3000), (14 * MIB, MIB))),
     (ANNA, lambda tree: _write(tree / "anna/shrinking", 11, length=100)),
     (ANNA, lambda tree: _write(tree / "anna/sparse", 12, (9 * MIB + 1, 70_000))),
@@ -133,6 +148,7 @@ CHANGES = (
     (ANNA, lambda tree: _rename(tree / "anna/read-only", tree / "anna/new name/read-only")),
     (ANNA, lambda tree: (tree / "anna/new name/later").mkdir(exist_ok=True)),
     (ANNA, lambda tree: _write(tree / "anna/new name/later/file", 14, (0, 200_000))),
+    (ANNA, lambda tree: unpack(tree / "anna/new name/second half")),
     (ANNA, lambda tree: _link(tree / "anna/large", tree / "anna/new name/later/large")),
     (ANNA, lambda tree: (tree / "anna" / LATIN_1 / "third").unlink(missing_ok=True)),
     (ANNA, lambda tree: _write(tree / "anna/linked", 15, (30_000, 30_000))),
@@ -142,11 +158,12 @@ CHANGES = (
     (BEN, lambda tree: _write(tree / "ben/log", 16, (70_001, 50_000))),
     (BEN, lambda tree: _write(tree / "anna/shared/also-of-ben", 17, (0, 1))),
 )
+HALVES = CHANGES[:9], CHANGES[9:]
 
 
-def change(tree, attempt=lambda step: step()):
-    """Applies all changes. `attempt` runs each of them, and may repeat it."""
-    for uid, function in CHANGES:
+def change(tree, changes, attempt=lambda step: step()):
+    """`attempt` runs each of the changes, and may repeat it."""
+    for uid, function in changes:
         def step(uid=uid, function=function):
             with acting_as(uid):
                 function(tree)
