@@ -1,25 +1,29 @@
-"""A pool with all features on loses no data and leaks nothing while it is used, damaged and grown for a long time.
+"""A pool with many features on loses no data and leaks nothing while it is used, damaged and grown for a long time.
 
-ASHLAR_SOAK_SECONDS is the duration of the workload, and ASHLAR_SEED chooses its operations.
+Sharding, quota and the trash take away delegations, and bitrot detection takes away shared extents, so there are two
+configurations. ASHLAR_SOAK_SECONDS is the duration of the workload in each, and ASHLAR_SEED chooses its operations.
 """
 
 import itertools
 import os
 import random
+import shutil
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lib import bitrot, classes, rebalance, recycle, restarts, volume_check
+from lib import bitrot, classes, crashes, rebalance, recycle, restarts, volume_check
 from lib.case import timeout
 from lib.certificates import Authority
-from lib.clones import clone
+from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
+from lib.disks import SHARDS
 from lib.georep import Session
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import health
-from lib.quota import quota
+from lib.quota import quota, used
+from lib.request_counts import counter
 from lib.s3 import Gateway
 from lib.shell import wait_for
 from lib.snapshots import snapshot, take
@@ -28,12 +32,56 @@ from lib.volume import Volume
 SECONDS = int(os.environ.get("ASHLAR_SOAK_SECONDS", "1800"))
 SEED = int(os.environ.get("ASHLAR_SEED", "1"))
 FRESH = "entry-timeout=0,attribute-timeout=0"
-# A secondary needs the same options for sharding and the recycle bin.
-LAYOUT = (("features.shard", "on"), ("features.shard-block-size", "4MB"), *recycle.ON)
-OPTIONS = (*LAYOUT, ("changelog.changelog", "on"), ("performance.delegations", "write"), ("features.uss", "on"),
-           ("cluster.relay-writes", "always"), ("features.trash", "on"), ("cluster.heal-timeout", "120"))
+OPTIONS = (("changelog.changelog", "on"), ("features.uss", "on"), ("cluster.relay-writes", "always"),
+           ("cluster.heal-timeout", "120"))
 NAMES = 40
 CHANGES = ("write", "write", "append", "rename", "clone", "remove", "list")
+
+
+class Sharded:
+    """The configuration with sharding, quota, the trash and bitrot detection.
+
+    layout  the options that the secondary needs too
+    """
+
+    layout = (*SHARDS, *recycle.ON)
+    options = (("features.trash", "on"),)
+    store_kind = "auto"
+
+    def switch_on(self, volume):
+        quota(volume, "enable")
+        quota(volume, "limit-usage", "/", "100GB")
+        bitrot.enable(volume)
+
+    def assert_active(self, site):
+        """Nothing is changing the volume."""
+        Files(site.mounts[0]).write("image", random.randbytes(5 << 20))
+        assert any(any((brick / ".shard").glob("*.*")) for brick in site.volume.bricks)
+        assert used(site.volume, "/") > 0
+        bitrot.scrub(site.volume)
+        assert bitrot.total(site.volume, "scrubbedFiles") > 0 and bitrot.total(site.volume, "errorCount") == 0
+
+
+class Delegated:
+    """The configuration with read and write delegations, and with clones that share their extents."""
+
+    layout = recycle.ON
+    options = (("performance.delegations", "write"),)
+    store_kind = "xfs"
+
+    def switch_on(self, volume):
+        pass
+
+    def assert_active(self, site):
+        # This client is never restarted, but its counters begin anew when the volume grows.
+        mount = site.mounts[1]
+        counts = {name: counter(mount, name) for name in ("hits", "logged-changes", "failed-changes")}
+        print(counts)
+        assert counts["hits"] > 0 and counts["logged-changes"] > 0 and counts["failed-changes"] == 0, counts
+        # A smaller clone could be on another subvolume than its source.
+        Files(mount).write("image", random.randbytes(16 << 20))
+        clone_with_shared_extents(site.volume, mount, mount / "image", mount / "clone")
+        assert (site.mounts[0] / "clone").read_bytes() == (mount / "image").read_bytes()
 
 
 class Files:
@@ -90,6 +138,20 @@ class Workload:
         self.folders = [mount / bucket for mount in mounts]
         self.accesses = [*map(Files, self.folders), Objects(client, bucket)]
 
+    def unpack(self):
+        """Fills and reads a new directory through one mount, and then checks and removes it through the other.
+
+        The bucket itself is used by all clients in turn, so its delegations are soon recalled.
+        """
+        own, other = (mount / f"{self.bucket}-{self.steps}" for mount in self.rng.sample(self.mounts, 2))
+        files = {f"part{number}": self.rng.randbytes(self.rng.randrange(4096)) for number in range(10)}
+        own.mkdir()
+        for name, data in files.items():
+            (own / name).write_bytes(data)
+        for folder in (own, other):
+            assert {path.name: path.read_bytes() for path in folder.iterdir()} == files, f"seed {SEED}: {folder}"
+        shutil.rmtree(other)
+
     def step(self):
         rng, model = self.rng, self.model
         name, other = (f"file{number}" for number in rng.sample(range(NAMES), 2))
@@ -126,6 +188,8 @@ class Workload:
     def run(self, stop):
         while not stop.wait(0.05):
             self.step()
+            if self.steps % 20 == 0:
+                self.unpack()
 
     def assert_intact(self, what, access):
         assert access.names() == sorted(self.model), f"seed {SEED}: {what}"
@@ -172,21 +236,21 @@ class Site:
     has one instance in which a leak can add up.
     """
 
-    def __init__(self, box):
+    def __init__(self, box, configuration):
+        self.store_kind = configuration.store_kind
         self.nodes = make_pool(box, 3)
         self.spared, remote, authority = self.nodes[-1], box.node(), Authority(box)
         for node in (*self.nodes, remote):
             authority.equip(node)
-        self.volume = volume = PoolVolume.across(self.nodes, "replica", "3", name="data", kind="auto")
+        self.volume = volume = PoolVolume.across(self.nodes, "replica", "3", name="data", kind=self.store_kind)
         self.hosts_of_bricks = list(self.nodes)
-        self.spared.gluster("volume", "set", "data", *itertools.chain(*OPTIONS))
-        quota(volume, "enable")
-        quota(volume, "limit-usage", "/", "100GB")
-        bitrot.enable(volume)
+        options = (*OPTIONS, *configuration.layout, *configuration.options)
+        self.spared.gluster("volume", "set", "data", *itertools.chain(*options))
+        configuration.switch_on(volume)
         self.console = Console.enabled(self.nodes)
         gateway = Gateway.enabled(volume)
         self.client = gateway.client(gateway.add_key("root", 0, "create-buckets"), self.spared)
-        self.session = Session(volume, Volume.create(remote, "copy", options=LAYOUT))
+        self.session = Session(volume, Volume.create(remote, "copy", options=configuration.layout))
         self.session.set_up(workers=self.nodes)
         self.mounts = [box.node(glusterd=False).mount(node, "data", options)
                        for node, options in zip(self.nodes, (FRESH, f"{FRESH},supervise"))]
@@ -204,7 +268,7 @@ class Site:
         wait_for("a whole volume", lambda: is_whole() and not time.sleep(3) and is_whole(), timeout_s=300, poll_s=1)
 
     def grow(self, *form):
-        paths = [node.sandbox.new_store() / "brick" for node in self.nodes]
+        paths = [node.sandbox.new_store(kind=self.store_kind) / "brick" for node in self.nodes]
         self.spared.gluster("volume", "add-brick", "data", *form,
                             *(f"{node.address}:{path}" for node, path in zip(self.nodes, paths)), "force")
         self.volume.bricks += paths
@@ -253,9 +317,8 @@ class Site:
             self.moved_files += classes.run(self.volume)["files"]
 
 
-@timeout(2 * SECONDS + 1500)
-def test_nothing_is_lost_and_nothing_keeps_growing(box):
-    site = Site(box)
+def soak(box, configuration):
+    site = Site(box, configuration)
     workloads = [Workload(bucket, site.mounts, site.client) for bucket in ("first", "second")]
     stop, began = threading.Event(), time.monotonic()
     with ThreadPoolExecutor() as threads:
@@ -296,4 +359,16 @@ def test_nothing_is_lost_and_nothing_keeps_growing(box):
         workload.assert_intact("a new mount", Files(fresh / workload.bucket))
         workload.assert_intact("the secondary", Files(site.session.target / workload.bucket))
     assert_steady(measured.result(), least_count=10)
+    configuration.assert_active(site)
     volume_check.assert_clean(site.volume)
+    assert not crashes.of_daemons(box.scratch) + crashes.of_supervised_clients(box.scratch)
+
+
+@timeout(2 * SECONDS + 1500)
+def test_nothing_is_lost_and_nothing_keeps_growing_with_shards_quota_and_checksums(box):
+    soak(box, Sharded())
+
+
+@timeout(2 * SECONDS + 1500)
+def test_nothing_is_lost_and_nothing_keeps_growing_with_delegations_and_shared_extents(box):
+    soak(box, Delegated())
