@@ -1,8 +1,9 @@
-"""Tests of the checks themselves: tidy.py, links.py, unit.py, run.py and tools/lint_new.py."""
+"""Tests of the checks themselves: tidy.py, links.py, unit.py, run.py, the table of pairs and tools/lint_new.py."""
 
 import argparse
 import contextlib
 import io
+import itertools
 import os
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import links
 import run
 import tidy
 import unit
+from lib.pairs import table
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "tools"))
 import lint_new  # noqa: E402
@@ -196,6 +198,27 @@ def test_it(box):
         for code in ("end_a_daemon(signal.SIGSEGV)",
                      "(box.node(glusterd=False).logs / 'm.log').write_text('the client of m has ended unexpectedly')"):
             self.assertFalse(self.is_retried(f"{code}; time_out()"), code)
+
+
+class TableOfPairs(unittest.TestCase):
+    def test_has_every_permitted_pair_and_no_row_with_an_inactive_feature(self):
+        def pairs(rows):
+            return {frozenset(pair) for row in rows for pair in itertools.combinations(
+                [*enumerate(row.values()), *row.features], 2)}
+
+        rows = table.table()
+        self.assertEqual([row.name() for row in rows if not row.is_permitted()], [])
+        plain = [table.Row(*values) for values in itertools.product(*table.DIMENSIONS)]
+        possible = [row.adding(name) for row in plain for name in table.FEATURES]
+        possible += [table.Row("replica3", "unsharded", "none", "distant-mount").adding(*names)
+                     for names in itertools.combinations(table.FEATURES, 2)]
+        self.assertEqual(pairs(filter(table.Row.is_permitted, possible)) - pairs(rows), set())
+
+    def test_refuses_a_row_in_which_a_feature_would_do_nothing(self):
+        for words in ("stripe,unsharded,none,bin,clones", "replica3,sharded,none,bin,write-delegations",
+                      "disperse,unsharded,none,bin,relay", "replica3,unsharded,none,bin,trash",
+                      "replica3,unsharded,none,snaps,write-delegations,provisioner"):
+            self.assertRaisesRegex(AssertionError, "no effect", table.Row.parse, words)
 
 
 class NewFiles(unittest.TestCase):

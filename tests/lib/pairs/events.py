@@ -111,8 +111,7 @@ class PowerLoss(Event):
 
     needs_disk = True
     refusals = ("self-heal",)
-    write_errors = (errno.ENOTCONN, errno.EIO)
-    listing_errors = (errno.ENOTCONN,)
+    write_errors = listing_errors = (errno.ENOTCONN, errno.EIO)  # EIO while only an unverified replica is back
 
     def before_changes(self, site):
         site.disk.sync()  # for what the features have written

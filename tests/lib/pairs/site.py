@@ -99,7 +99,9 @@ class Site:
 
     def mount_writer(self):
         server = self.node if self.writer else self.nodes[0]
-        self.writer = self.client.mount(server, self.volume.name, self.event.mount_options)
+        # A restarted client fetches its volfile anew, and needs another server if the first one is lost.
+        backup = f",backup-volfile-servers={self.node.address}" if server is not self.node else ""
+        self.writer = self.client.mount(server, self.volume.name, self.event.mount_options + backup)
         self.first_writer = self.first_writer or self.writer
         (self.writer / TREE).mkdir(exist_ok=True)
 

@@ -52,8 +52,9 @@ class _Program:
                       threads.submit(self._loop, "listings", self._list)]
 
     def _extend(self, name, fd, size):
-        more = self.rng.randbytes(size)
-        assert os.pwrite(fd, more, len(self.data[name])) == size
+        more, written = self.rng.randbytes(size), 0
+        while written < size:  # the kernel reports a short write if its second request fails
+            written += os.pwrite(fd, more[written:], len(self.data[name]) + written)
         os.fsync(fd)
         self.data[name] += more
 
