@@ -22,20 +22,19 @@ from lib.pairs.table import QUICK_ROW, Row, table
 from lib.pairs.witness import Witness
 
 
-def check_recovery(site):
+def check_recovery(site, features):
     """After heal, every set of every class must survive the loss of as many bricks as its redundancy."""
     site.event.before_recovery(site)
-    site.volume.start("force")
-    site.heal()
     for mount in [mount for mount in site.box.mounts if mount.node in (site.client, site.node)]:
         mount.unmount()
     sets = list(site.sets())
     if any(len(positions) > 1 for geometry, _ in sets for positions in geometry.losses):
         site.set(("cluster.quorum-type", "none"))  # so that a single replica can be read
     for turn in range(max(len(geometry.losses) for geometry, _ in sets)):
-        if turn > 0:
-            site.volume.start("force")
-            site.heal()
+        site.volume.start("force")
+        site.heal()
+        for feature in features:
+            feature.wait_for_repairs(site)
         lost = [first + position for geometry, first in sets
                 for position in geometry.losses[turn % len(geometry.losses)]]
         for index in lost:
@@ -88,7 +87,7 @@ def run_row(box, row):
     for feature in features:
         feature.check(site)
     if is_redundant(row.volume_type):
-        check_recovery(site)
+        check_recovery(site, features)
     assert not crashes.of_daemons(box.scratch)
 
 

@@ -50,6 +50,9 @@ class Feature:
     def check(self, site):
         """The tree has been changed and read, and a brick that is down is still down."""
 
+    def wait_for_repairs(self, site):
+        """Waits for the repairs that `heal info` does not show. All bricks are up."""
+
 
 def _is_striped(volume_type):
     return "stripe" in volume_type
@@ -109,6 +112,10 @@ class Bitrot(Feature):
             return activities <= {"idle", "offline"} and not any(node["errorCount"] for node in nodes)
 
         wait_for("a scrub without errors", is_clean, timeout_s=90, poll_s=0.5)
+
+    def wait_for_repairs(self, site):
+        """A brick that is killed soon after a repair takes the block for bad again, until it is repaired once more."""
+        wait_for("the repair of all blocks", lambda: not bitrot.total(site.volume, "errorCount"), poll_s=0.5)
 
 
 class RecycleBin(Feature):
