@@ -194,16 +194,20 @@ void Faults::strike_disks(RandomStream& random, const Target& target) {
 
 void Faults::cut_power(RandomStream& random, const Bricks& bricks, bool is_aimed) {
   constexpr std::uint64_t changes_max = 30;
+  constexpr std::uint64_t commits_max = 6;
+  if (!is_aimed) wait(random);
   say("the journals of bricks {} commit", fmt::join(bricks, ", "));
   RandomStream commits = random.fork();
   for (const std::size_t brick : bricks)
     cluster_.file_system(brick).expect_power_loss(commits.below(2) * commits.below(changes_max));
-  if (cluster_.shape().fails_after_sync)
-    wait_for_commits(1 + random.below(changes_max), bricks);
-  else if (is_aimed)
-    this_fiber::sleep_for(std::chrono::microseconds(random.below(3000)));
-  else
-    wait(random);
+  // Only what follows the last commit is lost, and each commit is costly to record.
+  const bool follows_sync = cluster_.shape().fails_after_sync;
+  const Nanos limit = is_aimed && !follows_sync
+                          ? Nanos(random.below(3'000'000))
+                          : Nanos(random.below(1ull << (23 + random.below(10))));
+  wait_for_commits((1 + random.below(commits_max)) * bricks.size(), bricks,
+                   follows_sync ? 10s : limit);
+  if (!follows_sync) this_fiber::sleep_for(Nanos(random.below(2'000'000)));
   say("bricks {} lose power", fmt::join(bricks, ", "));
   Nursery at_once;
   for (const std::size_t brick : bricks)
@@ -214,14 +218,14 @@ void Faults::cut_power(RandomStream& random, const Bricks& bricks, bool is_aimed
   for (const std::size_t brick : bricks) cluster_.start_brick(brick);
 }
 
-void Faults::wait_for_commits(std::uint64_t count, const Bricks& bricks) {
+void Faults::wait_for_commits(std::uint64_t count, const Bricks& bricks, Nanos limit) {
   const auto seen = std::make_shared<std::uint64_t>(0);
   for (const std::size_t brick : bricks)
     cluster_.file_system(brick).on_commit = [self = self_, seen] {
       ++*seen;
       if (*self) (*self)->changed_.notify_all();
     };
-  changed_.wait_until([&] { return is_over_ || *seen >= count; }, cluster_.lane().now() + 10s);
+  changed_.wait_until([&] { return is_over_ || *seen >= count; }, cluster_.lane().now() + limit);
 }
 
 void Faults::inject_errors(RandomStream& random, const Bricks& bricks) {

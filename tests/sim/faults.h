@@ -83,7 +83,7 @@ class Faults {
 
   void strike_disks(RandomStream& random, const Target& target);
   void cut_power(RandomStream& random, const Bricks& bricks, bool is_aimed);
-  void wait_for_commits(std::uint64_t count, const Bricks& bricks);
+  void wait_for_commits(std::uint64_t count, const Bricks& bricks, Nanos limit);
   void inject_errors(RandomStream& random, const Bricks& bricks);
 
   Cluster& cluster_;

@@ -202,9 +202,6 @@ int FileSystem::sync_all() {
   if (survived_) return 0;  // the brick is being torn down after a power loss
   if (is_brick_killed) return ECANCELED;
   const OwnCalls own;
-  const TreeImage image = TreeImage::of(brick_);
-  for (const auto& [name, ino] : image.names)
-    if (S_ISREG(image.nodes.at(ino).st.st_mode)) file_at(brick_ + name);
   for (auto& [ino, file] : files_) {
     file.durable = content_of(file.fd);
     file.needs_commit = false;

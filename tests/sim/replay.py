@@ -21,7 +21,7 @@ def main():
     program, seeds = sys.argv[1:]
     twice = hashes(program, seeds, times=2)
     first, second = twice[0::2], twice[1::2]
-    with tempfile.TemporaryDirectory() as elsewhere:
+    with tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as elsewhere:
         other = hashes(program, seeds, TMPDIR=elsewhere, ASHLAR_UNUSED="x" * 1000)
     differing = [a for a, b, c in zip(first, second, other) if not a == b == c]
     for line in differing:
