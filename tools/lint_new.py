@@ -6,7 +6,8 @@
 Python files get flake8, and mypy unless they are tests. Shell scripts get shellcheck. C++ sources and headers, tests
 included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case. The C++
 files in the folder that --except names are left out. If build/ was compiled with clang, GCC also checks the product's
-units that have changed since the base, because the packages are built with it. Prints one PASS or FAIL line for each linter.
+sources that have changed since the base, because the packages are built with it. Prints one PASS or FAIL line for each
+linter.
 """
 
 import functools

@@ -39,7 +39,8 @@ def commit_of(build):
     tree = json.loads((build / "meson-info/meson-info.json").read_text())["directories"]["source"]
     commit = git("rev-parse", "--short=10", "HEAD", tree=tree)
     if changes := git("diff", "HEAD", tree=tree):
-        digest = subprocess.run(["git", "hash-object", "--stdin"], input=changes, capture_output=True, text=True, check=True)
+        digest = subprocess.run(["git", "hash-object", "--stdin"], input=changes, capture_output=True,
+                                text=True, check=True)
         return f"{commit}+{digest.stdout[:6]}"
     return commit
 
@@ -130,7 +131,8 @@ class Campaign:
             kept = {key: history[key] for key in ("volume", "seed", "cpu_s", "problem", "marks")}
             file.write(json.dumps({"commit": self.commit} | kept) + "\n")
         if history["problem"]:
-            print(f"--volume {history['volume']} --seeds {history['seed']}: {history['problem'].splitlines()[0]}", flush=True)
+            first_line = history["problem"].splitlines()[0]
+            print(f"--volume {history['volume']} --seeds {history['seed']}: {first_line}", flush=True)
 
     def work(self, program, layouts, environment):
         try:
@@ -152,7 +154,8 @@ class Campaign:
             program = Path(copy, PROGRAM)
             layouts = subprocess.run([program, "--layouts"], env=environment, check=True, capture_output=True,
                                      text=True).stdout.split()
-            threads = [threading.Thread(target=self.work, args=(program, layouts, environment)) for _ in range(processes)]
+            threads = [threading.Thread(target=self.work, args=(program, layouts, environment))
+                       for _ in range(processes)]
             for thread in threads:
                 thread.start()
             for thread in threads:
@@ -179,7 +182,8 @@ def report(commits, with_marks):
         for history in each:
             if history["problem"]:
                 faults[fault_of(history["problem"])].append(history)
-        print(f"{commit}: {len(each)} histories, {sum(map(len, faults.values()))} failed, {len(faults)} distinct faults; "
+        print(f"{commit}: {len(each)} histories, {sum(map(len, faults.values()))} failed, "
+              f"{len(faults)} distinct faults; "
               f"{sum(history['cpu_s'] for history in each) / max(len(each), 1):.2f} CPU seconds each; "
               f"{in_doubt:.0%} of those with faults have a change in doubt")
     for fault, failed in sorted(faults.items(), key=lambda item: -len(item[1])) if commits else []:

@@ -1,6 +1,7 @@
 // A history in which any number of disks fail while applications work and files migrate.
 #include <vector>
 
+#include "protocol/recycle.h"
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
@@ -30,6 +31,17 @@ void fail_any_disks(Cluster& cluster, std::vector<SyncingWorker>& workers, Opera
   faults.end();
 }
 
+/// The daemon that expires entries lists the bin, which gives a gfid to a directory whose creation
+/// was interrupted. Heal waits for that.
+Result<Void> list_tree(Session& session, const std::string& path, int depth) {
+  TRY(const Session::Place place, session.find(path));
+  if (!place.stat || depth == 0) return Void{};
+  TRY(const std::vector<DirEntry> entries, session.list(place.loc.inode));
+  for (const DirEntry& entry : entries)
+    TRY_VOID(list_tree(session, path + "/" + entry.name, depth - 1));
+  return Void{};
+}
+
 }  // namespace
 
 void test_durability(Cluster& cluster) {
@@ -53,6 +65,13 @@ void test_durability(Cluster& cluster) {
   keeper.join();
   if (!cluster.shape().has_redundancy()) return;
   for (SyncingWorker& worker : workers) worker.remove_unsynced();
+  if (cluster.shape().has_bin) {
+    const Using process(cluster.client(0));
+    Session session(cluster, *process, 0, true);
+    if (const Result<Void> listed = list_tree(session, std::string(recycle::root_name), 2); !listed)
+      cluster.trace().wrong("after recovery the bin cannot be listed: {}",
+                            describe(listed.error()));
+  }
   if (!settle(cluster)) return cluster.trace().wrong("recovery does not finish");
   check_copies(cluster);
 }

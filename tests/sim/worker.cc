@@ -293,7 +293,10 @@ void Worker::unlink() {
   if (!place) return;
   if (place->stat->is_dir()) return refused(step, Errno::isdir, "unlink " + path);
   const std::string failures = session_->failures_to_keep();
-  if (!note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path)) return;
+  if (!note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path)) {
+    if (cluster_.shape().has_bin) cluster_.interrupted_deletions.insert(place->stat->gfid);
+    return;
+  }
   // An empty file may be a temporary one, and a logged unlink may be lost with its client.
   if (cluster_.shape().has_bin && !cluster_.shape().has_write_delegations && !domain_->is_raced() &&
       place->stat->size > 0 && session_->failures_to_keep() == failures)
@@ -356,7 +359,8 @@ void Worker::look() {
   const Shape& shape = cluster_.shape();
   const bool may_be_old = cluster_.may_be_behind && stat.is_dir() && shape.groups > 1;
   const bool may_miscount = cluster_.may_be_behind && shape.is_dispersed() && shape.has_links;
-  const bool may_have_old_name = cluster_.may_be_behind && shape.has_redundancy();
+  const bool may_have_old_name = (cluster_.may_be_behind && shape.has_redundancy()) ||
+                                 cluster_.interrupted_deletions.contains(stat.gfid);
   const auto fits_if = [&](bool is_tolerant, const State& state) {
     const Object* object = state.find(path);
     if (!object || state.names.at(path) != stat.gfid || object->is_dir != stat.is_dir() ||

@@ -256,9 +256,9 @@ Json client(const char* host, int bytes_read, int bytes_written) {
 
 TEST(VolumeStatus, ShowsClients) {
   Json nodes = dist_nodes();
-  nodes[0]["clients"] = {client("10.77.0.10:49109", 96438, 71144)};
-  nodes[1]["clients"] = {client("10.77.0.10:49107", 88673, 64592)};
-  nodes[2]["clients"] = {client("10.77.0.10:49108", 103139, 76928)};
+  nodes[0]["clients"] = Json::array({client("10.77.0.10:49109", 96438, 71144)});
+  nodes[1]["clients"] = Json::array({client("10.77.0.10:49107", 88673, 64592)});
+  nodes[2]["clients"] = Json::array({client("10.77.0.10:49108", 103139, 76928)});
   expect_sample("volume-status-dist-1node-mounted-clients.txt", {answer(status("dist", nodes))});
 }
 

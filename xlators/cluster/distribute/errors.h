@@ -3,6 +3,7 @@
 
 #include "core/keys.h"
 #include "core/result.h"
+#include "protocol/cluster/lost_locks.h"
 #include "protocol/entry_keys.h"
 
 namespace ashlar::distribute {
@@ -24,8 +25,5 @@ inline bool may_have_happened(const Error& failure) {
   const bool is_unsure = failure == Errno::notconn || failure == Errno::io;
   return is_unsure && !failure.xdata.contains(rename_keys::not_sent);
 }
-
-/// In an error, within distribute: a connection changed while the caller held locks.
-inline constexpr KeyName lost_locks_key{"ashlar.lost-locks"};
 
 }  // namespace ashlar::distribute
