@@ -89,6 +89,7 @@ Result<Void> Distribute::init() {
   for (Child child = 0; child < children().size(); ++child) context_.all.push_back(child);
   context_.is_up.assign(context_.all.size(), false);
   has_reported_.assign(context_.all.size(), false);
+  is_connecting_.assign(context_.all.size(), false);
   context_.connections.assign(context_.all.size(), 0);
   context_.commit_hash = context_.options.commit_hash;
   parts_.readdir.map_leaves();
@@ -118,6 +119,7 @@ void Distribute::notify(Xlator& from, const Event& event) {
   if (child < context_.is_up.size() && has_lost_locks) {
     ++context_.connections[child];
     ++context_.connection_changes;
+    is_connecting_[child] = !is_up && !is_down;
     if (is_up)
       parts_.unsynced.subvolume_up(child);
     else

@@ -69,10 +69,12 @@ class Distribute final : public EveryFopXlator<Distribute> {
   Result<Void> apply_options();
   void start_rebalance();
   DictReply rebalance_report(const std::string& name) const;
+  Result<Entrylk::Reply> lock_all_subvolumes(Call& call, Entrylk op);
 
   Context context_{.xlator = *this, .log = log_, .nursery = nursery_};
   Components parts_{context_};
   std::vector<bool> has_reported_;        ///< By child: it has sent its first up or down event.
+  std::vector<bool> is_connecting_;       ///< By child: requests would wait for a connection.
   bool reported_up_ = false;              ///< The last event sent to the parents was ChildUp.
   std::unique_ptr<Rebalance> rebalance_;  ///< Only in a rebalance process.
 };

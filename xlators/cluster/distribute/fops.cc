@@ -6,6 +6,7 @@
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/cluster/distribute/check/name_check.h"
 #include "xlators/cluster/distribute/clones.h"
 #include "xlators/cluster/distribute/commands.h"
@@ -70,6 +71,8 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
       if (auto answer = parts_.virtual_xattrs.answer_xattr(call, op.name_, inode))
         return *std::move(answer);
     }
+    if constexpr (std::same_as<F, Entrylk>)
+      if (op.xdata.contains(cluster::all_subvolumes_key)) return lock_all_subvolumes(call, op);
     if (is_single()) return next(call, op);
     if (inode->type() == 0) {
       Call own = as_root(call);
@@ -83,6 +86,35 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     else
       return parts_.migration.on_file(call, op);
   }
+}
+
+/// The first subvolume is required, because it is the only one that clients of earlier releases
+/// lock. The caller's changes cannot reach a subvolume that is skipped (Call::locks_since).
+/// Suspends; cost as lock_on_all
+Result<Entrylk::Reply> Distribute::lock_all_subvolumes(Call& call, Entrylk op) {
+  op.xdata.erase(cluster::all_subvolumes_key);
+  if (is_single()) return next(call, op);
+  const bool unlocks = op.cmd == EntrylkCmd::unlock;
+  std::vector<std::size_t> targets;
+  for (const Child child : context_.all)
+    if (!is_connecting_[child] || (child == 0 && !unlocks)) targets.push_back(child);
+  const auto send = [&](std::size_t child, cluster::LockStep step) {
+    Call own = call;
+    Entrylk copy = op;
+    if (op.cmd == EntrylkCmd::lock || step == cluster::LockStep::release)
+      copy.cmd = cluster::entry_command(step);
+    return children()[child]->fop(own, copy);
+  };
+  if (unlocks) {
+    for (const auto& answer : parallel(
+             targets, [&](std::size_t child) { return send(child, cluster::LockStep::release); }))
+      TRY_VOID(answer);
+    return Entrylk::Reply{};
+  }
+  TRY_VOID(cluster::lock_on_all(targets, send, [&](std::size_t child, const Error& error) {
+    return child != 0 && (error == Errno::notconn || !context_.is_up[child]);
+  }));
+  return Entrylk::Reply{};
 }
 
 // --- Names ---------------------------------------------------------------------------------------

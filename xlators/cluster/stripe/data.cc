@@ -226,11 +226,11 @@ Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileS
 
 /// Appends under a lock, so that no other client appends at the same offset. Suspends
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
-  return with_file_lock(caller, op.fd, "append", [&]() -> Result<Write::Reply> {
-    Call call = as_root(caller);
+  return with_file_lock(caller, op.fd, "append", [&](Call& guarded) -> Result<Write::Reply> {
+    Call call = as_root(guarded);
     Fstat ask{.fd = op.fd};
     TRY(const Fstat::Reply now, fop(call, ask));
-    TRY(Write::Reply reply, write_at(caller, op, state, now.stat.size));
+    TRY(Write::Reply reply, write_at(guarded, op, state, now.stat.size));
     // Distribute derives the offset of the append from these sizes.
     reply.prestat.size = now.stat.size;
     reply.poststat.size = now.stat.size + reply.written;

@@ -9,43 +9,55 @@
 
 namespace ashlar::stripe {
 
-/// Entry locks, on the first child, for the names that one operation changes.
+/// Entry locks, on all children, for the names that one operation changes.
 class Stripe::NameLock {
  public:
-  NameLock(Stripe& owner, const Call& call) : owner_(owner), call_(as_root(call)) {
+  NameLock(Stripe& owner, const Call& call)
+      : owner_(owner),
+        guarded_(cluster::relying_on_locks(call, owner.lane().now())),
+        call_(as_root(guarded_)) {
     call_.lk_owner = LkOwner::from_number(owner.lane().random());
   }
   ~NameLock() { release(); }
   NameLock(const NameLock&) = delete;
   NameLock& operator=(const NameLock&) = delete;
 
-  /// Locks the names in an order that all clients share. Suspends; cost 1 round trip for each
-  Result<Void> take(std::vector<Loc> names) {
+  /// Locks the names in an order that all clients share. Returns the call for the operation's
+  /// requests, which fail on a child that has lost the locks. Suspends; cost 1 round trip for each
+  Result<Call> take(std::vector<Loc> names) {
     std::ranges::sort(names, {},
                       [](const Loc& loc) { return std::tuple(loc.pargfid(), loc.name); });
-    for (Loc& loc : names) {
-      const bool is_held =
-          !held_.empty() && held_.back().parent == loc.parent && held_.back().name == loc.name;
-      if (is_held) continue;
-      Entrylk op = request(owner_, loc, EntrylkCmd::lock);
-      TRY_VOID(owner_.group_.wind(0, call_, op));
-      held_.push_back(std::move(loc));
+    for (const Loc& loc : names) {
+      if (!held_.empty() && held_.back().loc.parent == loc.parent &&
+          held_.back().loc.name == loc.name)
+        continue;
+      const auto send = [&](std::size_t child, cluster::LockStep step) {
+        Call call = call_;
+        return owner_.group_.wind(child, call, request(owner_, loc, cluster::entry_command(step)));
+      };
+      TRY(const std::vector<std::size_t> children, owner_.lock_children(send));
+      for (const std::size_t child : children) held_.push_back({.loc = loc, .child = child});
     }
-    return Void{};
+    return guarded_;
   }
   /// Unlocks without waiting for the replies.
   void release() {
-    for (Loc& loc : held_)
-      owner_.nursery_.spawn([owner = &owner_, call = call_, loc = std::move(loc)]() mutable {
+    for (Held& one : held_)
+      owner_.nursery_.spawn([owner = &owner_, call = call_, held = std::move(one)]() mutable {
         Shield shield;  // a leaked lock would block every client
-        const auto done = owner->group_.wind(0, call, request(*owner, loc, EntrylkCmd::unlock));
+        const auto done =
+            owner->group_.wind(held.child, call, request(*owner, held.loc, EntrylkCmd::unlock));
         if (!done && !is_absent(done.error().code) && done.error() != Errno::notconn)
-          owner->log_.warning("cannot unlock {}: {}", describe(loc), describe(done.error()));
+          owner->log_.warning("cannot unlock {}: {}", describe(held.loc), describe(done.error()));
       });
     held_.clear();
   }
 
  private:
+  struct Held {
+    Loc loc;
+    std::size_t child = 0;
+  };
   static Entrylk request(const Stripe& owner, const Loc& loc, EntrylkCmd cmd) {
     return {.loc = Loc::of(loc.parent),
             .volume = owner.name(),
@@ -55,8 +67,8 @@ class Stripe::NameLock {
   }
 
   Stripe& owner_;
-  Call call_;
-  std::vector<Loc> held_;
+  Call guarded_, call_;
+  std::vector<Held> held_;
 };
 
 // --- Lookup and listing -------------------------------------------------------------------------
@@ -93,8 +105,8 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
                      fmt::format("{}: the subvolumes of the stripe still differ after {} repairs",
                                  describe(op.loc), attempt - 1));
       NameLock lock(*this, call);
-      TRY_VOID(lock.take({op.loc}));
-      TRY_VOID(repair(call, op.loc));
+      TRY(const Call guarded, lock.take({op.loc}));
+      TRY_VOID(repair(guarded, op.loc));
       continue;
     }
     repair_permissions(call, pieces);
@@ -169,10 +181,10 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
 }
 
 /// cost  3 round trips; 4 if the file exists
-Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
+Result<Create::Reply> Stripe::fop(Call& caller, Create& op) {
   const Layout layout = layout_for(op.loc.name);
-  NameLock lock(*this, call);
-  TRY_VOID(lock.take({op.loc}));
+  NameLock lock(*this, caller);
+  TRY(Call call, lock.take({op.loc}));
   Create first = op;
   first.flags &= ~(O_APPEND | O_TRUNC);
   first.xdata = xattrs_.with_layout(op.xdata, layout, 0);
@@ -184,9 +196,9 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
     if (there) {
       lock.release();
       Lookup look{.loc = name};
-      TRY(const Lookup::Reply found, fop(call, look));
+      TRY(const Lookup::Reply found, fop(caller, look));
       Open open{.loc = Loc::of(inodes().intern(found.stat)), .flags = op.flags & ~O_CREAT};
-      TRY(Open::Reply opened, fop(call, open));
+      TRY(Open::Reply opened, fop(caller, open));
       return Create::Reply{.fd = std::move(opened.fd),
                            .stat = found.stat,
                            .preparent = found.postparent,
@@ -213,12 +225,12 @@ Result<Create::Reply> Stripe::fop(Call& call, Create& op) {
 
 /// Special files exist on the first child only.
 /// cost  3 round trips; 1 for a special file
-Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
+Result<Mknod::Reply> Stripe::fop(Call& caller, Mknod& op) {
   const std::uint32_t type = op.mode & S_IFMT;
-  if (type != S_IFREG && type != 0) return group_.wind(0, call, op);
+  if (type != S_IFREG && type != 0) return group_.wind(0, caller, op);
   const Layout layout = layout_for(op.loc.name);
-  NameLock lock(*this, call);
-  TRY_VOID(lock.take({op.loc}));
+  NameLock lock(*this, caller);
+  TRY(Call call, lock.take({op.loc}));
   const auto request = [&](std::size_t child) {
     Mknod piece = op;
     piece.xdata = xattrs_.with_layout(op.xdata, layout, child);
@@ -238,9 +250,9 @@ Result<Mknod::Reply> Stripe::fop(Call& call, Mknod& op) {
 }
 
 /// cost  3 round trips
-Result<Mkdir::Reply> Stripe::fop(Call& call, Mkdir& op) {
-  NameLock lock(*this, call);
-  TRY_VOID(lock.take({op.loc}));
+Result<Mkdir::Reply> Stripe::fop(Call& caller, Mkdir& op) {
+  NameLock lock(*this, caller);
+  TRY(Call call, lock.take({op.loc}));
   TRY(Answers<Mkdir> answers,
       make_everywhere<Mkdir>(call, op, op.loc, [&](std::size_t) { return op; }));
   return std::move(**answers[0]);
@@ -249,11 +261,11 @@ Result<Mkdir::Reply> Stripe::fop(Call& call, Mkdir& op) {
 /// Links on the first child last. If only the first child had the new name, removing the file's
 /// other name would delete the other pieces.
 /// cost  4 round trips
-Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
-  TRY(const FileState* const state, state_of(call, op.from.inode));
-  if (!state) return group_.wind(0, call, op);
-  NameLock lock(*this, call);
-  TRY_VOID(lock.take({op.to}));
+Result<Link::Reply> Stripe::fop(Call& caller, Link& op) {
+  TRY(const FileState* const state, state_of(caller, op.from.inode));
+  if (!state) return group_.wind(0, caller, op);
+  NameLock lock(*this, caller);
+  TRY(Call call, lock.take({op.to}));
   TRY(const RepairResult there, repair(call, op.to));
   if (there.exists) return group_.wind(0, call, op);  // it detects a repeated request
   Call root = as_root(call);
@@ -277,10 +289,9 @@ Result<Link::Reply> Stripe::fop(Call& call, Link& op) {
 /// whose object is removed.
 template <class F>
 Result<typename F::Reply> Stripe::change_names(
-    Call& call, const F& op, const std::vector<Loc>& names,
-    const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow) {
-  NameLock lock(*this, call);
-  TRY_VOID(lock.take(names));
+    Call& caller, const F& op, const std::vector<Loc>& names, const Follow<F>& follow) {
+  NameLock lock(*this, caller);
+  TRY(Call call, lock.take(names));
   const auto repaired = parallel(names, [&](const Loc& name) { return repair(call, name); });
   for (const Result<RepairResult>& one : repaired)
     if (!one) return std::unexpected(one.error());
@@ -288,7 +299,7 @@ Result<typename F::Reply> Stripe::change_names(
   if (!reply) return reply;
   const Result<Void> synced = repaired.back()->has_other_data ? sync_first(call) : Void{};
   parallel(others(), [&](std::size_t child) {
-    const Result<Void> done = synced ? follow(child, *reply) : synced;
+    const Result<Void> done = synced ? follow(as_root(call), child, *reply) : synced;
     if (!done && !is_absent(done.error().code))
       log_.info("{}: {} failed on {}: {}; the next use of the name repairs it",
                 describe(names.front()), F::name, group_[child].xlator->name(),
@@ -300,8 +311,7 @@ Result<typename F::Reply> Stripe::change_names(
 
 /// cost  4 round trips; 5 for a file of more than one chunk
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
-  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) -> Result<Void> {
-    Call own = as_root(call);
+  return change_names(call, op, {op.loc}, [&](Call own, std::size_t child, const auto&) -> Result<Void> {
     TRY_VOID(group_.wind(child, own, Unlink{.loc = op.loc}));
     return Void{};
   });
@@ -309,8 +319,8 @@ Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
 
 /// cost  4 round trips
 Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
-  return change_names(call, op, {op.loc}, [&](std::size_t child, const auto&) {
-    return remove_directory(call, op.loc, child);
+  return change_names(call, op, {op.loc}, [&](const Call& own, std::size_t child, const auto&) {
+    return remove_directory(own, op.loc, child);
   });
 }
 
@@ -318,8 +328,7 @@ Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
   Rename unconditional = op;  // the first child alone decides
   unconditional.xdata.erase(replace_condition::key);
-  const auto follow = [&](std::size_t child, const Rename::Reply& first) -> Result<Void> {
-    Call own = as_root(call);
+  const auto follow = [&](Call own, std::size_t child, const Rename::Reply& first) -> Result<Void> {
     const Loc name = Loc::of(op.to.parent, op.to.name);
     if (!first.stat.is_regular() && !first.stat.is_dir()) {
       // A special file or a symbolic link may replace a file that has pieces.
@@ -330,7 +339,7 @@ Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
     if (done) return Void{};
     if (done.error() != Errno::notempty && done.error() != Errno::exist)
       return std::unexpected(done.error());
-    TRY_VOID(remove_directory(call, name, child));
+    TRY_VOID(remove_directory(own, name, child));
     TRY_VOID(group_.wind(child, own, unconditional));
     return Void{};
   };

@@ -288,12 +288,12 @@ Result<Answers<F>> Stripe::change_mode(Call& call, const F& op) {
     fd = op.fd;
   else
     fd = Fd::anonymous(op.loc.inode, O_RDWR);
-  return with_file_lock(call, fd, "mode", [&]() -> Result<Answers<F>> {
-    TRY(typename F::Reply first, group_.wind(0, call, op));
+  return with_file_lock(call, fd, "mode", [&](Call& guarded) -> Result<Answers<F>> {
+    TRY(typename F::Reply first, group_.wind(0, guarded, op));
     F rest = op;
     setattr_keys::drop_conditions(rest.xdata);
     if (!setattr_keys::applies_to(op.xdata, first.prestat.mode)) rest.valid = 0;
-    Answers<F> answers = follow_first(call, std::move(rest), first.poststat);
+    Answers<F> answers = follow_first(guarded, std::move(rest), first.poststat);
     answers[0].emplace(std::move(first));
     return answers;
   });
@@ -313,9 +313,9 @@ void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt
   Call call = as_root(caller);
   const Loc loc = Loc::of(inodes().intern(first));
   const Result<Void> repaired =
-      with_file_lock(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&]() -> Result<Void> {
-        TRY(const Stat::Reply now, group_.wind(0, call, Stat{.loc = loc}));
-        const Answers<Setattr> answers = follow_first(call, Setattr{.loc = loc}, now.stat);
+      with_file_lock(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&](Call& guarded) -> Result<Void> {
+        TRY(const Stat::Reply now, group_.wind(0, guarded, Stat{.loc = loc}));
+        const Answers<Setattr> answers = follow_first(guarded, Setattr{.loc = loc}, now.stat);
         if (const ChildSet lost = failed(answers); !lost.empty())
           return std::unexpected(answers[lost.front()]->error());
         return Void{};

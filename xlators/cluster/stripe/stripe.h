@@ -4,12 +4,14 @@
 #include <fcntl.h>
 
 #include <functional>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/xlator.h"
 #include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/cluster/stripe/layout_xattrs.h"
 #include "xlators/cluster/stripe/recent_writes.h"
 
@@ -122,9 +124,11 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class F>
   Result<Answers<F>> change_mode(Call& call, const F& op);
   void repair_permissions(const Call& call, const std::vector<const Iatt*>& pieces);
+  template <class Send>
+  Result<std::vector<std::size_t>> lock_children(Send send);
   template <class Work>
-  std::invoke_result_t<Work> with_file_lock(const Call& call, const FdPtr& fd, const char* purpose,
-                                            Work work);
+  std::invoke_result_t<Work, Call&> with_file_lock(const Call& call, const FdPtr& fd,
+                                                   const char* purpose, Work work);
 
   // repair.cc
   Loc parking_name(const Gfid& gfid) const;
@@ -144,10 +148,12 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class F>
   Result<Answers<F>> make_everywhere(Call& call, const F& first, const Loc& loc,
                                      const std::function<F(std::size_t)>& request);
+  /// Repeats on one of the other children what the first has done.
   template <class F>
-  Result<typename F::Reply> change_names(
-      Call& call, const F& op, const std::vector<Loc>& names,
-      const std::function<Result<Void>(std::size_t, const typename F::Reply&)>& follow);
+  using Follow = std::function<Result<Void>(Call, std::size_t, const typename F::Reply&)>;
+  template <class F>
+  Result<typename F::Reply> change_names(Call& call, const F& op, const std::vector<Loc>& names,
+                                         const Follow<F>& follow);
 
   // data.cc
   struct Piece {
@@ -181,25 +187,43 @@ class Stripe final : public EveryFopXlator<Stripe> {
   bool is_reported_up_ = false, has_reported_ = false;
 };
 
+/// Takes a lock on all children, except those that lack the object. See cluster::lock_on_all.
+template <class Send>
+Result<std::vector<std::size_t>> Stripe::lock_children(Send send) {
+  std::vector<std::size_t> all(group_.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  return cluster::lock_on_all(std::move(all), send, [](std::size_t child, const Error& error) {
+    return child != 0 && is_absent(error.code);
+  });
+}
+
 /// Runs `work` under a lock on the file, which excludes other clients with the same `purpose`.
+/// `work` gets the call for its requests, which fail on a child that has lost the lock.
 /// Suspends; cost 2 round trips
 template <class Work>
-std::invoke_result_t<Work> Stripe::with_file_lock(const Call& caller, const FdPtr& fd,
-                                                  const char* purpose, Work work) {
-  Call call = as_root(caller);
-  call.lk_owner = LkOwner::from_number(lane().random());
-  Finodelk lock{.fd = fd,
-                .volume = name() + ":" + purpose,
-                .cmd = LockCmd::setlkw,
-                .flock = {.type = Flock::write, .lk_owner = call.lk_owner}};
-  TRY_VOID(group_.wind(0, call, lock));
-  auto outcome = work();
-  Shield shield;
-  lock.cmd = LockCmd::setlk;
-  lock.flock.type = Flock::unlock;
-  if (const auto unlocked = group_.wind(0, call, lock); !unlocked)
-    log_.debug("cannot unlock <gfid:{}> for {}: {}", fd->gfid().text(), purpose,
-               describe(unlocked.error()));
+std::invoke_result_t<Work, Call&> Stripe::with_file_lock(const Call& caller, const FdPtr& fd,
+                                                         const char* purpose, Work work) {
+  using cluster::LockStep;
+  Call guarded = cluster::relying_on_locks(caller, lane().now());
+  const LkOwner owner = LkOwner::from_number(lane().random());
+  const auto send = [&](std::size_t child, LockStep step) {
+    Call call = as_root(guarded);
+    call.lk_owner = owner;
+    const std::uint32_t type = step == LockStep::release ? Flock::unlock : Flock::write;
+    return group_.wind(child, call,
+                       Finodelk{.fd = fd,
+                                .volume = name() + ":" + purpose,
+                                .cmd = step == LockStep::wait ? LockCmd::setlkw : LockCmd::setlk,
+                                .flock = {.type = type, .lk_owner = owner}});
+  };
+  TRY(const std::vector<std::size_t> held, lock_children(send));
+  auto outcome = work(guarded);
+  const Shield shield;
+  for (const auto& unlocked :
+       parallel(held, [&](std::size_t child) { return send(child, LockStep::release); }))
+    if (!unlocked)
+      log_.debug("cannot unlock <gfid:{}> for {}: {}", fd->gfid().text(), purpose,
+                 describe(unlocked.error()));
   return outcome;
 }
 

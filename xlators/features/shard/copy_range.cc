@@ -192,21 +192,23 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
   // The copy skips the holes of its source.
   if (op.size > 0) TRY_VOID(clear_tail_before(call, to, op.off_out + op.size));
   const std::shared_lock shared(state.data);
-  TRY(const SizeKeeper::Hold held, sizes_.hold(call, to));
-  TRY_VOID(sizes_.ensure_size_known(call, to));
-  const Iatt before = state.stat;
-  if (op.size > 0) {
-    const std::uint64_t end = op.off_out + op.size;
-    TRY_VOID(check_quota(call, to, op.off_out, end));
-    TRY_VOID(sizes_.reach(call, to, last_block(end, to.block_size())));
-    TRY_VOID(cover_growth(call, to, end));
-    TRY(const std::int64_t blocks, RangeCopy(*this, call, from, to, held, source_size).run(op));
-    if (end > before.size || blocks != 0) TRY_VOID(sizes_.count(call, to, end, blocks, &held));
-    TRY_VOID(cover_growth(call, to, end));
-    record_write_time(call, to);
-  }
-  return CopyFileRange::Reply{
-      .copied = op.size, .stat = source.stat, .prestat = before, .poststat = state.stat};
+  const auto copy = [&](const SizeKeeper::Hold& held) -> Result<CopyFileRange::Reply> {
+    TRY_VOID(sizes_.ensure_size_known(call, to));
+    const Iatt before = state.stat;
+    if (op.size > 0) {
+      const std::uint64_t end = op.off_out + op.size;
+      TRY_VOID(check_quota(call, to, op.off_out, end));
+      TRY_VOID(sizes_.reach(call, to, last_block(end, to.block_size())));
+      TRY_VOID(cover_growth(call, to, end));
+      TRY(const std::int64_t blocks, RangeCopy(*this, call, from, to, held, source_size).run(op));
+      if (end > before.size || blocks != 0) TRY_VOID(sizes_.count(call, to, end, blocks, &held));
+      TRY_VOID(cover_growth(call, to, end));
+      record_write_time(call, to);
+    }
+    return CopyFileRange::Reply{
+        .copied = op.size, .stat = source.stat, .prestat = before, .poststat = state.stat};
+  };
+  return sizes_.with_lock(call, to, copy);
 }
 
 }  // namespace ashlar::shard

@@ -125,11 +125,8 @@ Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std
   const FileState& state = *file.state;
   TRY_VOID(sizes_.refresh(call, file));
   if (block > std::max(state.reach, last_block(state.stat.size, file.block_size()))) {
-    std::optional<SizeKeeper::Hold> own;
-    if (!held) {
-      TRY(own, sizes_.hold(call, file));
-    }
-    TRY_VOID(sizes_.reach(call, file, block));
+    const auto reach = [&](const SizeKeeper::Hold&) { return sizes_.reach(call, file, block); };
+    TRY_VOID(held != nullptr ? reach(*held) : sizes_.with_lock(call, file, reach));
   }
   TRY_VOID(sync_size(call, file));
   return state.stat.mode;
@@ -230,19 +227,32 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   if (!file.state) return pass(call, op);
   FileState& state = *file.state;
   if (op.data.empty()) return Write::Reply{.prestat = state.stat, .poststat = state.stat};
-  if (file.appends) {
-    std::lock_guard alone(state.data);
-    TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-    TRY_VOID(sizes_.ensure_size_known(call, file));
-    return write_at(call, file, op, state.stat.size, &held);
-  }
+  if (file.appends) return append(call, file, op);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
   TRY_VOID(clear_tail_before(call, file, op.offset));
   std::shared_lock shared(state.data);
   if (op.offset + op.data.size() <= state.stat.size)
     return write_at(call, file, op, op.offset, nullptr);
-  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-  return write_at(call, file, op, op.offset, &held);
+  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+    return write_at(call, file, op, op.offset, &held);
+  });
+}
+
+/// An append that has lost the lock starts again, because data beyond the size is invisible. If its
+/// size update is in doubt and the size has changed, however, the data may be in the file already.
+Result<Write::Reply> Shard::append(const Call& call, const File& file, const Write& op) {
+  FileState& state = *file.state;
+  const std::lock_guard alone(state.data);
+  std::optional<std::uint64_t> doubtful_offset;
+  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) -> Result<Write::Reply> {
+    TRY_VOID(sizes_.ensure_size_known(call, file));
+    const std::uint64_t offset = state.stat.size, updates = state.sent_size_updates;
+    if (doubtful_offset.value_or(offset) != offset)
+      return raise(Errno::notconn, "a connection broke; the append may have taken effect");
+    Result<Write::Reply> reply = write_at(held.guard(call), file, op, offset, &held);
+    if (state.sent_size_updates != updates) doubtful_offset = offset;
+    return reply;
+  });
 }
 
 // --- flush --------------------------------------------------------------------------------------

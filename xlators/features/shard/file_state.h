@@ -51,10 +51,8 @@ struct SizeLock {
   bool is_tail_clear = false;  ///< No block has data beyond the end of the file.
   bool is_due = false;         ///< To be released as soon as it has no users.
   std::uint32_t users = 0;
-  /// The number of lock requests sent. One that failed with a lost connection may still have been
-  /// granted by other bricks, so each request needs its own unlock.
-  std::uint32_t requests = 0;
   LkOwner owner;
+  Nanos requested_at{0};  ///< A connection that is newer than this does not have the lock.
   Nanos since{0}, last_use{0};
   Mutex turn;  ///< Held while the lock is acquired or released.
   Condition changed;
@@ -84,6 +82,7 @@ struct FileState {
   std::uint64_t truncations = 0;
   /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;
+  std::uint64_t sent_size_updates = 0;  ///< Counts the requests that may have changed the size.
   /// Shared by writes; exclusive for truncation and append.
   SharedMutex data;
   SizeLock size_lock;

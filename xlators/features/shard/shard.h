@@ -156,6 +156,7 @@ class Shard final : public EveryFopXlator<Shard> {
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
   void after_failed_change(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
+  Result<Write::Reply> append(const Call& call, const File& file, const Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
   // copy_range.cc
@@ -187,11 +188,17 @@ class Shard final : public EveryFopXlator<Shard> {
                            std::uint64_t end);
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const File& file);
+  template <class F>
+  Result<PrePostReply> truncate_locked(Call call, const F& op, const File& file);
+  Result<Void> clear_tail(const Call& call, const File& file);
   Result<Void> clear_tail_before(const Call& call, const File& file, std::uint64_t offset);
   Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last);
   template <class F>
   Result<PrePostReply> change_range(Call& call, F& op, bool keeps_size);
+  template <class F>
+  Result<PrePostReply> change_locked_range(const Call& call, const F& op, const File& file,
+                                           bool keeps_size, const SizeKeeper::Hold& held);
   template <class F>
   Result<std::optional<PrePostReply>> change_part(const Call& call, const File& file, const F& op,
                                                   const Part& part, const SizeKeeper::Hold& held);

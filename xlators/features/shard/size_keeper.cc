@@ -26,9 +26,10 @@ constexpr Nanos held_max = std::chrono::seconds(10);
 /// Locks the file's gfid as a name in the root. A lock on the file itself would stay behind when
 /// the file migrates, and another client could then lock it on the new subvolume.
 Result<Entrylk::Reply> SizeKeeper::lock(const InodePtr& inode, FileState& state, EntrylkCmd cmd) {
-  if (cmd == EntrylkCmd::lock) ++state.size_lock.requests;
   Call call{.lk_owner = state.size_lock.owner};
+  if (cmd == EntrylkCmd::lock) call.locks_since = state.size_lock.requested_at;
   Entrylk op = volume_lock(owner_, domain(), inode->gfid().text(), cmd);
+  op.xdata.set_int(cluster::all_subvolumes_key, 1);
   return owner_.next(call, op);
 }
 
@@ -44,18 +45,20 @@ Result<SizeKeeper::Hold> SizeKeeper::hold(const Call& caller, const File& file) 
 Result<Void> SizeKeeper::take(const Call&, const File& file) {
   if (nursery_.is_closing()) return fail(Errno::notconn, owner_.name());
   FileState& state = *file.state;
-  state.size_lock.owner = LkOwner::from_number(owner_.lane().random());
-  state.size_lock.requests = 0;
-  Result<Entrylk::Reply> locked = lock(file.inode, state, EntrylkCmd::lock);
-  // The brick dropped any lock with the connection. The retry waits for the reconnect.
-  if (!locked && locked.error() == Errno::notconn)
-    locked = lock(file.inode, state, EntrylkCmd::lock);
-  if (!locked) {
-    unlock(file.inode, state);
-    return std::unexpected(locked.error());
+  // A request that has waited for a reconnect fails too, because of its time.
+  constexpr int attempts_max = 3;
+  for (int attempt = 1;; ++attempt) {
+    state.size_lock.owner = LkOwner::from_number(owner_.lane().random());
+    state.size_lock.requested_at = owner_.lane().now();
+    state.size_lock.is_due = false;
+    const Result<Entrylk::Reply> locked = lock(file.inode, state, EntrylkCmd::lock);
+    if (locked) break;
+    unlock(file.inode, state);  // some bricks may have granted the request
+    if (locked.error() != Errno::notconn || attempt == attempts_max)
+      return std::unexpected(locked.error());
   }
   state.size_lock.is_held = true;
-  state.size_lock.is_size_known = state.size_lock.is_tail_clear = state.size_lock.is_due = false;
+  state.size_lock.is_size_known = state.size_lock.is_tail_clear = false;
   state.size_lock.since = owner_.lane().now();
   nursery_.spawn(
       [this, inode = file.inode, shared = file.state] { release_when_idle(inode, shared); });
@@ -74,14 +77,26 @@ void SizeKeeper::release_when_idle(const InodePtr& inode, const FileStatePtr& st
   std::lock_guard turn(lock.turn);
   lock.changed.wait_until([&] { return lock.users == 0; });
   lock.is_held = lock.is_size_known = false;
+  lock.changed.notify_all();
   unlock(inode, *state);
 }
 
+void SizeKeeper::await_release(FileState& state) {
+  SizeLock& lock = state.size_lock;
+  const Shield shield;
+  lock.changed.wait_until([&] { return !lock.is_held || !lock.is_due; });
+}
+
+/// Returns the call for a request that relies on the size lock, if this client has it.
+Call SizeKeeper::under_lock(const Call& caller, const FileState& state) {
+  const SizeLock& lock = state.size_lock;
+  return cluster::relying_on_locks(as_root(caller), lock.is_held ? lock.requested_at : never);
+}
+
 void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
-  for (; state.size_lock.requests > 0; --state.size_lock.requests)
-    if (auto done = lock(inode, state, EntrylkCmd::unlock); !done)
-      log_.debug("<gfid:{}>: cannot release the size lock: {}; the brick drops it at disconnect",
-                 inode->gfid().text(), describe(done.error()));
+  if (auto done = lock(inode, state, EntrylkCmd::unlock); !done)
+    log_.debug("<gfid:{}>: cannot release the size lock: {}; the brick drops it at disconnect",
+               inode->gfid().text(), describe(done.error()));
 }
 
 // --- Sizes --------------------------------------------------------------------------------------
@@ -96,8 +111,9 @@ void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t
 Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file) {
   SizeLock& lock = file.state->size_lock;
   if (lock.is_size_known) return Void{};
-  TRY_VOID(refresh(caller, file));
+  TRY_VOID(refresh(under_lock(caller, *file.state), file));
   lock.is_size_known = lock.is_held;
+  ++changes_;  // a reply that is still on its way may predate the lock
   return Void{};
 }
 
@@ -141,7 +157,7 @@ Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
 }
 
 Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last) {
-  Call call = as_root(caller);
+  Call call = under_lock(caller, *file.state);
   Fsetxattr op{.fd = file.fd};
   op.dict.set_bytes(reach_key, encode_block_size(last));
   TRY_VOID(owner_.next(call, op));
@@ -171,7 +187,8 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
   if (bytes != 0 || blocks > 0) blocks += std::exchange(state.refused_blocks, 0);
   for (int attempt = 0; attempt < attempts_max && (bytes != 0 || blocks != 0); ++attempt) {
     const std::uint64_t expected = state.stat.size + static_cast<std::uint64_t>(bytes);
-    Call call = as_root(caller);
+    Call call = bytes == 0 ? as_root(caller) : under_lock(caller, state);
+    if (bytes != 0) ++state.sent_size_updates;
     Fxattrop op{.fd = file.fd, .flags = XattropFlags::add64};
     const Sizes change{.size = static_cast<std::uint64_t>(bytes),
                        .blocks = static_cast<std::uint64_t>(blocks),
@@ -218,14 +235,13 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
                              std::int64_t blocks) {
   FileState& state = *file.state;
   constexpr int attempts_max = 3;
+  const bool grows = size > state.stat.size;
   for (int attempt = 1;; ++attempt) {
     const Result<Void> added =
         add(caller, file, static_cast<std::int64_t>(size - state.stat.size), blocks);
-    const bool may_repeat =
-        !added && (added.error() == Errno::notconn || added.error() == Errno::again);
-    if (!may_repeat || attempt == attempts_max) return added;
-    TRY_VOID(lock(file.inode, state, EntrylkCmd::lock));
+    if (added || added.error() != Errno::again || attempt == attempts_max) return added;
     TRY_VOID(ensure_size_known(caller, file));
+    if (grows) size = std::max(size, state.stat.size);
     blocks = 0;  // at worst the block count is too low
   }
 }
@@ -247,7 +263,7 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
   FileState& state = *file.state;
   if (!state.next_count) state.next_count = std::make_shared<Count>();
   const std::shared_ptr<Count> mine = state.next_count;
-  mine->end = std::max(mine->end, end);
+  if (held != nullptr) mine->end = std::max(mine->end, end);
   mine->blocks += blocks;
   {
     std::lock_guard turn(state.counting);
@@ -258,14 +274,11 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
   }
   TRY_VOID(*mine->outcome);
   if (end <= state.stat.size) return Void{};
-  std::optional<Hold> own;
-  if (!held) {
-    TRY(own, hold(caller, file));
-    held = &*own;
-  }
-  TRY_VOID(ensure_size_known(caller, file));
-  if (end <= state.stat.size) return Void{};
-  return count(caller, file, end, 0, held);
+  const auto extend = [&](const Hold& lock) -> Result<Void> {
+    TRY_VOID(ensure_size_known(caller, file));
+    return end <= state.stat.size ? Void{} : count(caller, file, end, 0, &lock);
+  };
+  return held != nullptr ? extend(*held) : with_lock(caller, file, extend);
 }
 
 }  // namespace ashlar::shard

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/xlator.h"
+#include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/features/shard/file_state.h"
 #include "xlators/features/shard/store.h"
 
@@ -12,6 +13,7 @@ namespace ashlar::shard {
 /// A client changes the size only under a lock at the bricks, and reads the size under that lock
 /// first. Otherwise two clients that extend one file would both add the same growth. The lock is
 /// kept while it is in use and briefly afterwards, and is released early when another client waits.
+/// It is held on every subvolume, so that no change can outlive it (on_all_children.h).
 /// GlusterFS clients take no such lock, so while one is writing, only one client may extend a file.
 class SizeKeeper {
  public:
@@ -33,6 +35,11 @@ class SizeKeeper {
       --state_->size_lock.users;
       state_->size_lock.changed.notify_all();
     }
+    /// Returns the call for a change that is right only at the size that was read under the lock.
+    /// Such a change fails with notconn on a brick that has lost the lock.
+    Call guard(const Call& call) const {
+      return cluster::relying_on_locks(call, state_->size_lock.requested_at);
+    }
 
    private:
     FileStatePtr state_;
@@ -40,6 +47,22 @@ class SizeKeeper {
 
   /// Acquires the size lock. Suspends; cost 0 while the lock is cached, else 1 round trip
   Result<Hold> hold(const Call& caller, const File& file);
+  /// Runs `work(const Hold&)` under the size lock. If `work` fails with notconn, the lock may be
+  /// lost, so `work` starts again under a new one. Suspends; cost that of hold and `work`
+  template <class Work>
+  std::invoke_result_t<Work, const Hold&> with_lock(const Call& caller, const File& file,
+                                                    Work work) {
+    constexpr int attempts_max = 3;
+    for (int attempt = 1;; ++attempt) {
+      TRY(std::optional<Hold> held, hold(caller, file));
+      auto outcome = work(*held);
+      if (outcome || outcome.error() != Errno::notconn) return outcome;
+      held.reset();
+      request_release(*file.state);
+      if (attempt == attempts_max) return outcome;
+      await_release(*file.state);
+    }
+  }
   /// Reads the size and the attributes from the bricks.
   /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);
@@ -60,7 +83,7 @@ class SizeKeeper {
       state.record_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
     adopt_sizes(state, sizes, 0);
   }
-  /// Increases whenever this client begins or ends a size update.
+  /// Increases whenever this client begins or ends a size update, or reads a size under its lock.
   std::uint64_t changes() const { return changes_; }
   /// Extends the file to at least `end` and adds `blocks` to its allocation. Concurrent callers are
   /// batched into one request. `held` is the caller's lock, or null.
@@ -68,8 +91,9 @@ class SizeKeeper {
   Result<Void> count(const Call& caller, const File& file, std::uint64_t end, std::int64_t blocks,
                      const Hold* held);
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
-  /// the size. After a lost connection, the size is read again to find out whether the update was
-  /// applied. Suspends; cost 1 round trip
+  /// the size.
+  /// errors  notconn: the lock may be lost, and the update may have been applied
+  /// Suspends; cost 1 round trip
   Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
 
   /// Has the lock released as soon as it has no users.
@@ -90,6 +114,8 @@ class SizeKeeper {
   Result<Void> commit_count(const Call& caller, const File& file, const Count& count);
   Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last);
   void release_when_idle(const InodePtr& inode, const FileStatePtr& state);
+  static void await_release(FileState& state);
+  static Call under_lock(const Call& caller, const FileState& state);
   void unlock(const InodePtr& inode, FileState& state);
   Result<Entrylk::Reply> lock(const InodePtr& inode, FileState& state, EntrylkCmd cmd);
 

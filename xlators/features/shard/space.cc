@@ -52,10 +52,17 @@ Result<Void> Shard::clear_tail_before(const Call& call, const File& file, std::u
   SizeLock& lock = state.size_lock;
   if (offset <= state.stat.size || (lock.is_held && lock.is_tail_clear)) return Void{};
   const std::lock_guard alone(state.data);
-  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
-  TRY_VOID(sizes_.ensure_size_known(call, file));
+  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) -> Result<Void> {
+    TRY_VOID(sizes_.ensure_size_known(call, file));
+    if (offset <= state.stat.size || lock.is_tail_clear) return Void{};
+    return clear_tail(held.guard(call), file);
+  });
+}
+
+/// The caller holds the size lock and knows the size. Suspends
+Result<Void> Shard::clear_tail(const Call& call, const File& file) {
+  FileState& state = *file.state;
   const std::uint64_t size = state.stat.size, last = last_block(size, file.block_size());
-  if (offset <= size || lock.is_tail_clear) return Void{};
   // A truncation would also release the space that fallocate has reserved, so look first.
   Call own = as_root(call);
   Fstat look{.fd = file.fd};
@@ -69,7 +76,7 @@ Result<Void> Shard::clear_tail_before(const Call& call, const File& file, std::u
   }
   // The size and the allocation have never counted what this removes.
   if (is_long || state.reach > last) TRY_VOID(truncate_shards(call, file, size, state.reach));
-  lock.is_tail_clear = true;
+  state.size_lock.is_tail_clear = true;
   return Void{};
 }
 
@@ -80,9 +87,15 @@ Result<Void> Shard::clear_tail_before(const Call& call, const File& file, std::u
 template <class F>
 Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
+  const std::lock_guard alone(file.state->data);
+  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+    return truncate_locked(held.guard(call), op, file);
+  });
+}
+
+template <class F>
+Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& file) {
   FileState& state = *file.state;
-  std::lock_guard alone(state.data);
-  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
   TRY_VOID(sizes_.ensure_size_known(call, file));
   const Iatt before = state.stat;
   const std::uint64_t kept = std::min(op.offset, before.size);
@@ -176,12 +189,19 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   if (!file.state) return pass(call, op);
   if (op.size == 0) return raise(Errno::inval);
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
-  FileState& state = *file.state;
   // Unlike a write, fallocate does not replace the data in its own range.
   if (!keeps_size) TRY_VOID(clear_tail_before(call, file, op.offset + op.size));
-  std::shared_lock shared(state.data);
+  const std::shared_lock shared(file.state->data);
   // A missing shard does not reveal a truncation by another client, so read the size under lock.
-  TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));
+  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+    return change_locked_range(call, op, file, keeps_size, held);
+  });
+}
+
+template <class F>
+Result<PrePostReply> Shard::change_locked_range(const Call& call, const F& op, const File& file,
+                                                bool keeps_size, const SizeKeeper::Hold& held) {
+  FileState& state = *file.state;
   TRY_VOID(sizes_.ensure_size_known(call, file));
   std::uint64_t end = op.offset + op.size;
   // New shards beyond the last block would leak when the file is removed. Shards up to the reach

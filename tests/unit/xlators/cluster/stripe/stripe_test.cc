@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "tests/unit/sim/sim_brick.h"
+#include "tests/unit/xlators/cluster/common/interruption.h"
 #include "tests/unit/xlators/disk_faults.h"
 
 namespace ashlar::stripe {
@@ -52,6 +53,7 @@ class StripeTest : public testing::TestWithParam<bool> {
     for (const auto& brick : bricks) {
       leaves.push_back("leaf" + std::to_string(leaves.size()));
       spec.push_back(brick->leaf(leaves.back(), {{"ashlar.reconnect-wait", "0"}}));
+      spec.back().options["remote-host"] += link_suffix;
       if (!above_leaves) continue;
       spec.back().name += "-itself";
       spec.push_back({leaves.back(), above_leaves->type, {}, {spec.back().name}});
@@ -121,6 +123,7 @@ class StripeTest : public testing::TestWithParam<bool> {
   std::unique_ptr<SimLane> lane;
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
+  std::string link_suffix;  ///< "@who": the network tells the next clients apart from others.
   const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
   bool is_up = false;
 };
@@ -452,6 +455,55 @@ TEST_F(StripeTest, WithoutOneBrickNothingIsServed) {
     await([&] { return is_up; });
     EXPECT_EQ(read(one, fd), pattern(7 * chunk));
   });
+}
+
+/// A client loses its locks in the middle of an operation, and another client takes them.
+class StripeLostLocks : public StripeTest {
+ public:
+  SimClient gated_client() {
+    above_leaves = &Interruption::gate_module();
+    link_suffix = Interruption::link_suffix;
+    SimClient made = client();
+    above_leaves = nullptr;
+    link_suffix.clear();
+    return made;
+  }
+  Gate& gate(std::size_t brick) const {
+    return static_cast<Gate&>(*graphs.back()->find("leaf" + std::to_string(brick)));
+  }
+  const std::vector<std::vector<std::string>> losses = {{"one"}, {"one", "two", "three"}};
+};
+
+TEST_F(StripeLostLocks, ADelayedAppendOverwritesNoLaterOne) {
+  for (const std::vector<std::string>& hosts : losses)
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const FdPtr fd = create(other, "log");
+      ASSERT_TRUE(other.write(fd, 0, pattern(chunk)));
+      Interruption loss(*lane, hosts, [&] {
+        EXPECT_TRUE(other.write(open(other, "log", O_WRONLY | O_APPEND), 0, "second"));
+      });
+      gate(1).before = loss.at(Write::name);
+      const bool is_done = user.write(open(user, "log", O_WRONLY | O_APPEND), 0, "first").has_value();
+      EXPECT_TRUE(loss.finish());
+      const std::string tail = read(other, fd, chunk);
+      EXPECT_EQ(tail, is_done ? "firstsecond" : "second");
+    });
+}
+
+TEST_F(StripeLostLocks, ADelayedUnlinkRemovesNoPieceOfTheNextFile) {
+  for (const std::vector<std::string>& hosts : losses)
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      create(other, "f");
+      Interruption loss(*lane, hosts, [&] {
+        EXPECT_TRUE(other.write(create(other, "f"), 0, pattern(3 * chunk)));
+      });
+      gate(1).before = loss.at(Unlink::name);
+      EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "f")}));
+      EXPECT_TRUE(loss.finish());
+      EXPECT_TRUE(read(other, open(other, "f")) == pattern(3 * chunk));
+    });
 }
 
 /// Bricks whose disks fail, and the order of syncs.

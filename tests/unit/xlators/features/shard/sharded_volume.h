@@ -72,6 +72,7 @@ class ShardTest : public testing::Test {
     for (std::size_t i = 0; i < bricks.size(); ++i) {
       const std::string name = "leaf" + std::to_string(i);
       spec.push_back(bricks[i]->leaf(name, {{"ashlar.reconnect-wait", "0"}}));
+      spec.back().options["remote-host"] += link_suffix;
       if (!above_leaves) continue;
       spec.back().name += "-itself";
       spec.push_back({name, above_leaves->type, {}, {spec.back().name}});
@@ -178,6 +179,7 @@ class ShardTest : public testing::Test {
   std::unique_ptr<SimLane> lane;
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
+  std::string link_suffix;  ///< "@who": the network tells the next clients apart from others.
   const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
 };
 

@@ -1,0 +1,138 @@
+// A client loses the size lock in the middle of a change, and another client takes it.
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/unit/xlators/cluster/common/interruption.h"
+#include "tests/unit/xlators/features/shard/sharded_volume.h"
+
+namespace ashlar::shard {
+namespace {
+
+class LostSizeLock : public ShardTest {
+ public:
+  struct Race {
+    SimClient &user, &other;
+    FdPtr fd;  ///< The other client's fd of the file "log".
+    std::uint64_t size = 0;
+    std::vector<std::string> lost_hosts;
+  };
+  /// Runs `body` for a file that ends in block 0 or in a shard, with that end on either brick, and
+  /// for the loss of the first connection or of both.
+  void for_each_race(const std::function<void(Race&)>& body) {
+    using Hosts = std::vector<std::string>;
+    for (const Hosts& hosts : {Hosts{"one"}, Hosts{"one", "two"}})
+      for (const std::uint64_t size : {std::uint64_t{10}, block + 10})
+        with_volume([&] {
+          SimClient other = client(), user = gated_client();
+          std::set<bool> placements;
+          for (int i = 0; placements.size() < 2; ++i) {
+            const std::string name = "f" + std::to_string(i);
+            Race race{user, other, create(other, name), size, hosts};
+            write(other, race.fd, 0, pattern(size));
+            const std::string end = size > block ? shard_of(race.fd, 1) : on_brick(name);
+            if (!placements.insert(end.starts_with(bricks[0]->path() + "/")).second) continue;
+            ASSERT_TRUE(other.send(
+                Rename{.from = Loc::of(other.root(), name), .to = Loc::of(other.root(), "log")}));
+            body(race);
+          }
+        });
+  }
+  SimClient gated_client() {
+    above_leaves = &Interruption::gate_module();
+    link_suffix = Interruption::link_suffix;
+    SimClient made = client();
+    above_leaves = nullptr;
+    link_suffix.clear();
+    return made;
+  }
+  Gate& gate(std::size_t brick) const {
+    return static_cast<Gate&>(*graphs.back()->find("leaf" + std::to_string(brick)));
+  }
+  static bool append(SimClient& client, std::string_view text) {
+    return client.write(open(client, "log", O_WRONLY | O_APPEND), 0, text).has_value();
+  }
+};
+
+TEST_F(LostSizeLock, ADelayedAppendOverwritesNoLaterOne) {
+  for_each_race([&](Race& race) {
+    Interruption loss(*lane, race.lost_hosts, [&] { EXPECT_TRUE(append(race.other, "other")); });
+    gate(0).before = gate(1).before = loss.at(Write::name);
+    EXPECT_TRUE(append(race.user, "user"));
+    EXPECT_TRUE(loss.finish());
+    const std::string tail = read(race.other, race.fd, race.size);
+    EXPECT_TRUE(tail == "userother" || tail == "otheruser") << tail;
+  });
+}
+
+/// Both changes begin by discarding whatever lies beyond the size that they have read.
+TEST_F(LostSizeLock, ADelayedExtensionDiscardsNoLaterWrite) {
+  for (const bool truncates : {true, false})
+    for_each_race([&](Race& race) {
+      Interruption loss(*lane, race.lost_hosts,
+                        [&] { write(race.other, race.fd, race.size, "other"); });
+      const FdPtr fd = open(race.user, "log");
+      // Without data beyond the end, a write that leaves a gap truncates nothing.
+      const std::string end = race.size > block ? shard_of(fd, 1) : on_brick("log");
+      std::ofstream(end, std::ios::app) << "stale";
+      gate(0).before = gate(1).before = loss.at(Ftruncate::name);
+      if (truncates)
+        EXPECT_TRUE(race.user.send(Ftruncate{.fd = fd, .offset = race.size + 101}));
+      else
+        write(race.user, fd, race.size + 100, "u");
+      EXPECT_TRUE(loss.finish());
+      EXPECT_EQ(read(race.other, race.fd, race.size, 5), "other");
+      EXPECT_EQ(size_of(race.other, "log"), race.size + 101);
+    });
+}
+
+TEST_F(LostSizeLock, ASizeUpdateWhoseReplyIsLostCutsOffNoLaterAppend) {
+  for (const bool appends : {true, false})
+    for_each_race([&](Race& race) {
+      Interruption loss(*lane, {"one", "two"}, [&] { EXPECT_TRUE(append(race.other, "other")); });
+      gate(0).after = gate(1).after = loss.at(Fxattrop::name, Errno::notconn);
+      if (appends)
+        (void)append(race.user, "user");  // the client cannot know whether it has taken effect
+      else
+        write(race.user, open(race.user, "log"), race.size, "user");
+      EXPECT_TRUE(loss.finish());
+      EXPECT_EQ(read(race.other, open(race.other, "log"), race.size), "userother");
+    });
+}
+
+TEST_F(LostSizeLock, AnAppendSucceedsAfterTheCachedLockWasLost) {
+  for_each_race([&](Race& race) {
+    const FdPtr log = open(race.user, "log", O_WRONLY | O_APPEND);
+    write(race.user, log, 0, "1");
+    for (const std::string& host : race.lost_hosts)
+      SimNetwork::of(*lane)->cut(host + Interruption::link_suffix);
+    EXPECT_TRUE(append(race.other, "2"));
+    this_fiber::sleep_for(std::chrono::milliseconds(500));
+    write(race.user, log, 0, "3");
+    EXPECT_EQ(read(race.other, race.fd, race.size), "123");
+  });
+}
+
+TEST_F(LostSizeLock, AReplyFromBeforeTheLockDoesNotChangeTheSize) {
+  for_each_race([&](Race& race) {
+    const FdPtr fd = open(race.user, "log"), log = open(race.user, "log", O_WRONLY | O_APPEND);
+    Interruption delay(*lane, {}, [&] {
+      this_fiber::sleep_for(std::chrono::milliseconds(4500));
+      EXPECT_TRUE(append(race.other, "other"));
+      // This takes the lock and reads the size, but changes nothing.
+      EXPECT_TRUE(race.user.send(Discard{.fd = fd, .offset = 9 * block, .size = 1}));
+    });
+    gate(0).after = gate(1).after = delay.at(Fstat::name);
+    EXPECT_TRUE(race.user.send(Fstat{.fd = fd}));
+    EXPECT_TRUE(delay.finish());
+    write(race.user, log, 0, "user");
+    EXPECT_EQ(read(race.other, race.fd, race.size), "otheruser");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::shard
