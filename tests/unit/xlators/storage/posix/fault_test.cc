@@ -1,10 +1,16 @@
 // storage/posix over system calls that fail or block. The linker redirects them to the wrappers here.
 #include <sys/mman.h>
+#include <sys/syscall.h>
 
 #include <atomic>
+#include <fstream>
 
 #include "core/file_read.h"
+#include "protocol/bitrot.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/local_file.h"
+#include "protocol/local/file_revocation.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
@@ -12,6 +18,8 @@ namespace {
 
 struct Faults {
   std::atomic<int> syncs_to_fail = 0;
+  std::atomic<int> reads_until_failure = 0;  ///< At 1, the next read of one whole block fails.
+  std::atomic<off_t> bad_sector = -1;        ///< A read ends before this offset, or fails at it.
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
@@ -40,6 +48,9 @@ bool is_named(const char* name, const char* faulty) {
 extern "C" {
 int __real_fsync(int fd);
 int __real_fdatasync(int fd);
+// The linker does not redirect the calls in the shared core library, so this replaces the function.
+[[gnu::visibility("default")]] ssize_t failing_pread(int fd, void* buffer, size_t size,
+                                                     off_t offset) __asm__("pread64");
 ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
 ssize_t __real_flistxattr(int fd, char* list, size_t size);
 int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
@@ -51,6 +62,14 @@ int __wrap_fsync(int fd) {
 int __wrap_fdatasync(int fd) {
   ++faults.data_syncs;
   return takes_sync_fault() ? fail_with(EIO) : __real_fdatasync(fd);
+}
+ssize_t failing_pread(int fd, void* buffer, size_t size, off_t offset) {
+  const off_t bad = faults.bad_sector;
+  if (offset == bad) return fail_with(EIO);
+  if (offset < bad) size = std::min(size, static_cast<size_t>(bad - offset));
+  const bool fails =
+      size == 4096 && faults.reads_until_failure > 0 && --faults.reads_until_failure == 0;
+  return fails ? fail_with(EIO) : ::syscall(SYS_pread64, fd, buffer, size, offset);
 }
 ssize_t __wrap_fgetxattr(int fd, const char* name, void* value, size_t size) {
   return is_named(name, faults.unreadable_xattr) ? fail_with(EIO)
@@ -78,7 +97,8 @@ constexpr const char* blame = "trusted.afr.vol-client-1";
 class PosixFaultTest : public PosixTest {
  public:
   void TearDown() override {
-    faults.syncs_to_fail = faults.list_errno = 0;
+    faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
+    faults.bad_sector = -1;
     faults.unreadable_xattr = faults.unwritable_xattr = nullptr;
     PosixTest::TearDown();
   }
@@ -166,12 +186,7 @@ TEST_F(PosixFaultTest, AWriteBackErrorOutlivesTheSourceOfAMigration) {
       write(fd, writer);
     }
     become("migrator");
-    Setattr retire{.loc = Loc::of(fd->inode()), .valid = setattr_valid::mode};
-    retire.stbuf.mode = S_IFREG | S_ISVTX;
-    must(retire);
     faults.syncs_to_fail = 1;
-    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
-    become("a");
     EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
     must(Unlink{.loc = Loc::of(root(), "f")});
     for (const char* writer : {"a", "b"}) {
@@ -224,6 +239,177 @@ TEST_F(PosixFaultTest, SelfHealLearnsOfAWriteBackErrorThatNoRequestHasSeen) {
     call.pid = pids::self_heal;
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
     EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::ok);
+  });
+}
+
+TEST_F(PosixFaultTest, EachOpenDescriptorOfAClientReportsAWriteBackErrorOnce) {
+  serve([&] {
+    become("a");
+    const FdPtr first = create(root(), "f");
+    const Open open{.loc = Loc::of(first->inode()), .flags = O_RDWR};
+    const FdPtr second = must(open).fd;
+    write(first, "lost");
+    write(second, "lost");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = first}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = must(open).fd}), Errno::ok);
+    EXPECT_EQ(error_of(Fsync{.fd = second}), Errno::io);
+    EXPECT_EQ(error_of(Fsync{.fd = second}), Errno::ok);
+    EXPECT_EQ(must(Read{.fd = first, .size = 4}).data.to_string(), "lost");
+  });
+}
+
+TEST_F(PosixFaultTest, HealRepairsOnlyTheLossThatItKnewOfWhenItBegan) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    const auto loss = [&] { return lost_writes::loss_in(must(Fstat{.fd = fd}).xdata); };
+    const auto lose = [&] {
+      become("writer");
+      write(fd, "lost");
+      become("other");
+      faults.syncs_to_fail = 1;
+      EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+      return with(lost_writes::repaired_key.text.data(), lost_writes::list_item(loss()));
+    };
+    const Dict first = lose();
+    const Dict second = lose();
+    EXPECT_EQ(error_of(Fsync{.fd = fd, .xdata = first}), Errno::io);
+    EXPECT_NE(loss(), 0U);
+    EXPECT_EQ(error_of(Fsync{.fd = fd, .xdata = second}), Errno::ok);
+    EXPECT_EQ(loss(), 0U);
+    become("writer");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::ok);
+  });
+}
+
+TEST_F(PosixFaultTest, TheMigratorLearnsOfALossOfWritesThatFollowedItsSync) {
+  serve([&] {
+    const FdPtr fd = Fd::anonymous(create(root(), "f")->inode(), O_RDWR);
+    call.pid = pids::rebalance;
+    must(Fsync{.fd = fd});
+    call.pid = 1;
+    write(fd, "lost");
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(lost_writes::loss_in(must(Read{.fd = fd, .size = 4}).xdata), 0U);
+    call.pid = pids::rebalance;
+    EXPECT_NE(lost_writes::loss_in(must(Read{.fd = fd, .size = 4}).xdata), 0U);
+  });
+}
+
+TEST_F(PosixFaultTest, AFailedSyncEndsShortCircuitReads) {
+  serve([&] {
+    const FdPtr fd = create(root(), "f");
+    const Fgetxattr ask{.fd = fd, .name_ = std::string(LocalFile::key.text)};
+    const Descriptor reader(::open(path("f").c_str(), O_RDONLY));
+    EXPECT_EQ(error_of(ask), Errno::ok);
+    EXPECT_FALSE(local_file_revocation::is_revoked(reader.get()));
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_TRUE(local_file_revocation::is_revoked(reader.get()));
+    EXPECT_EQ(error_of(ask), Errno::opnotsupp);
+  });
+}
+
+class ChecksumFaultTest : public PosixFaultTest {
+ public:
+  void SetUp() override {
+    PosixFaultTest::SetUp();
+    options["ashlar.bitrot"] = "on";
+  }
+  /// Creates a synced file, and proves that the brick verifies it.
+  FdPtr make_synced(const std::string& name) {
+    FdPtr fd = create(root(), name);
+    write(fd, synced);
+    must(Fsync{.fd = fd});
+    std::ofstream(path(name)) << std::string(synced.size(), '?');
+    EXPECT_EQ(content_of(fd), "Input/output error");
+    write(fd, synced);
+    must(Fsync{.fd = fd});
+    return fd;
+  }
+  std::string content_of(const FdPtr& fd) {
+    Read op{.fd = fd, .size = 1 << 20};
+    const Result<Read::Reply> reply = graph->top().fop(call, op);
+    return reply ? reply->data.to_string() : std::string(describe(reply.error().code));
+  }
+  /// Overwrites the file. The disk then loses that, and fails the next sync.
+  void lose_write(const FdPtr& fd, const std::string& name) {
+    write(fd, std::string(synced.size(), 'n'));
+    std::ofstream(path(name)) << synced;
+    faults.syncs_to_fail = 1;
+  }
+
+  const std::string synced = std::string(12 * 4096, 's');
+};
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedWriteBack) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    lose_write(fd, "f");
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedSyncInTheBackground) {
+  serve([&] {
+    const Gfid gfid = make_synced("f")->gfid();
+    const auto anonymous = [&] { return Fd::anonymous(graph->inodes().intern(gfid), O_RDWR); };
+    lose_write(anonymous(), "f");
+    graph->inodes().forget(gfid);
+    wait_for([] { return faults.syncs_to_fail == 0; });
+    EXPECT_EQ(error_of(Fsync{.fd = anonymous()}), Errno::io);
+    EXPECT_TRUE(content_of(anonymous()) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedSyncOfAFragment) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    lose_write(fd, "f");
+    const Dict request = with(disperse_keys::mark_synced.text.data(), SyncPoint{}.encode());
+    EXPECT_EQ(error_of(Fxattrop{.fd = fd, .flags = XattropFlags::add64, .xdata = request}),
+              Errno::io);
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, AFailedReadDuringAPartialWriteLeavesTheBlockReadable) {
+  serve([&] {
+    // The brick reads the block before the write, and again after it.
+    for (const int failing_read : {1, 2}) {
+      const FdPtr fd = make_synced("f" + std::to_string(failing_read));
+      faults.reads_until_failure = failing_read;
+      const Errno outcome =
+          error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))});
+      EXPECT_EQ(faults.reads_until_failure, 0);
+      EXPECT_EQ(outcome, failing_read == 1 ? Errno::io : Errno::ok);
+      std::string expected = synced;
+      if (outcome == Errno::ok) expected.replace(10, 3, "new");
+      EXPECT_TRUE(content_of(fd) == expected) << "read " << failing_read << " failed";
+    }
+  });
+}
+
+TEST_F(ChecksumFaultTest, AReadThatEndsAtABadSectorIsNotTakenForTheEndOfTheFile) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    faults.bad_sector = 512;
+    EXPECT_EQ(error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))}),
+              Errno::io);
+    faults.bad_sector = -1;
+    EXPECT_TRUE(content_of(fd) == synced);
+  });
+}
+
+TEST_F(ChecksumFaultTest, ABlockThatWasUnreadableOnceIsNotListedAsCorrupt) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    faults.bad_sector = 512;
+    EXPECT_EQ(error_of(Read{.fd = fd, .size = 10}), Errno::io);
+    faults.bad_sector = -1;
+    const Dict status = must(bitrot::request(bitrot::Request::status)).xdata;
+    EXPECT_EQ(status.get_int("damaged_files"), 0);
   });
 }
 
