@@ -128,6 +128,7 @@ void Cluster::stop_graph(std::size_t brick) {
 }
 
 void Cluster::kill_brick(std::size_t brick) {
+  ++brick_kills;
   Brick& one = *bricks_[brick];
   one.changing.lock();
   stop_graph(brick);
@@ -135,6 +136,7 @@ void Cluster::kill_brick(std::size_t brick) {
 }
 
 void Cluster::cut_power(std::size_t brick) {
+  ++brick_kills;
   Brick& one = *bricks_[brick];
   one.changing.lock();
   one.file_system->cut_power();

@@ -1,4 +1,5 @@
 // Serves reads from one good child, and fails over to another.
+#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -14,6 +15,8 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   if constexpr (std::same_as<F, Stat>)
     if (inode->is_root() && (options_.entry_heal || options_.metadata_heal))
       if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
+  if constexpr (std::same_as<F, Fstat>)
+    if (op.xdata.contains(cluster::after_lock_key)) replicas_.forget(*inode);
   ChildSet tried, seen_damaged;
   bool has_looked_again = false;
   Error last(Errno::notconn);

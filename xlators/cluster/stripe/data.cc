@@ -228,7 +228,9 @@ Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileS
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
   return with_file_lock(caller, op.fd, "append", [&](Call& guarded) -> Result<Write::Reply> {
     Call call = as_root(guarded);
+    TRY_VOID(check_locks(guarded, op.fd));
     Fstat ask{.fd = op.fd};
+    ask.xdata.set_int(cluster::after_lock_key, 1);
     TRY(const Fstat::Reply now, fop(call, ask));
     TRY(Write::Reply reply, write_at(guarded, op, state, now.stat.size));
     // Distribute derives the offset of the append from these sizes.
@@ -241,12 +243,11 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
 /// cost  1 round trip; to append 4
 Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
-  TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
-  return write_at(call, op, *state, op.offset);
+  return unless_lock_lost(call, op.fd, [&](Call& own) { return write_at(own, op, *state, op.offset); });
 }
 
 // --- Size and allocation ------------------------------------------------------------------------
@@ -285,17 +286,13 @@ Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
   return truncate_file(call, op, op.loc.inode);
 }
 Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
-  if (!op.fd) return raise(Errno::badf);
-  TRY_VOID(check_locks(call, op.fd));
-  return truncate_file(call, op, op.fd->inode());
+  return unless_lock_lost(call, op.fd, [&](Call& own) { return truncate_file(own, op, op.fd->inode()); });
 }
 
 /// Sends one request to each child of a coalesced file, and otherwise one for each chunk.
 /// cost  1 round trip, and 1 for the attributes
 template <class F>
 Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
-  if (!op.fd) return raise(Errno::badf);
-  TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.size == 0) return raise(Errno::inval);
@@ -322,9 +319,15 @@ Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
   return PrePostReply{.prestat = before.stat, .poststat = after.stat};
 }
 
-Result<Fallocate::Reply> Stripe::fop(Call& call, Fallocate& op) { return change_range(call, op); }
-Result<Discard::Reply> Stripe::fop(Call& call, Discard& op) { return change_range(call, op); }
-Result<Zerofill::Reply> Stripe::fop(Call& call, Zerofill& op) { return change_range(call, op); }
+Result<Fallocate::Reply> Stripe::fop(Call& call, Fallocate& op) {
+  return unless_lock_lost(call, op.fd, [&](Call& own) { return change_range(own, op); });
+}
+Result<Discard::Reply> Stripe::fop(Call& call, Discard& op) {
+  return unless_lock_lost(call, op.fd, [&](Call& own) { return change_range(own, op); });
+}
+Result<Zerofill::Reply> Stripe::fop(Call& call, Zerofill& op) {
+  return unless_lock_lost(call, op.fd, [&](Call& own) { return change_range(own, op); });
+}
 
 /// errors  xdev, always: the caller has to copy the data itself
 Result<CopyFileRange::Reply> Stripe::fop(Call&, CopyFileRange&) { return raise(Errno::xdev); }

@@ -12,6 +12,7 @@
 #include "core/xlator.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
+#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/cluster/stripe/layout_xattrs.h"
 #include "xlators/cluster/stripe/recent_writes.h"
 
@@ -106,6 +107,14 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<std::vector<SizeRule>> parse_sizes(const std::string& text) const;
   /// errors  badfd: the fd has lost a POSIX lock. May suspend; cost 0
   Result<Void> check_locks(Call& call, const FdPtr& fd);
+  /// Runs `change(Call&)`, which must be safe to repeat, unless the fd has lost a POSIX lock.
+  template <class Change>
+  std::invoke_result_t<Change, Call&> unless_lock_lost(Call& call, const FdPtr& fd, Change change) {
+    if (!fd) return raise(Errno::badf);
+    const cluster::OpenFd* open = group_.open_fd(*fd);
+    if (open == nullptr || !open->has_locks) return change(call);
+    return cluster::with_probed_locks(lane(), call, [&] { return check_locks(call, fd); }, change);
+  }
   ChildSet others() const { return group_.all() - ChildSet::of(0); }
   static bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
   static Call as_root(const Call& call);

@@ -32,13 +32,16 @@ Result<Rename::Reply> Locks::fop(Call& call, Rename& op) { return remove(call, o
 
 template <class F>
 Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {
-  if (!range_lock_counts_.has_other_than(call.client)) return every(call, op);
+  const OnFileLock on_file_lock = file_lock_rule(call, op);
+  // An unlink that yields does so to its own client too, in which another thread may be renaming.
+  if (!range_lock_counts_.has_other_than(on_file_lock == OnFileLock::fail ? ClientPtr() : call.client))
+    return every(call, op);
   if (op.xdata.contains(victim_keys::is_locked)) return every(call, op);
   const InodePtr inode = find_victim(call, victim);
   if (!inode) return every(call, op);
   InodeLocks& locks = locks_of(*inode);
   ++locks.removals;
-  const Result<Void> waited = wait_for_holders(call, locks, file_lock_rule(call, op));
+  const Result<Void> waited = wait_for_holders(call, locks, on_file_lock);
   Result<typename F::Reply> reply = waited ? every(call, op) : std::unexpected(waited.error());
   --locks.removals;
   serve_waiting<RangeExtent>(locks);
@@ -55,7 +58,7 @@ InodePtr Locks::find_victim(Call& call, const Loc& victim) {
   return found ? inodes().find(found->stat.gfid) : InodePtr();
 }
 
-/// errors  intr · busy: another client holds the file lock. Suspends.
+/// errors  intr · busy: a client holds the file lock. Suspends.
 Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFileLock on_file_lock) {
   const Nanos deadline = lane().now() + removal_timeout;
   const auto is_file_lock = [](std::string_view domain) { return domain == file_lock::domain; };
@@ -63,13 +66,13 @@ Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFile
     return is_file_lock(domain) ? on_file_lock != OnFileLock::proceed
                                 : domain != unlink_keys::copy_domain;
   };
-  while (locks.has_other_range_holder(call.client, counts)) {
-    if (on_file_lock == OnFileLock::fail &&
-        locks.has_other_range_holder(call.client, is_file_lock)) {
+  for (;;) {
+    if (on_file_lock == OnFileLock::fail && locks.has_other_range_holder({}, is_file_lock)) {
       Error yielded(Errno::busy, name());
       yielded.xdata.set_int(file_lock::yields, 1);
       return std::unexpected(std::move(yielded));
     }
+    if (!locks.has_other_range_holder(call.client, counts)) break;
     std::vector<Event> notices;
     const RangeDomain::Lock everything{.holder = {.client = call.client},
                                        .extent = {.range = {}, .is_write = true}};

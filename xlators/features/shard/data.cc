@@ -204,8 +204,11 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
 /// Suspends; cost 0, or 1 to 3 round trips
 void Shard::after_failed_change(const Call& call, const FdPtr& fd) {
   const FileStatePtr state = fd ? known(fd->gfid()) : nullptr;
-  if (state) state->size_lock.is_tail_clear = false;
-  if (!state || state->marker_size.value_or(0) == 0) return;
+  if (!state) return;
+  state->size_lock.is_tail_clear = false;
+  // The file may have been removed while a lost connection had closed this client's fd.
+  removals_.watch(fd->gfid(), state->block_size, state->covered());
+  if (state->marker_size.value_or(0) == 0) return;
   const Result<Void> marked =
       removals_.add_marker(call, fd->gfid(), state->block_size, *state->marker_size);
   if (!marked)
@@ -240,11 +243,12 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
 
 /// An append that has lost the lock starts again, because data beyond the size is invisible. If its
 /// size update is in doubt and the size has changed, however, the data may be in the file already.
-Result<Write::Reply> Shard::append(const Call& call, const File& file, const Write& op) {
+Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op) {
   FileState& state = *file.state;
   const std::lock_guard alone(state.data);
   std::optional<std::uint64_t> doubtful_offset;
   return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) -> Result<Write::Reply> {
+    TRY_VOID(check_locks(call, op.fd));
     TRY_VOID(sizes_.ensure_size_known(call, file));
     const std::uint64_t offset = state.stat.size, updates = state.sent_size_updates;
     if (doubtful_offset.value_or(offset) != offset)

@@ -123,6 +123,8 @@ struct FileState {
     ++losses;
     last_loss = code;
   }
+  /// The file size that covers every shard that this client knows may exist.
+  std::uint64_t covered() const { return std::max(stat.size, (reach + 1) * block_size); }
   Sizes sizes() const {
     return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations};
   }

@@ -179,6 +179,16 @@ void Shard::record_removal(const Removals::Name& name) {
   if (const FileStatePtr state = known(name.inode->gfid())) state->marker_size = name.marker_size;
 }
 
+/// The marker may be missing or too small. The other link that the client has counted may belong to
+/// a rename in progress, and the size lock does not keep this client from extending the file.
+void Shard::watch_unmarked(const Removals::Name& name) {
+  if (!name.inode) return;
+  const FileStatePtr state = known(name.inode->gfid());
+  const std::uint64_t size = std::max(name.covered, state ? state->covered() : 0);
+  if (last_block(size, name.block_size) > last_block(name.marker_size, name.block_size))
+    removals_.watch(name.inode->gfid(), name.block_size, size);
+}
+
 Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc, const Dict& xdata) {
   return removals_.begin(call, loc, xdata, [&](const InodePtr& inode) -> Result<SizeKeeper::Hold> {
     TRY(const File file, file_of(call, inode));
@@ -207,6 +217,7 @@ Result<typename F::Reply> Shard::remove_name(Call& call, const F& op, const Loc&
     if (adds_condition) request.xdata.set_gfid(replace_condition::key, name.holder);
     Result<typename F::Reply> reply = next(call, request);
     if (reply) record_removal(name);
+    watch_unmarked(name);
     removals_.end(call, name);
     if (reply || !adds_condition) return reply;
     if (replace_condition::is_refusal(reply.error())) continue;

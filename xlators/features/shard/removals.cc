@@ -84,7 +84,8 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc, const
       return replace_condition::refusal(owner_.name());
     name.inode = owner_.inodes().intern(seen->stat);
     name.is_last = seen->links <= 1;
-    name.marker_size = seen->block_size;
+    name.marker_size = name.block_size = seen->block_size;
+    name.covered = seen->covered();
     // The file has only block 0, and cannot grow once it is unlinked.
     if (seen->covered() <= seen->block_size && !(name.is_last && seen->is_open)) return name;
     const Result<bool> marked = lock_and_add_marker(caller, loc, hold_size, name);
@@ -116,6 +117,7 @@ Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc,
   TRY(const std::optional<Seen> seen, look(caller, Loc::of(loc.parent, loc.name)));
   if (!seen || seen->stat.gfid != name.inode->gfid()) return false;
   name.is_last = seen->links <= 1;
+  name.covered = seen->covered();
   if (!name.is_last || seen->covered() <= seen->block_size) return true;
   Result<Void> locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   if (!locked && is_absent(locked.error().code)) {
@@ -220,8 +222,9 @@ void Removals::work() {
   for (Nanos pause = pause_min; !this_fiber::stopping(); pause *= 2) {
     if (is_wanted_) pause = pause_min;
     is_wanted_ = false;
+    check_watched();
     const Result<std::vector<Gfid>> files = list();
-    std::size_t left = files ? files->size() : 1;
+    std::size_t left = watched_.size() + (files ? files->size() : 1);
     if (!files)
       log_.debug("cannot list {}/{}: {}", directory_name, markers_name, describe(files.error()));
     for (std::size_t i = 0; files && i < files->size() && !this_fiber::stopping(); ++i) {
@@ -234,6 +237,40 @@ void Removals::work() {
     pause = std::min(pause, left == 0 ? idle_pause_max : pause_max);
     if (!is_wanted_ && wanted_.wait(owner_.lane().now() + pause) == Wake::canceled) return;
   }
+}
+
+void Removals::watch(const Gfid& file, std::uint64_t block_size, std::uint64_t size) {
+  if (size <= block_size) return;
+  const auto [known, is_new] = watched_.try_emplace(file);
+  known->second = {.block_size = block_size,
+                   .size = std::max(size, known->second.size),
+                   .since = owner_.lane().now()};
+  if (is_new) wake();
+}
+
+void Removals::check_watched() {
+  for (const auto& [file, watched] : std::map(watched_)) {
+    if (this_fiber::stopping()) return;
+    const Result<bool> is_done = check_watched(file, watched);
+    if (!is_done)
+      log_.info("cannot check whether <gfid:{}> has left shards behind, will retry: {}",
+                file.text(), describe(is_done.error()));
+    // Another request may have renewed the entry meanwhile.
+    if (is_done && *is_done && watched_.at(file).since == watched.since) watched_.erase(file);
+  }
+}
+
+/// Returns false if the file has to be checked again. A file that is gone gets no marker, because a
+/// client that has just removed the shards of an earlier marker would remove that one too.
+Result<bool> Removals::check_watched(const Gfid& file, const Watched& watched) {
+  const Call call = caller_flags::for_housekeeping();
+  TRY(const std::optional<Iatt> base, base_of(file));
+  if (base && base->nlink > 0) return owner_.lane().now() - watched.since >= marker_age_max;
+  if (base)
+    TRY_VOID(write_marker(call, file, watched.block_size, watched.size));
+  else
+    TRY_VOID(store_.remove(call, file, 1, last_block(watched.size, watched.block_size), at_once_));
+  return true;
 }
 
 /// Returns the files that have a marker.

@@ -29,6 +29,8 @@ class Removals {
     Gfid holder;     ///< What the name led to, sharded or not; null if it was free.
     bool is_last = false;
     std::uint64_t marker_size = 0;  ///< The file size that the marker covers, in bytes.
+    std::uint64_t block_size = 0;
+    std::uint64_t covered = 0;  ///< The file size that covers every shard that may exist.
     bool is_locked = false, is_marker_locked = false;
     LkOwner owner;
     std::optional<SizeKeeper::Hold> size;
@@ -45,6 +47,9 @@ class Removals {
   /// Suspends; cost 2 round trips, 3 to change an existing marker
   Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                           std::uint64_t size);
+  /// For a file that may lose its last name, or have lost it, without a marker that covers `size`
+  /// bytes. The background removal checks the file for some time. Does not suspend
+  void watch(const Gfid& file, std::uint64_t block_size, std::uint64_t size);
 
   /// Returns nothing if the file is durably gone. Suspends
   Result<std::optional<Iatt>> base_of(const Gfid& file);
@@ -68,6 +73,10 @@ class Removals {
       return reach == 0 ? sizes.size : std::max(sizes.size, (reach + 1) * block_size);
     }
   };
+  struct Watched {
+    std::uint64_t block_size = 0, size = 0;
+    Nanos since{0};
+  };
   Result<std::optional<Seen>> look(const Call& caller, const Loc& loc, Gfid* holder = nullptr);
   Result<bool> lock_and_add_marker(const Call& caller, const Loc& loc, const HoldSize& hold_size,
                                    Name& name);
@@ -80,6 +89,8 @@ class Removals {
 
   void wake();
   void work();
+  void check_watched();
+  Result<bool> check_watched(const Gfid& file, const Watched& watched);
   Result<std::vector<Gfid>> list();
   Result<bool> remove_shards_of(const Gfid& file);
   Result<bool> remove_locked(const Gfid& file);
@@ -91,6 +102,7 @@ class Removals {
   std::uint64_t removed_files_ = 0;
   /// Marked files that still exist, with the time at which this client first saw each.
   std::map<Gfid, Nanos> kept_since_;
+  std::map<Gfid, Watched> watched_;
   bool is_wanted_ = false;
   Condition wanted_;
   Nursery nursery_;

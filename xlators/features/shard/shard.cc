@@ -154,11 +154,15 @@ FdPtr Shard::below(const FdPtr& fd) const {
   return fd;
 }
 
+bool Shard::has_locks(const FdPtr& fd) const {
+  const OpenFile* open = fd ? fd->slots().get<OpenFile>(index()) : nullptr;
+  return open != nullptr && open->has_locks;
+}
+
 /// Shards are reached through anonymous fds, which would not notice that a lock is lost.
 /// errors  badfd: the fd has lost a POSIX lock · notconn: it may have. May suspend; cost 0
 Result<Void> Shard::check_locks(Call& call, const FdPtr& fd) {
-  const OpenFile* open = fd ? fd->slots().get<OpenFile>(index()) : nullptr;
-  if (!open || !open->has_locks) return Void{};
+  if (!has_locks(fd)) return Void{};
   Lk probe = lock_probe(below(fd));
   TRY_VOID(next(call, probe));
   return Void{};

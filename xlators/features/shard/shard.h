@@ -3,6 +3,7 @@
 
 #include "core/reply_attributes.h"
 #include "core/xlator.h"
+#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/features/shard/file_state.h"
 #include "xlators/features/shard/removals.h"
 #include "xlators/features/shard/size_keeper.h"
@@ -47,8 +48,13 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (call.pid == pids::gsyncd) return next(call, op);  // geo-replication copies the raw shards
     TRY_VOID(refuse_own_names(op));
-    if constexpr (AnyOf<F, Read, Write, Fallocate, Discard, Zerofill>)
-      TRY_VOID(check_locks(call, op.fd));
+    // An append cannot be repeated from here, and checks the locks by itself.
+    if constexpr (AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>)
+      if (has_locks(op.fd) && (!std::same_as<F, Write> || (op.fd->flags() & O_APPEND) == 0))
+        return cluster::with_probed_locks(
+            lane(), call, [&] { return check_locks(call, op.fd); },
+            [&](Call& guarded) { return handle(guarded, op); });
+    if constexpr (std::same_as<F, Read>) TRY_VOID(check_locks(call, op.fd));
     return handle(call, op);
   }
 
@@ -67,6 +73,7 @@ class Shard final : public EveryFopXlator<Shard> {
   template <class F>
   Result<Void> refuse_own_names(const F& op) const;
   Result<Void> refuse_own(const Loc& loc) const;
+  bool has_locks(const FdPtr& fd) const;
   Result<Void> check_locks(Call& call, const FdPtr& fd);
   FdPtr below(const FdPtr& fd) const;
   Result<File> file_of(const Call& call, const FdPtr& fd);
@@ -111,6 +118,7 @@ class Shard final : public EveryFopXlator<Shard> {
   FdPtr for_callers(FdPtr fd, std::int32_t flags) const;
   Dict with_sizes(const Dict& xdata) const;
   Result<Removals::Name> begin_removal(const Call& call, const Loc& loc, const Dict& xdata);
+  void watch_unmarked(const Removals::Name& name);
   void record_removal(const Removals::Name& name);
   template <class F>
   Result<typename F::Reply> remove_name(Call& call, const F& op, const Loc& loc);
@@ -156,7 +164,7 @@ class Shard final : public EveryFopXlator<Shard> {
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
   void after_failed_change(const Call& call, const FdPtr& fd);
   Result<Write::Reply> write(Call& call, Write& op);
-  Result<Write::Reply> append(const Call& call, const File& file, const Write& op);
+  Result<Write::Reply> append(Call& call, const File& file, const Write& op);
   Result<Void> cover_growth(const Call& call, const File& file, std::uint64_t end);
 
   // copy_range.cc

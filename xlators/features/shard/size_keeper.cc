@@ -8,6 +8,7 @@
 
 #include "protocol/inode_keys.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/features/shard/store.h"
 
 namespace ashlar::shard {
@@ -111,7 +112,9 @@ void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t
 Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file) {
   SizeLock& lock = file.state->size_lock;
   if (lock.is_size_known) return Void{};
-  TRY_VOID(refresh(under_lock(caller, *file.state), file));
+  Fstat op{.fd = file.fd};
+  op.xdata.set_int(cluster::after_lock_key, 1);
+  TRY_VOID(read_size(under_lock(caller, *file.state), file, std::move(op)));
   lock.is_size_known = lock.is_held;
   ++changes_;  // a reply that is still on its way may predate the lock
   return Void{};
@@ -135,10 +138,13 @@ Result<Void> SizeKeeper::resolve_doubtful_sizes(const Call& caller, const File& 
 }
 
 Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
+  return read_size(caller, file, Fstat{.fd = file.fd});
+}
+
+Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat op) {
   TRY_VOID(resolve_doubtful_sizes(caller, file));
   const std::uint64_t asked = changes_;
   Call call = as_root(caller);
-  Fstat op{.fd = file.fd};
   op.xdata.set_uint(sizes_key, 32);
   op.xdata.set_uint(reach_key, 8);
   op.xdata.set_int(quota_keys::room, 1);

@@ -66,7 +66,7 @@ class SizeKeeper {
   /// Reads the size and the attributes from the bricks.
   /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);
-  /// The caller holds the size lock. Suspends; cost 0 if the size is known, else 1 round trip
+  /// The caller holds the size lock. Suspends; cost 0 if the size is known, else 1 round trip, or 2 with replicas
   Result<Void> ensure_size_known(const Call& caller, const File& file);
   /// Records that shards may exist up to block `last`, before the size covers them. The caller
   /// holds the size lock. Suspends; cost 0, or 1 round trip for a new block
@@ -108,6 +108,7 @@ class SizeKeeper {
 
  private:
   void adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations);
+  Result<Void> read_size(const Call& caller, const File& file, Fstat op);
   Result<Void> take(const Call& caller, const File& file);
   Result<Void> resolve_doubtful_sizes(const Call& caller, const File& file);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);

@@ -491,6 +491,23 @@ TEST_F(StripeLostLocks, ADelayedAppendOverwritesNoLaterOne) {
     });
 }
 
+TEST_F(StripeLostLocks, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
+  with_volume([&] {
+    SimClient other = client(), user = gated_client();
+    const FdPtr fd = create(other, "f"), locked = open(user, "f");
+    ASSERT_TRUE(user.lock(locked, Flock::write));
+    Interruption loss(*lane, losses.back(), [&] {
+      EXPECT_TRUE(other.lock(fd, Flock::write));
+      EXPECT_TRUE(other.write(fd, chunk, "other"));
+      EXPECT_TRUE(other.lock(fd, Flock::unlock));
+    });
+    gate(1).before = loss.at(Write::name);
+    EXPECT_FALSE(user.write(locked, chunk, "user"));
+    EXPECT_TRUE(loss.finish());
+    EXPECT_EQ(read(other, fd, chunk), "other");
+  });
+}
+
 TEST_F(StripeLostLocks, ADelayedUnlinkRemovesNoPieceOfTheNextFile) {
   for (const std::vector<std::string>& hosts : losses)
     with_volume([&] {

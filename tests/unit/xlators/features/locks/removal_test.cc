@@ -108,6 +108,20 @@ TEST_F(RemovalTest, AnUnlinkYieldsToTheFileLockOrIgnoresItAsItAsks) {
   });
 }
 
+/// Another thread of the client may be renaming the file.
+TEST_F(RemovalTest, AnUnlinkYieldsToTheFileLockOfItsOwnClient) {
+  with_tree([&] {
+    ASSERT_EQ(lock(alice, 1, LockCmd::setlk, file_lock::domain), Errno::ok);
+    Call call = call_of(alice);
+    Unlink op{.loc = Loc::of(dir, "f")};
+    file_lock::yield_to_holder(op.xdata);
+    const Result<Unlink::Reply> refused = send(call, op);
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(file_lock::has_yielded(refused.error()));
+    EXPECT_EQ(seen("unlink"), 0u);
+  });
+}
+
 TEST_F(RemovalTest, OnlyTheUnlinkOfAnOlderClientWaitsForTheFileLock) {
   with_tree([&] {
     ASSERT_EQ(lock(bob, 1, LockCmd::setlk, file_lock::domain), Errno::ok);

@@ -48,6 +48,39 @@ TEST_F(ShardTest, AFileThatGetsItsNameJustBeforeTheRemovalLeavesNoShards) {
     });
 }
 
+/// A rename between two subvolumes gives a file a second name for a while, which distribute removes.
+TEST_F(ShardTest, AFileWhoseOtherNameIsRemovedBelowLeavesNoShards) {
+  with_volume([&] {
+    SimClient user = client(), plain = client(false);
+    write(user, create(user, "f"), 0, pattern(3 * block));
+    const Loc extra = Loc::of(plain.root(), "extra");
+    ASSERT_TRUE(plain.send(Link{.from = Loc::of(plain.inode(plain.lookup("f")->stat)), .to = extra}));
+    EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "f")}));
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    EXPECT_EQ(shards(), 2U);
+    EXPECT_TRUE(plain.send(Unlink{.loc = extra}));
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    EXPECT_EQ(shards(), 0U);
+  });
+}
+
+/// The size lock does not keep out the writers of the client that holds it.
+TEST_F(ShardTest, AFileThatItsOwnClientExtendsDuringTheUnlinkLeavesNoShards) {
+  with_volume([&] {
+    SimClient user = client();
+    FdPtr fd = create(user, "f");
+    auto& faults = static_cast<Faults&>(*graphs[0]->find("faults"));
+    faults.before = [&](std::string_view fop) {
+      if (fop == Unlink::name && fd) write(user, std::exchange(fd, {}), 0, pattern(3 * block));
+    };
+    EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "f")}));
+    EXPECT_FALSE(fd);
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    EXPECT_EQ(shards(), 0U);
+    faults.before = {};
+  });
+}
+
 /// Each writes blocks of its own; the file is as long as the furthest one says.
 TEST_F(ShardTest, ClientsThatMakeOneFileLongerCountEachByteOnce) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)

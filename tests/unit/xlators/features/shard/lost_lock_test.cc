@@ -134,5 +134,56 @@ TEST_F(LostSizeLock, AReplyFromBeforeTheLockDoesNotChangeTheSize) {
   });
 }
 
+TEST_F(LostSizeLock, AnAppendDoesNotTakeTheSizeFromAReplicaThatIsBehind) {
+  cluster_type = "cluster/replicate";
+  for (const std::string host : {"one", "two"})
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const FdPtr fd = create(other, "log", O_RDWR | O_APPEND);
+      const FdPtr users = open(user, "log", O_WRONLY | O_APPEND);
+      SimNetwork::of(*lane)->refuse(host + Interruption::link_suffix, true);
+      SimNetwork::of(*lane)->cut(host + Interruption::link_suffix);
+      this_fiber::sleep_for(std::chrono::seconds(1));
+      write(user, users, 0, "user");
+      write(other, fd, 0, "other");
+      EXPECT_EQ(read(other, open(other, "log")), "userother") << host;
+    });
+}
+
+/// The lock is on block 0, and the write goes to a shard.
+TEST_F(LostSizeLock, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
+  for_each_race([&](Race& race) {
+    if (race.size < block) return;
+    const FdPtr fd = open(race.user, "log");
+    ASSERT_TRUE(race.user.lock(fd, Flock::write));
+    Interruption loss(*lane, {"one", "two"}, [&] {
+      EXPECT_TRUE(race.other.lock(race.fd, Flock::write));
+      write(race.other, race.fd, block, "other");
+      EXPECT_TRUE(race.other.lock(race.fd, Flock::unlock));
+    });
+    gate(0).before = gate(1).before = loss.at(Write::name);
+    EXPECT_FALSE(race.user.write(fd, block, "user"));
+    EXPECT_TRUE(loss.finish());
+    EXPECT_EQ(read(race.other, race.fd, block, 5), "other");
+  });
+}
+
+/// The lost connections also close the writer's descriptor, which had kept the file.
+TEST_F(LostSizeLock, AShardThatIsCreatedAfterTheRemovalOfItsFileIsRemoved) {
+  with_volume([&] {
+    SimClient other = client(), user = gated_client();
+    const FdPtr fd = create(user, "log");
+    Interruption loss(*lane, {"one", "two"}, [&] {
+      EXPECT_TRUE(other.send(Unlink{.loc = Loc::of(other.root(), "log")}));
+    });
+    write(user, fd, block, "first");
+    gate(0).before = gate(1).before = loss.at(Mknod::name);
+    EXPECT_FALSE(user.write(fd, 2 * block, "second"));
+    EXPECT_TRUE(loss.finish());
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    EXPECT_EQ(shards(), 0U);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::shard

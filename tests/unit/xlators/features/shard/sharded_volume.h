@@ -77,7 +77,7 @@ class ShardTest : public testing::Test {
       spec.back().name += "-itself";
       spec.push_back({name, above_leaves->type, {}, {spec.back().name}});
     }
-    spec.push_back({"dht", "cluster/distribute", {}, {"leaf0", "leaf1"}});
+    spec.push_back({"dht", cluster_type, {}, {"leaf0", "leaf1"}});
     spec.push_back({"faults", "test/faults", {}, {"dht"}});
     if (is_sharded)
       spec.push_back(
@@ -179,6 +179,7 @@ class ShardTest : public testing::Test {
   std::unique_ptr<SimLane> lane;
   std::vector<std::unique_ptr<SimBrick>> bricks;
   std::vector<std::unique_ptr<Graph>> graphs;
+  std::string cluster_type = "cluster/distribute";  ///< What joins the bricks in the next clients.
   std::string link_suffix;  ///< "@who": the network tells the next clients apart from others.
   const XlatorModule* above_leaves = nullptr;  ///< The next clients have one above each leaf.
 };
