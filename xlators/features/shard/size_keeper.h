@@ -66,7 +66,8 @@ class SizeKeeper {
   /// Reads the size and the attributes from the bricks.
   /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);
-  /// The caller holds the size lock. Suspends; cost 0 if the size is known, else 1 round trip, or 2 with replicas
+  /// The caller holds the size lock.
+  /// Suspends; cost 0 if the size is known, else 1 round trip, or 2 with replicas
   Result<Void> ensure_size_known(const Call& caller, const File& file);
   /// Records that shards may exist up to block `last`, before the size covers them. The caller
   /// holds the size lock. Suspends; cost 0, or 1 round trip for a new block
