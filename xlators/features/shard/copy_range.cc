@@ -202,6 +202,7 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
       TRY_VOID(cover_growth(call, to, end));
       TRY(const std::int64_t blocks, RangeCopy(*this, call, from, to, held, source_size).run(op));
       if (end > before.size || blocks != 0) TRY_VOID(sizes_.count(call, to, end, blocks, &held));
+      TRY_VOID(sizes_.confirm(call, to, end, &held));
       TRY_VOID(cover_growth(call, to, end));
       record_write_time(call, to);
     }

@@ -187,6 +187,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   // If a shard grew or allocated space, another client may have truncated the file.
   if (has_grown || blocks != 0)
     TRY_VOID(sizes_.count(caller, file, offset + written, blocks, held));
+  TRY_VOID(sizes_.confirm(caller, file, offset + written, held));
   TRY_VOID(cover_growth(caller, file, offset + written));  // it may have been unlinked meanwhile
   if (parts.front().block == 0)
     state.observe(answers.front()->poststat);

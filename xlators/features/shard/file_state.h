@@ -82,6 +82,15 @@ struct FileState {
   std::uint64_t truncations = 0;
   /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;
+  /// The size on which the replicas are known to agree. A size that was only read may come from an
+  /// interrupted update, which heal can undo.
+  std::uint64_t confirmed_size = 0;
+  /// An update that extends the file from `size` has failed. Its blocks are still to be added if the
+  /// size turns out to be unchanged.
+  struct FailedGrowth {
+    std::uint64_t size = 0;
+    std::int64_t blocks = 0;
+  } failed_growth;
   std::uint64_t sent_size_updates = 0;  ///< Counts the requests that may have changed the size.
   /// Shared by writes; exclusive for truncation and append.
   SharedMutex data;
@@ -93,7 +102,7 @@ struct FileState {
   std::shared_ptr<Count> next_count;
   /// The bytes that the file's quotas left at the last reply; empty if it has no quota.
   std::optional<std::int64_t> quota_room;
-  /// Allocated blocks whose addition a quota has refused. The next update includes them.
+  /// Allocated blocks whose addition was refused. The next update includes them.
   std::int64_t refused_blocks = 0;
   /// Shards written since the last fsync, by their gfids.
   std::map<Gfid, WrittenShard> unsynced;
@@ -130,6 +139,7 @@ struct FileState {
   }
   void set_sizes(const Sizes& sizes) {
     if (sizes.size != stat.size) ++size_changes;
+    confirmed_size = sizes.truncations == truncations ? std::min(confirmed_size, sizes.size) : 0;
     stat.size = sizes.size;
     stat.blocks = sizes.blocks;
     truncations = sizes.truncations;

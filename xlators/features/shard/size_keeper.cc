@@ -115,6 +115,9 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
   Fstat op{.fd = file.fd};
   op.xdata.set_int(cluster::after_lock_key, 1);
   TRY_VOID(read_size(under_lock(caller, *file.state), file, std::move(op)));
+  if (const auto failed = std::exchange(file.state->failed_growth, {});
+      failed.size == file.state->stat.size)
+    file.state->refused_blocks += failed.blocks;
   lock.is_size_known = lock.is_held;
   ++changes_;  // a reply that is still on its way may predate the lock
   return Void{};
@@ -122,19 +125,30 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
 
 /// Adds zero to the sizes. Before any addition, replicate makes differing replicas equal and
 /// returns EAGAIN, so the request is repeated.
-Result<Void> SizeKeeper::resolve_doubtful_sizes(const Call& caller, const File& file) {
+Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& file) {
   constexpr int attempts_max = 3;
-  for (int attempt = 1; file.state->has_doubtful_sizes; ++attempt) {
+  for (int attempt = 1;; ++attempt) {
     Call call = as_root(caller);
     Fxattrop op{.fd = file.fd, .flags = XattropFlags::add64};
     op.dict.set_bytes(sizes_key, Sizes{}.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
-    if (reply) file.state->has_doubtful_sizes = false;
-    if (!reply && (reply.error() != Errno::again || attempt == attempts_max))
+    if (reply) break;
+    if (reply.error() != Errno::again || attempt == attempts_max)
       return std::unexpected(reply.error());
   }
+  file.state->has_doubtful_sizes = false;
   return Void{};
+}
+
+Result<Void> SizeKeeper::confirm(const Call& caller, const File& file, std::uint64_t end,
+                                 const Hold* held) {
+  FileState& state = *file.state;
+  if (end <= state.confirmed_size) return Void{};
+  TRY_VOID(make_replicas_agree(caller, file));
+  TRY_VOID(refresh(caller, file));
+  state.confirmed_size = state.stat.size;
+  return end <= state.stat.size ? Void{} : count(caller, file, end, 0, held);
 }
 
 Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
@@ -142,7 +156,7 @@ Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
 }
 
 Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat op) {
-  TRY_VOID(resolve_doubtful_sizes(caller, file));
+  if (file.state->has_doubtful_sizes) TRY_VOID(make_replicas_agree(caller, file));
   const std::uint64_t asked = changes_;
   Call call = as_root(caller);
   op.xdata.set_uint(sizes_key, 32);
@@ -210,6 +224,8 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
       state.quota_room = 0;
       state.refused_blocks += blocks;
     }
+    if (!reply && reply.error() == Errno::notconn && bytes > 0)
+      state.failed_growth = {.size = expected - change.size, .blocks = blocks};
     if (!reply) {
       state.size_lock.is_size_known = false;  // the addition may or may not have been applied
       state.has_doubtful_sizes = true;
@@ -221,6 +237,7 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
           Errno::io, owner_.name(),
           "<gfid:" + file.gfid().text() + ">: the brick returned no valid size after an update");
     adopt_sizes(state, *sizes, change.truncations);
+    state.confirmed_size = sizes->size;
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;
     // Distribute repeats an xattrop that raced with the end of a migration, and the migrated xattr
     // may already include the addition.

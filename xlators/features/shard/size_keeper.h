@@ -91,6 +91,9 @@ class SizeKeeper {
   /// Suspends; cost 1 round trip; 3 more if another client has truncated the file
   Result<Void> count(const Call& caller, const File& file, std::uint64_t end, std::int64_t blocks,
                      const Hold* held);
+  /// Makes sure that no heal can reduce the size below `end`, up to which the caller has written.
+  /// Suspends; cost 0, or 2 round trips for the first write within a size that another client set
+  Result<Void> confirm(const Call& caller, const File& file, std::uint64_t end, const Hold* held);
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
   /// the size.
   /// errors  notconn: the lock may be lost, and the update may have been applied
@@ -111,7 +114,7 @@ class SizeKeeper {
   void adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations);
   Result<Void> read_size(const Call& caller, const File& file, Fstat op);
   Result<Void> take(const Call& caller, const File& file);
-  Result<Void> resolve_doubtful_sizes(const Call& caller, const File& file);
+  Result<Void> make_replicas_agree(const Call& caller, const File& file);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);
   Result<Void> commit_count(const Call& caller, const File& file, const Count& count);
   Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last);

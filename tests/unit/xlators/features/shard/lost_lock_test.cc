@@ -150,6 +150,40 @@ TEST_F(LostSizeLock, AnAppendDoesNotTakeTheSizeFromAReplicaThatIsBehind) {
     });
 }
 
+/// A client has died when its size update had reached one replica. Heal may keep either size.
+TEST_F(LostSizeLock, AWriteWithinASizeThatIsInDoubtSettlesThatSize) {
+  cluster_type = "cluster/replicate";
+  for (const std::size_t ahead : {0U, 1U})
+    with_volume([&] {
+      SimClient creator = client();
+      create(creator, "log");
+      const std::string sizes = Sizes{.size = 4}.encode();
+      const std::string dirty("\0\0\0\0\0\0\0\1\0\0\0\0", 12);
+      const auto path = [&](std::size_t brick) { return bricks[brick]->path() + "/log"; };
+      const char* const key = "trusted.glusterfs.shard.file-size";
+      for (const std::size_t brick : {0U, 1U}) {
+        std::ofstream(path(brick)) << "dead";
+        ASSERT_EQ(::setxattr(path(brick).c_str(), "trusted.afr.dirty", dirty.data(), dirty.size(), 0), 0);
+      }
+      ASSERT_EQ(::setxattr(path(ahead).c_str(), key, sizes.data(), sizes.size(), 0), 0);
+      SimClient user = client();
+      write(user, open(user, "log"), 0, "user");
+      for (const std::size_t brick : {0U, 1U})
+        EXPECT_EQ(Sizes::parse(xattr_of(path(brick), key)).value_or(Sizes{}).size, 4U);
+    });
+}
+
+TEST_F(LostSizeLock, AWriteThatStartsAgainCountsItsBlocks) {
+  for_each_race([&](Race& race) {
+    Interruption loss(*lane, {"one", "two"}, [] {});
+    const std::uint64_t before = race.other.lookup("log")->stat.blocks;
+    gate(0).before = gate(1).before = loss.at(Fxattrop::name);
+    write(race.user, open(race.user, "log"), race.size, pattern(32768));
+    EXPECT_TRUE(loss.finish());
+    EXPECT_GE(race.other.lookup("log")->stat.blocks, before + 32768 / 512);
+  });
+}
+
 /// The lock is on block 0, and the write goes to a shard.
 TEST_F(LostSizeLock, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
   for_each_race([&](Race& race) {
