@@ -247,7 +247,8 @@ Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
-  return unless_lock_lost(call, op.fd, [&](Call& own) { return write_at(own, op, *state, op.offset); });
+  return unless_lock_lost(call, op.fd,
+                          [&](Call& own) { return write_at(own, op, *state, op.offset); });
 }
 
 // --- Size and allocation ------------------------------------------------------------------------
@@ -286,7 +287,8 @@ Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
   return truncate_file(call, op, op.loc.inode);
 }
 Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
-  return unless_lock_lost(call, op.fd, [&](Call& own) { return truncate_file(own, op, op.fd->inode()); });
+  return unless_lock_lost(call, op.fd,
+                          [&](Call& own) { return truncate_file(own, op, op.fd->inode()); });
 }
 
 /// Sends one request to each child of a coalesced file, and otherwise one for each chunk.

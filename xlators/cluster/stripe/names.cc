@@ -288,8 +288,9 @@ Result<Link::Reply> Stripe::fop(Call& caller, Link& op) {
 /// because one of them may be the only name of another file's piece. The last of `names` is the one
 /// whose object is removed.
 template <class F>
-Result<typename F::Reply> Stripe::change_names(
-    Call& caller, const F& op, const std::vector<Loc>& names, const Follow<F>& follow) {
+Result<typename F::Reply> Stripe::change_names(Call& caller, const F& op,
+                                               const std::vector<Loc>& names,
+                                               const Follow<F>& follow) {
   NameLock lock(*this, caller);
   TRY(Call call, lock.take(names));
   const auto repaired = parallel(names, [&](const Loc& name) { return repair(call, name); });
@@ -311,10 +312,11 @@ Result<typename F::Reply> Stripe::change_names(
 
 /// cost  4 round trips; 5 for a file of more than one chunk
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
-  return change_names(call, op, {op.loc}, [&](Call own, std::size_t child, const auto&) -> Result<Void> {
-    TRY_VOID(group_.wind(child, own, Unlink{.loc = op.loc}));
-    return Void{};
-  });
+  return change_names(call, op, {op.loc},
+                      [&](Call own, std::size_t child, const auto&) -> Result<Void> {
+                        TRY_VOID(group_.wind(child, own, Unlink{.loc = op.loc}));
+                        return Void{};
+                      });
 }
 
 /// cost  4 round trips

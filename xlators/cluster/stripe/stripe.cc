@@ -312,8 +312,8 @@ void Stripe::repair_permissions(const Call& caller, const std::vector<const Iatt
   if (std::ranges::none_of(pieces, differs)) return;
   Call call = as_root(caller);
   const Loc loc = Loc::of(inodes().intern(first));
-  const Result<Void> repaired =
-      with_file_lock(call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&](Call& guarded) -> Result<Void> {
+  const Result<Void> repaired = with_file_lock(
+      call, Fd::anonymous(loc.inode, O_RDWR), "mode", [&](Call& guarded) -> Result<Void> {
         TRY(const Stat::Reply now, group_.wind(0, guarded, Stat{.loc = loc}));
         const Answers<Setattr> answers = follow_first(guarded, Setattr{.loc = loc}, now.stat);
         if (const ChildSet lost = failed(answers); !lost.empty())

@@ -85,8 +85,8 @@ struct FileState {
   /// The size on which the replicas are known to agree. A size that was only read may come from an
   /// interrupted update, which heal can undo.
   std::uint64_t confirmed_size = 0;
-  /// An update that extends the file from `size` has failed. Its blocks are still to be added if the
-  /// size turns out to be unchanged.
+  /// An update that extends the file from `size` has failed. Its blocks are still to be added if
+  /// the size turns out to be unchanged.
   struct FailedGrowth {
     std::uint64_t size = 0;
     std::int64_t blocks = 0;

@@ -484,7 +484,8 @@ TEST_F(StripeLostLocks, ADelayedAppendOverwritesNoLaterOne) {
         EXPECT_TRUE(other.write(open(other, "log", O_WRONLY | O_APPEND), 0, "second"));
       });
       gate(1).before = loss.at(Write::name);
-      const bool is_done = user.write(open(user, "log", O_WRONLY | O_APPEND), 0, "first").has_value();
+      const bool is_done =
+          user.write(open(user, "log", O_WRONLY | O_APPEND), 0, "first").has_value();
       EXPECT_TRUE(loss.finish());
       const std::string tail = read(other, fd, chunk);
       EXPECT_EQ(tail, is_done ? "firstsecond" : "second");

@@ -54,7 +54,8 @@ TEST_F(ShardTest, AFileWhoseOtherNameIsRemovedBelowLeavesNoShards) {
     SimClient user = client(), plain = client(false);
     write(user, create(user, "f"), 0, pattern(3 * block));
     const Loc extra = Loc::of(plain.root(), "extra");
-    ASSERT_TRUE(plain.send(Link{.from = Loc::of(plain.inode(plain.lookup("f")->stat)), .to = extra}));
+    ASSERT_TRUE(
+        plain.send(Link{.from = Loc::of(plain.inode(plain.lookup("f")->stat)), .to = extra}));
     EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "f")}));
     this_fiber::sleep_for(std::chrono::seconds(1));
     EXPECT_EQ(shards(), 2U);

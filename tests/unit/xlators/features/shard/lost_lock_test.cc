@@ -163,7 +163,8 @@ TEST_F(LostSizeLock, AWriteWithinASizeThatIsInDoubtSettlesThatSize) {
       const char* const key = "trusted.glusterfs.shard.file-size";
       for (const std::size_t brick : {0U, 1U}) {
         std::ofstream(path(brick)) << "dead";
-        ASSERT_EQ(::setxattr(path(brick).c_str(), "trusted.afr.dirty", dirty.data(), dirty.size(), 0), 0);
+        ASSERT_EQ(
+            ::setxattr(path(brick).c_str(), "trusted.afr.dirty", dirty.data(), dirty.size(), 0), 0);
       }
       ASSERT_EQ(::setxattr(path(ahead).c_str(), key, sizes.data(), sizes.size(), 0), 0);
       SimClient user = client();
