@@ -1,0 +1,224 @@
+// A client loses the size lock in the middle of a change, and another client takes it.
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/unit/xlators/cluster/common/interruption.h"
+#include "tests/unit/xlators/features/shard/sharded_volume.h"
+
+namespace ashlar::shard {
+namespace {
+
+class LostSizeLock : public ShardTest {
+ public:
+  struct Race {
+    SimClient &user, &other;
+    FdPtr fd;  ///< The other client's fd of the file "log".
+    std::uint64_t size = 0;
+    std::vector<std::string> lost_hosts;
+  };
+  /// Runs `body` for a file that ends in block 0 or in a shard, with that end on either brick, and
+  /// for the loss of the first connection or of both.
+  void for_each_race(const std::function<void(Race&)>& body) {
+    using Hosts = std::vector<std::string>;
+    for (const Hosts& hosts : {Hosts{"one"}, Hosts{"one", "two"}})
+      for (const std::uint64_t size : {std::uint64_t{10}, block + 10})
+        with_volume([&] {
+          SimClient other = client(), user = gated_client();
+          std::set<bool> placements;
+          for (int i = 0; placements.size() < 2; ++i) {
+            const std::string name = "f" + std::to_string(i);
+            Race race{user, other, create(other, name), size, hosts};
+            write(other, race.fd, 0, pattern(size));
+            const std::string end = size > block ? shard_of(race.fd, 1) : on_brick(name);
+            if (!placements.insert(end.starts_with(bricks[0]->path() + "/")).second) continue;
+            ASSERT_TRUE(other.send(
+                Rename{.from = Loc::of(other.root(), name), .to = Loc::of(other.root(), "log")}));
+            body(race);
+          }
+        });
+  }
+  SimClient gated_client() {
+    above_leaves = &Interruption::gate_module();
+    link_suffix = Interruption::link_suffix;
+    SimClient made = client();
+    above_leaves = nullptr;
+    link_suffix.clear();
+    return made;
+  }
+  Gate& gate(std::size_t brick) const {
+    return static_cast<Gate&>(*graphs.back()->find("leaf" + std::to_string(brick)));
+  }
+  static bool append(SimClient& client, std::string_view text) {
+    return client.write(open(client, "log", O_WRONLY | O_APPEND), 0, text).has_value();
+  }
+};
+
+TEST_F(LostSizeLock, ADelayedAppendOverwritesNoLaterOne) {
+  for_each_race([&](Race& race) {
+    Interruption loss(*lane, race.lost_hosts, [&] { EXPECT_TRUE(append(race.other, "other")); });
+    gate(0).before = gate(1).before = loss.at(Write::name);
+    EXPECT_TRUE(append(race.user, "user"));
+    EXPECT_TRUE(loss.finish());
+    const std::string tail = read(race.other, race.fd, race.size);
+    EXPECT_TRUE(tail == "userother" || tail == "otheruser") << tail;
+  });
+}
+
+/// Both changes begin by discarding whatever lies beyond the size that they have read.
+TEST_F(LostSizeLock, ADelayedExtensionDiscardsNoLaterWrite) {
+  for (const bool truncates : {true, false})
+    for_each_race([&](Race& race) {
+      Interruption loss(*lane, race.lost_hosts,
+                        [&] { write(race.other, race.fd, race.size, "other"); });
+      const FdPtr fd = open(race.user, "log");
+      // Without data beyond the end, a write that leaves a gap truncates nothing.
+      const std::string end = race.size > block ? shard_of(fd, 1) : on_brick("log");
+      std::ofstream(end, std::ios::app) << "stale";
+      gate(0).before = gate(1).before = loss.at(Ftruncate::name);
+      if (truncates)
+        EXPECT_TRUE(race.user.send(Ftruncate{.fd = fd, .offset = race.size + 101}));
+      else
+        write(race.user, fd, race.size + 100, "u");
+      EXPECT_TRUE(loss.finish());
+      EXPECT_EQ(read(race.other, race.fd, race.size, 5), "other");
+      EXPECT_EQ(size_of(race.other, "log"), race.size + 101);
+    });
+}
+
+TEST_F(LostSizeLock, ASizeUpdateWhoseReplyIsLostCutsOffNoLaterAppend) {
+  for (const bool appends : {true, false})
+    for_each_race([&](Race& race) {
+      Interruption loss(*lane, {"one", "two"}, [&] { EXPECT_TRUE(append(race.other, "other")); });
+      gate(0).after = gate(1).after = loss.at(Fxattrop::name, Errno::notconn);
+      if (appends)
+        (void)append(race.user, "user");  // the client cannot know whether it has taken effect
+      else
+        write(race.user, open(race.user, "log"), race.size, "user");
+      EXPECT_TRUE(loss.finish());
+      EXPECT_EQ(read(race.other, open(race.other, "log"), race.size), "userother");
+    });
+}
+
+TEST_F(LostSizeLock, AnAppendSucceedsAfterTheCachedLockWasLost) {
+  for_each_race([&](Race& race) {
+    const FdPtr log = open(race.user, "log", O_WRONLY | O_APPEND);
+    write(race.user, log, 0, "1");
+    for (const std::string& host : race.lost_hosts)
+      SimNetwork::of(*lane)->cut(host + Interruption::link_suffix);
+    EXPECT_TRUE(append(race.other, "2"));
+    this_fiber::sleep_for(std::chrono::milliseconds(500));
+    write(race.user, log, 0, "3");
+    EXPECT_EQ(read(race.other, race.fd, race.size), "123");
+  });
+}
+
+TEST_F(LostSizeLock, AReplyFromBeforeTheLockDoesNotChangeTheSize) {
+  for_each_race([&](Race& race) {
+    const FdPtr fd = open(race.user, "log"), log = open(race.user, "log", O_WRONLY | O_APPEND);
+    Interruption delay(*lane, {}, [&] {
+      this_fiber::sleep_for(std::chrono::milliseconds(4500));
+      EXPECT_TRUE(append(race.other, "other"));
+      // This takes the lock and reads the size, but changes nothing.
+      EXPECT_TRUE(race.user.send(Discard{.fd = fd, .offset = 9 * block, .size = 1}));
+    });
+    gate(0).after = gate(1).after = delay.at(Fstat::name);
+    EXPECT_TRUE(race.user.send(Fstat{.fd = fd}));
+    EXPECT_TRUE(delay.finish());
+    write(race.user, log, 0, "user");
+    EXPECT_EQ(read(race.other, race.fd, race.size), "otheruser");
+  });
+}
+
+TEST_F(LostSizeLock, AnAppendDoesNotTakeTheSizeFromAReplicaThatIsBehind) {
+  cluster_type = "cluster/replicate";
+  for (const std::string host : {"one", "two"})
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const FdPtr fd = create(other, "log", O_RDWR | O_APPEND);
+      const FdPtr users = open(user, "log", O_WRONLY | O_APPEND);
+      SimNetwork::of(*lane)->refuse(host + Interruption::link_suffix, true);
+      SimNetwork::of(*lane)->cut(host + Interruption::link_suffix);
+      this_fiber::sleep_for(std::chrono::seconds(1));
+      write(user, users, 0, "user");
+      write(other, fd, 0, "other");
+      EXPECT_EQ(read(other, open(other, "log")), "userother") << host;
+    });
+}
+
+/// A client has died when its size update had reached one replica. Heal may keep either size.
+TEST_F(LostSizeLock, AWriteWithinASizeThatIsInDoubtSettlesThatSize) {
+  cluster_type = "cluster/replicate";
+  for (const std::size_t ahead : {0U, 1U})
+    with_volume([&] {
+      SimClient creator = client();
+      create(creator, "log");
+      const std::string sizes = Sizes{.size = 4}.encode();
+      const std::string dirty("\0\0\0\0\0\0\0\1\0\0\0\0", 12);
+      const auto path = [&](std::size_t brick) { return bricks[brick]->path() + "/log"; };
+      const char* const key = "trusted.glusterfs.shard.file-size";
+      for (const std::size_t brick : {0U, 1U}) {
+        std::ofstream(path(brick)) << "dead";
+        ASSERT_EQ(
+            ::setxattr(path(brick).c_str(), "trusted.afr.dirty", dirty.data(), dirty.size(), 0), 0);
+      }
+      ASSERT_EQ(::setxattr(path(ahead).c_str(), key, sizes.data(), sizes.size(), 0), 0);
+      SimClient user = client();
+      write(user, open(user, "log"), 0, "user");
+      for (const std::size_t brick : {0U, 1U})
+        EXPECT_EQ(Sizes::parse(xattr_of(path(brick), key)).value_or(Sizes{}).size, 4U);
+    });
+}
+
+TEST_F(LostSizeLock, AWriteThatStartsAgainCountsItsBlocks) {
+  for_each_race([&](Race& race) {
+    Interruption loss(*lane, {"one", "two"}, [] {});
+    const std::uint64_t before = race.other.lookup("log")->stat.blocks;
+    gate(0).before = gate(1).before = loss.at(Fxattrop::name);
+    write(race.user, open(race.user, "log"), race.size, pattern(32768));
+    EXPECT_TRUE(loss.finish());
+    EXPECT_GE(race.other.lookup("log")->stat.blocks, before + 32768 / 512);
+  });
+}
+
+/// The lock is on block 0, and the write goes to a shard.
+TEST_F(LostSizeLock, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
+  for_each_race([&](Race& race) {
+    if (race.size < block) return;
+    const FdPtr fd = open(race.user, "log");
+    ASSERT_TRUE(race.user.lock(fd, Flock::write));
+    Interruption loss(*lane, {"one", "two"}, [&] {
+      EXPECT_TRUE(race.other.lock(race.fd, Flock::write));
+      write(race.other, race.fd, block, "other");
+      EXPECT_TRUE(race.other.lock(race.fd, Flock::unlock));
+    });
+    gate(0).before = gate(1).before = loss.at(Write::name);
+    EXPECT_FALSE(race.user.write(fd, block, "user"));
+    EXPECT_TRUE(loss.finish());
+    EXPECT_EQ(read(race.other, race.fd, block, 5), "other");
+  });
+}
+
+/// The lost connections also close the writer's descriptor, which had kept the file.
+TEST_F(LostSizeLock, AShardThatIsCreatedAfterTheRemovalOfItsFileIsRemoved) {
+  with_volume([&] {
+    SimClient other = client(), user = gated_client();
+    const FdPtr fd = create(user, "log");
+    Interruption loss(*lane, {"one", "two"}, [&] {
+      EXPECT_TRUE(other.send(Unlink{.loc = Loc::of(other.root(), "log")}));
+    });
+    write(user, fd, block, "first");
+    gate(0).before = gate(1).before = loss.at(Mknod::name);
+    EXPECT_FALSE(user.write(fd, 2 * block, "second"));
+    EXPECT_TRUE(loss.finish());
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    EXPECT_EQ(shards(), 0U);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::shard
