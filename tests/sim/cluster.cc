@@ -128,7 +128,6 @@ void Cluster::stop_graph(std::size_t brick) {
 }
 
 void Cluster::kill_brick(std::size_t brick) {
-  ++brick_kills;
   Brick& one = *bricks_[brick];
   one.changing.lock();
   stop_graph(brick);
@@ -136,7 +135,6 @@ void Cluster::kill_brick(std::size_t brick) {
 }
 
 void Cluster::cut_power(std::size_t brick) {
-  ++brick_kills;
   Brick& one = *bricks_[brick];
   one.changing.lock();
   one.file_system->cut_power();

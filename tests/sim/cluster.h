@@ -53,7 +53,6 @@ class Cluster {
 
   /// As kill -9: from this moment on it changes nothing on its disk.
   void kill_brick(std::size_t brick);
-  std::uint64_t brick_kills = 0;  ///< Counts the calls of kill_brick and cut_power.
   void start_brick(std::size_t brick);
   /// Kills the brick and discards what it has not made durable. Only for kinds with disk faults.
   void cut_power(std::size_t brick);

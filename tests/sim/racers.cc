@@ -111,15 +111,7 @@ Result<Void> Racers::count(Session& session, RandomStream& random) {
     outcome = session.lock(*file);
     cluster_.lock_model.requested(session.process(), *file, outcome, cluster_.is_calm && outcome);
   }
-  const std::uint64_t locked_at = events_, kills = cluster_.brick_kills;
   if (outcome) outcome = update_counter(session, *file);
-  // A brick that restarts forgets who has held the lock meanwhile, and grants the reclaim
-  // (docs/reference/consistency.md).
-  if (cluster_.brick_kills != kills && cluster_.lock_model.is_superseded(*file)) {
-    reached("a brick restarts while a lock is lost");
-    for (auto value = values_.upper_bound(locked_at); value != values_.end(); ++value)
-      value->second.may_be_overwritten = true;
-  }
   cluster_.lock_model.releasing(*file);
   const Result<Void> closed = session.close(*file);
   cluster_.lock_model.released(*file);
@@ -149,7 +141,7 @@ Result<Void> Racers::verify_counter(Session& session) {
     number = value.mapped().previous;
   }
   for (const auto& [number, value] : others)
-    if (value.is_acknowledged && !value.may_be_overwritten)
+    if (value.is_acknowledged)
       return fail(Errno::proto, "sim", fmt::format("the counter's update {} is lost", number));
   return Void{};
 }

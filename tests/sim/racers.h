@@ -33,7 +33,6 @@ class Racers {
   struct Value {
     std::uint64_t previous = 0;  ///< What that holder had read.
     bool is_acknowledged = false;
-    bool may_be_overwritten = false;  ///< By an earlier holder that has wrongly reclaimed the lock.
   };
   struct Record {
     std::uint64_t began = 0;
