@@ -17,7 +17,8 @@ Result<Session::Place> Session::find(const std::string& path) {
     const std::size_t slash = path.find('/', at);
     const std::string name = path.substr(at, slash - at);
     const Loc loc = Loc::of(parent, name);
-    const auto found = send(Lookup{.loc = loc});
+    // Both front ends offer a gfid, for an object whose creation was interrupted.
+    const auto found = make(loc, graph_.lane().new_gfid(), Lookup{});
     const bool is_last = slash == std::string::npos;
     if (!found && is_last && found.error() == Errno::noent) return Place{loc, {}};
     if (!found) return std::unexpected(found.error());
