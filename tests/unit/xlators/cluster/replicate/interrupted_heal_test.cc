@@ -2,6 +2,7 @@
 #include <sys/xattr.h>
 
 #include <chrono>
+#include <filesystem>
 #include <string>
 
 #include "protocol/entry_keys.h"
@@ -115,6 +116,36 @@ TEST_F(InterruptedHealTest, ReplicasKeepBothFiles) {
 
 TEST_F(InterruptedHealTest, FragmentsKeepBothFiles) {
   interrupt_at_each_step({.redundancy = 1}, "b");
+}
+
+// Another healer links the file into the hidden directory just before heal moves it there.
+TEST_F(InterruptedHealTest, AnOldNameGoesAlthoughTheFileIsAlreadySetAside) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "from", "content");
+    const std::string gfid = client.lookup("from")->stat.gfid.text();
+    group.stop(2);
+    this_fiber::sleep_for(1s);
+    ASSERT_TRUE(client.send(
+        Rename{.from = Loc::of(client.root(), "from"), .to = Loc::of(client.root(), "to")}));
+    group.start(2);
+    this_fiber::sleep_for(10s);
+    const std::filesystem::path brick = group.path(2);
+    int links = 0;
+    SimGroup::gate(*graph, 2).before = [&](std::string_view fop) {
+      for (const auto& entry : std::filesystem::directory_iterator(brick))
+        if (fop == "rename" && entry.path().string().contains("anonymous-inode"))
+          links += ::link((brick / "from").c_str(), (entry.path() / gfid).c_str()) == 0 ? 1 : 0;
+      return Errno::ok;
+    };
+    EXPECT_FALSE(client.lookup("from"));
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(links, 1);
+    EXPECT_FALSE(std::filesystem::exists(brick / "from"));
+    graph->stop();
+  }));
 }
 
 using ConditionalUnlinkTest = GroupTest;
