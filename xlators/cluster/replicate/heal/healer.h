@@ -223,6 +223,8 @@ class Healer final : public HealWork {
                           ChildSet authorities);
   ChildSet removed_deciding_replica(Call& call, const Inspection& found,
                                     const Inspection& directory, ChildSet sources);
+  bool may_have_missed(std::size_t child, const Inspection& found, const Inspection& directory,
+                       ChildSet having) const;
   ChildSet without_file_of_arbiter(Call& call, const Inspection& found, const Inspection& directory,
                                    ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;

@@ -102,15 +102,42 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
 }
 
-/// Returns the children with data if only the arbiter has a file and they are not blamed for the
-/// directory. They have every acknowledged change, so its creation or removal was interrupted.
+/// Whether the child may have missed an acknowledged creation of the object that `having` have: it
+/// is blamed for that object, or for the whole directory.
+bool Healer::may_have_missed(std::size_t child, const Inspection& found,
+                             const Inspection& directory, ChildSet having) const {
+  const ChangeType whole =
+      group_.options().granular_entry_heal ? ChangeType::data : ChangeType::entry;
+  for (const std::size_t one : having)
+    if (found.seen[one]->witness.pending[child][ChangeType::metadata] != 0) return true;
+  return accused(directory.witnesses, whole).contains(child);
+}
+
+/// Returns the children that lack a file of which only the arbiter has a complete replica, if one
+/// of them would have it unless its creation or removal was interrupted. Otherwise the data may
+/// have been lost with a disk, and the name stays so that the loss is reported.
 /// cost  0, or 1 round trip. Suspends.
 ChildSet Healer::without_file_of_arbiter(Call& call, const Inspection& found,
                                          const Inspection& directory, ChildSet sources) {
   const ChildSet having = succeeded(found.answers), others = group_.all() - having;
-  if (directory.present != group_.all() || having.empty() || having != group_.arbiters()) return {};
-  const Iatt& stat = found.seen[having.front()]->stat;
-  if (!stat.is_regular() || stat.gfid.is_null() || !sources.contains(others)) return {};
+  const ChildSet arbiter = having & group_.arbiters();
+  if (directory.present != group_.all() || arbiter.empty() || others.empty()) return {};
+  const Iatt& stat = found.seen[arbiter.front()]->stat;
+  if (!stat.is_regular() || stat.gfid.is_null()) return {};
+  // While the other brick was down, heal may have created an empty replica from the arbiter's name.
+  const ChildSet unfinished = self_accused(found.witnesses, ChangeType::data);
+  for (const std::size_t child : having - arbiter) {
+    const Iatt& copy = found.seen[child]->stat;
+    if (!unfinished.contains(child) || copy.gfid != stat.gfid || copy.size > 0) return {};
+  }
+  const ChildSet blamed = accused(directory.witnesses, ChangeType::entry);
+  bool is_interrupted = (having == arbiter && sources.contains(others)) || !blamed.contains(others);
+  // A child that is blamed only for other names counts too. That does not hold after a link or
+  // rename, which may have brought the file from a directory that the child had yet to get.
+  if (stat.ctime == stat.mtime)
+    for (const std::size_t child : others)
+      is_interrupted = is_interrupted || !may_have_missed(child, found, directory, having);
+  if (!is_interrupted) return {};
   const Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
   return without_object(group_.wind_all(others, call, look)) == others ? others : ChildSet();
 }

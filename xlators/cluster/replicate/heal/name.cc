@@ -332,18 +332,10 @@ bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
 bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
                               ChildSet right) {
   if (right.empty()) return false;
-  const ChildSet empty_ones =
-      accused(directory.witnesses,
-              group_.options().granular_entry_heal ? ChangeType::data : ChangeType::entry);
   const Iatt& stat = found.seen[right.front()]->stat;
   for (const std::size_t child : found.present) {
     if (found.seen[child] && found.seen[child]->stat.gfid == stat.gfid) continue;
-    const auto blames_it = [&](std::size_t one) {
-      return found.seen[one]->witness.pending[child][ChangeType::metadata] != 0;
-    };
-    bool never_had_it = empty_ones.contains(child);
-    for (const std::size_t one : right) never_had_it = never_had_it || blames_it(one);
-    if (never_had_it) continue;
+    if (may_have_missed(child, found, directory, right)) continue;
     Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
     if (!group_.wind(child, call, look)) return true;
   }
