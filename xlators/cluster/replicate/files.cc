@@ -97,7 +97,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (done.empty() || !group_.quorum().is_met(done))
-    return std::unexpected(most_relevant_error(answers));
+    return std::unexpected(shortfall(group_, answers));
   return std::move(**answers[done.front()]);
 }
 

@@ -34,7 +34,15 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (auto answer = answer_heal_question(call, inode, wanted, op.xdata)) return *std::move(answer);
-  if (is_location_xattr(wanted)) return gather_locations(group_, call, op, "REPLICATE");
+  if (is_location_xattr(wanted)) {
+    Result<DictReply> found = gather_locations(group_, call, op, "REPLICATE");
+    // Less than a quorum may have missed the creation of the object.
+    const bool is_absent =
+        !found && (found.error() == Errno::noent || found.error() == Errno::stale);
+    if (is_absent && !replicas_.is_gone(call, inode))
+      return raise(Errno::notconn, "too few bricks that have the object can be reached");
+    return found;
+  }
   if (wanted == locations::holders.text) {
     TRY(const ReplicaStates seen, replicas_.look_at_quorum(call, inode));
     const ChildSet good = assess(seen, group_.arbiters()).data;

@@ -46,6 +46,17 @@ bool is_refusal(Errno code) {
          code == Errno::canceled || code == Errno::acces;
 }
 
+/// The error for a request that too few children have granted. A child may have missed the creation
+/// of the object, so ENOENT and ESTALE count only if so many report them that the object is gone.
+template <class A>
+Error lock_error(const ChildGroup& group, const A& answers, const IsEnough& is_enough) {
+  Error error = most_relevant_error(answers);
+  const ChildSet lacking = without_object(answers);
+  const bool is_absence = error == Errno::noent || error == Errno::stale;
+  if (!is_absence || is_enough(lacking) || !is_enough(group.all() - lacking)) return error;
+  return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
+}
+
 /// client.strict-locks is an option of the children.
 bool has_strict_locks(const ChildGroup& group) {
   const Xlator& child = *group[0].xlator;
@@ -67,11 +78,12 @@ void watch_strict_lock(ChildGroup& group, Fd& fd, ChildSet holders, const IsEnou
 }
 
 /// Answers a request with lock_keys::probe.
-Result<Lk::Reply> probe_locks(ChildGroup& group, Call& call, const Lk& op) {
+Result<Lk::Reply> probe_locks(ChildGroup& group, Call& call, const Lk& op,
+                              const IsEnough& is_enough) {
   Answers<Lk> answers = group.wind_all(group.up(), call, op);
   if (group.has_lost_locks<Lk>(*op.fd, answers)) return group.raise(Errno::badfd);
   const ChildSet usable = succeeded(answers);
-  if (usable.empty()) return std::unexpected(most_relevant_error(answers));
+  if (usable.empty()) return std::unexpected(lock_error(group, answers, is_enough));
   return std::move(*answers[usable.front()]);
 }
 
@@ -89,7 +101,7 @@ Result<Lk::Reply> reclaim_lock(ChildGroup& group, Call& call, const Lk& op,
   // A lock that cannot be released went with its connection.
   (void)group.wind_all(granted, call, unlocking(op));
   if (!refused.empty()) return std::move(*answers[refused.front()]);
-  return std::unexpected(most_relevant_error(answers));
+  return std::unexpected(lock_error(group, answers, is_enough));
 }
 
 }  // namespace
@@ -100,7 +112,7 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
   if (is_unlock(op)) {
     Answers<F> answers = group.wind_all(up, call, op);
     const ChildSet done = succeeded(answers);
-    if (done.empty()) return std::unexpected(most_relevant_error(answers));
+    if (done.empty()) return std::unexpected(lock_error(group, answers, is_enough));
     return std::move(**answers[done.front()]);
   }
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
@@ -123,7 +135,7 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
   const ChildSet granted = succeeded(answers);
   if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
   unlock_on(granted);
-  return std::unexpected(most_relevant_error(answers));
+  return std::unexpected(lock_error(group, answers, is_enough));
 }
 
 template Result<XdataReply> pass_lock(ChildGroup&, Call&, Inodelk&, const IsEnough&);
@@ -138,15 +150,14 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
     group.release_on_down_children(call, op);
   const ChildSet up = group.up();
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
-  if (op.xdata.contains(lock_keys::probe)) return probe_locks(group, call, op);
+  if (op.xdata.contains(lock_keys::probe)) return probe_locks(group, call, op, is_enough);
   if (op.xdata.contains(keys::lock_reclaim)) return reclaim_lock(group, call, op, is_enough);
-  if (op.cmd == LockCmd::getlk) {
-    Result<Lk::Reply> reply = group.raise(Errno::notconn);
-    for (const std::size_t child : up)
-      if (reply = group.wind(child, call, op); reply) break;
-    return reply;
-  }
   Answers<Lk> answers(group.size());
+  if (op.cmd == LockCmd::getlk) {
+    for (const std::size_t child : up)
+      if (answers[child].emplace(group.wind(child, call, op))) return std::move(*answers[child]);
+    return std::unexpected(lock_error(group, answers, is_enough));
+  }
   if (is_unlock(op)) {
     answers = group.wind_all(up, call, op);
   } else {
@@ -175,7 +186,7 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
     Shield shield;
     (void)group.wind_all(granted, call, unlocking(op));
   }
-  return std::unexpected(most_relevant_error(answers));
+  return std::unexpected(lock_error(group, answers, is_enough));
 }
 
 Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
@@ -194,7 +205,7 @@ Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
     // A lease that cannot be released went with its connection.
     (void)group.wind_all(done, call, returning);
   }
-  return std::unexpected(most_relevant_error(answers));
+  return std::unexpected(lock_error(group, answers, is_enough));
 }
 
 }  // namespace ashlar::cluster
