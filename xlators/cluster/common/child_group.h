@@ -13,6 +13,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
+#include "xlators/cluster/common/missed_changes.h"
 
 namespace ashlar::cluster {
 
@@ -82,9 +83,9 @@ class ChildGroup {
   virtual bool can_restore_from(ChildSet children) const { return children == all(); }
   /// The children whose acceptance of a change under a quota holds for all children.
   virtual ChildSet quota_deciders() const { return {}; }
-  /// The children that missed one of this client's changes to the object since its last sync; null
+  /// The children that cannot restore this client's changes to the object since its last sync; null
   /// if that is not recorded.
-  virtual ChildSet* missed_changes(Inode&) const { return nullptr; }
+  virtual MissedChanges* missed_changes(Inode&) const { return nullptr; }
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
   Lane& lane() const { return self_.lane(); }
@@ -232,13 +233,14 @@ class ChildGroup {
  private:
   /// A child that crashed reports once that it has lost unsynced changes. If the children that had
   /// all of them can restore them, recovery and heal repair that child, and the report must not put
-  /// it behind again. Otherwise the changes are lost, and the success of a child that never had
-  /// them proves nothing. No success counts if a child knows that the loss is final.
+  /// it behind again. Otherwise the changes are lost, and the success of a child in
+  /// missed_changes() proves nothing. No success counts if a child knows that the loss is final.
   template <class F>
   Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
     const FdPtr keep = op.fd;
-    ChildSet* const record = missed_changes(*keep->inode());
-    const ChildSet missed = record ? *record : ChildSet();
+    MissedChanges* const record = missed_changes(*keep->inode());
+    const MissedChanges before = record ? *record : MissedChanges();
+    const ChildSet missed = before.children();
     const auto send = [&](std::size_t child) { return wind(child, call, op); };
     Answers<F> answers = ask_all<F>(targets, send);
     for (const std::size_t child : failed(answers)) {
@@ -259,7 +261,12 @@ class ChildGroup {
       Answers<F> repeated = ask_all<F>(lost, send);
       for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
     }
-    if (record && can_restore_from(succeeded(answers))) *record -= missed;
+    // The record must outlast a heal, and a loss that the application has yet to learn of.
+    if (call.pid == pids::self_heal) return answers;
+    for (const std::size_t child : succeeded(answers))
+      if ((*answers[child])->xdata.contains(recovery_keys::earlier_loss)) return answers;
+    if (record && can_restore_from(succeeded(answers) - before.sinks()))
+      record->clear_after_sync(before);
     return answers;
   }
 

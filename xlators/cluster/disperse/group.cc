@@ -68,7 +68,7 @@ void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.blocks *= codec_.width();
 }
 
-ChildSet* Group::missed_changes(Inode& inode) const {
+MissedChanges* Group::missed_changes(Inode& inode) const {
   return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 

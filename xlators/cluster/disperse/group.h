@@ -35,7 +35,7 @@ class Group : public ChildGroup {
   std::string_view anonymous_id() const override { return "5a1b8e0c-7d43-4c0a-9e26-d15be25e0001"; }
   bool can_restore_from(ChildSet children) const override { return is_enough(children); }
   ChildSet quota_deciders() const override { return all(); }
-  ChildSet* missed_changes(Inode& inode) const override;
+  MissedChanges* missed_changes(Inode& inode) const override;
   const Options& options() const { return options_; }
   const Codec& codec() const { return codec_; }
   /// The number of fragments that restore a file; always more than half of the children.

@@ -17,7 +17,7 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   std::uint64_t epoch = 0;  ///< GoodBricks::epoch() at that time; 0 if `up_to_date` is invalid.
   Nanos learned{0};         ///< When the bricks answered.
   std::optional<Error> sync_error;  ///< Of an internal sync; the next fsync reports it.
-  ChildSet missed_changes;          ///< See ChildGroup::missed_changes().
+  MissedChanges missed_changes;     ///< See ChildGroup::missed_changes().
   Nanos checked_after{0};  ///< The earliest time for the next check, see Disperse::check_later().
 
   bool is_healed_now = false;

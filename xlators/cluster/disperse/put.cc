@@ -50,8 +50,8 @@ Answers<Put> put_fragments(Group& group, ChildSet targets, Call& call, const Put
   const ChildSet done = succeeded(answers);
   for (const std::size_t child : done) group.show_size((*answers[child])->stat, op.data.size());
   if (!done.empty())
-    *group.missed_changes(*group.inodes().intern((*answers[done.front()])->stat)) |=
-        group.all() - done;
+    group.missed_changes(*group.inodes().intern((*answers[done.front()])->stat))
+        ->add(group.all() - done);
   return answers;
 }
 

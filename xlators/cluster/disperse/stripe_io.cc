@@ -222,7 +222,7 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   if (is_atomic) one_step.unlock();
   if (!reply) held.exclude_torn(with_torn_fragment(answers), reply.error());
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);
-  *group_.missed_changes(*held.inode()) |= group_.all() - held.members();
+  group_.missed_changes(*held.inode())->add(group_.all() - held.members());
   if (reply)
     for (const Encoded* part : parts) remember(held, *part);
   else

@@ -53,7 +53,7 @@ Result<Void> Group::configure(const Options& options) {
   return Void{};
 }
 
-ChildSet* Group::missed_changes(Inode& inode) const {
+MissedChanges* Group::missed_changes(Inode& inode) const {
   return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 

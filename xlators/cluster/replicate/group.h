@@ -24,7 +24,7 @@ class Group : public ChildGroup {
   bool can_restore_from(ChildSet children) const override {
     return !(children - arbiters_).empty();
   }
-  ChildSet* missed_changes(Inode& inode) const override;
+  MissedChanges* missed_changes(Inode& inode) const override;
   /// Reads from one child; fewer bytes than asked for mean the end of the file.
   /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);

@@ -51,9 +51,9 @@ struct InodeState final : Slot {
   /// For a directory whose replicas keep blaming each other because of names in split brain: the
   /// group's generation in which heal gave every replica all other names.
   std::uint32_t merged_in = 0;
-  ChildSet missed_changes;      ///< See ChildGroup::missed_changes().
-  bool waits_for_heal = false;  ///< In the queue of background heals.
-  bool is_split_brain = false;  ///< The result of the last background heal.
+  MissedChanges missed_changes;  ///< See ChildGroup::missed_changes().
+  bool waits_for_heal = false;   ///< In the queue of background heals.
+  bool is_split_brain = false;   ///< The result of the last background heal.
 
   LockState& lock_state(ChangeType type) {
     auto& slot = lock_states_[static_cast<std::size_t>(type)];

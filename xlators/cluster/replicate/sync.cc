@@ -2,6 +2,19 @@
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
+namespace {
+
+/// Keeps the sync from relying on replicas that have become sinks since the changes were made.
+/// cost  0, or 1 round trip when it is not known which replicas are good. Suspends.
+void record_sinks(Group& group, GoodReplicas& replicas, const Call& call, const InodePtr& inode) {
+  const Result<Readable> good = replicas.readable(call, inode);
+  if (!good) return;  // the sync itself finds out whether the object is gone or the quorum is lost
+  const bool is_merged = inode->is_dir() && replicas.is_merged(*inode);
+  const ChildSet sinks = is_merged ? ChildSet() : group.up() - good->data - group.arbiters();
+  group.missed_changes(*inode)->set_sinks(sinks);
+}
+
+}  // namespace
 
 /// No lock is needed while all children take part, none is blamed, and no change is under way.
 /// Otherwise the fsync is a transaction, which blames the children that miss it.
@@ -12,6 +25,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   const InodePtr& inode = keep->inode();
   std::lock_guard turn(replicas_.state(*inode).syncs().turn);
   TRY_VOID(replicas_.distrust_unverified(ChangeType::data, call, inode));
+  record_sinks(group_, replicas_, call, inode);
   Transaction<Fsync> transaction(engine_, call, op);
   if (!may_sync_unlocked(call, inode)) return transaction.run();
   Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
@@ -36,6 +50,7 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   const InodePtr& directory = keep->inode();
   std::lock_guard turn(replicas_.state(*directory).syncs().turn);
   TRY_VOID(replicas_.distrust_unverified(ChangeType::entry, call, directory));
+  record_sinks(group_, replicas_, call, directory);
   Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, op);
   ChildSet done = succeeded(answers);
   const auto is_enough = [&] { return !done.empty() && group_.quorum().is_met(done); };
@@ -47,6 +62,11 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   }
   TRY_VOID(take_sync_error(group_, replicas_, *keep));
   if (!is_enough()) return std::unexpected(shortfall(group_, answers));
+  // If only sinks have synced the names, heal may remove them after a power loss of the source.
+  if (done != group_.all()) {
+    TRY(const ChildSet good, replicas_.good_for(ChangeType::entry, call, directory));
+    if ((good & done).empty()) return std::unexpected(shortfall(group_, answers));
+  }
   return std::move(**answers[done.front()]);
 }
 

@@ -110,8 +110,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   // unsynced.cc
   void record_unsynced(const InodePtr& inode);
   /// Records a successful sync that covers the first `changes` changes of the inode.
+  /// Sets recovery_keys::earlier_loss in `reply_xdata` if it leaves a loss for a later sync to report.
   /// errors  io: the brick had lost earlier changes in a crash
-  Result<Void> record_sync(Fd& fd, bool is_directory, std::uint64_t changes);
+  Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, Dict& reply_xdata);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   void record_lost_cache();

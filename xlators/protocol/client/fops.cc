@@ -167,7 +167,7 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
       if (is_outdated_) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      if (outcome) TRY_VOID(record_sync(*op.fd, std::same_as<F, Fsyncdir>, changes));
+      if (outcome) TRY_VOID(record_sync(call, *op.fd, changes, outcome->xdata));
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first attempt has removed the xattr.

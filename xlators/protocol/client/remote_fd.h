@@ -43,6 +43,8 @@ struct RemoteInode final : Slot {
   Nanos changed_at{0};
   /// The brick may have lost some of them: the next sync through any fd must fail.
   bool lost_unsynced = false;
+  /// The same for the next sync by self-heal, which does not count as a report to the application.
+  bool lost_unsynced_for_heal = false;
 };
 
 /// A file that the client has opened on the brick. It lives in the fd's slot, so a fiber that

@@ -18,13 +18,18 @@ void ProtocolClient::record_unsynced(const InodePtr& inode) {
   known.changed_at = lane().now();
 }
 
-Result<Void> ProtocolClient::record_sync(Fd& fd, bool is_directory, std::uint64_t changes) {
+Result<Void> ProtocolClient::record_sync(const Call& call, Fd& fd, std::uint64_t changes,
+                                         Dict& reply_xdata) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
   // Translators sync directories through anonymous fds to order their own steps. The loss must be
   // reported to the application, so such a sync does not consume it.
-  if (fd.is_anonymous() && is_directory) return Void{};
-  bool is_lost = std::exchange(known.lost_unsynced, false);
+  if (fd.is_anonymous() && fd.inode()->is_dir()) {
+    if (known.lost_unsynced) reply_xdata.set_int(recovery_keys::earlier_loss, 1);
+    return Void{};
+  }
+  bool is_lost = std::exchange(known.lost_unsynced_for_heal, false);
+  if (call.pid != pids::self_heal) is_lost |= std::exchange(known.lost_unsynced, false);
   if (RemoteFd* file = remote(fd)) is_lost |= std::exchange(file->lost_unsynced, false);
   if (!is_lost) return Void{};
   log_.error(
@@ -63,7 +68,8 @@ void ProtocolClient::record_lost_cache() {
     auto* known = inode.slots().get<RemoteInode>(index());
     if (!known || known->changes == known->synced_changes) return;
     known->synced_changes = known->changes;
-    if (lost_at_ - known->changed_at < written_back_after) known->lost_unsynced = true;
+    if (lost_at_ - known->changed_at < written_back_after)
+      known->lost_unsynced = known->lost_unsynced_for_heal = true;
   });
 }
 

@@ -501,14 +501,21 @@ class Transaction {
       leave_in_doubt();
       return uncertain<F>(group_, answers, safe.error());
     }
-    if constexpr (!std::same_as<F, Fsync>)
-      for (auto& ref : refs_)
-        if (ref.held->type() != ChangeType::metadata)
-          *group_.missed_changes(*ref.held->inode()) |= group_.all() - (ok - behind_);
+    if constexpr (!std::same_as<F, Fsync>) record_missed_change(ok);
     Result<Reply> reply = merge(answers, ok & members());
     if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>)
       if (reply) report_layout_refusals<F>(answers, *reply);
     return reply;
+  }
+
+  /// Records which children could not restore the change if the others lost it before a sync.
+  void record_missed_change(ChildSet done) {
+    for (const auto& ref : refs_) {
+      if (ref.held->type() == ChangeType::metadata) continue;
+      MissedChanges& missed = *group_.missed_changes(*ref.held->inode());
+      missed.add(group_.all() - done);
+      missed.set_sinks(done - (good_of(ref) - behind_) - group_.arbiters());
+    }
   }
 
   /// Whether the children in `done` permitted the change only because they have missed a change of
@@ -702,7 +709,7 @@ class Transaction {
       if constexpr (std::same_as<F, Put>) {
         if (!replicas.empty() && !replicas.contains(child))
           reply.stat = (*answers[replicas.front()])->stat;  // an arbiter's file is empty
-        *group_.missed_changes(*made) |= group_.all() - good;
+        group_.missed_changes(*made)->add(group_.all() - good);
       }
       if constexpr (std::same_as<F, Create>) {
         if (!reply.fd) return group_.raise(Errno::io, "the brick's reply has no fd");

@@ -21,3 +21,5 @@ test('replace', executable('replace_test', '../common/replace_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('write-back', executable('write_back_test', '../common/write_back_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('incomplete-replica', executable('incomplete_replica_test', 'incomplete_replica_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

@@ -1,0 +1,324 @@
+// Replicas that await heal or lack the object must not stand in for the complete ones.
+#include <sys/xattr.h>
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+
+#include "protocol/recovery_keys.h"
+#include "tests/unit/xlators/cluster/common/loss_scenarios.h"
+#include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
+
+namespace ashlar {
+namespace {
+
+class IncompleteReplicaTest : public GroupTest {
+ public:
+  void with(SimGroup::Plan plan, const std::function<void(GroupClient&)>& body) {
+    SCOPED_TRACE(fmt::format("{} bricks, arbiter {}", plan.bricks, plan.has_arbiter));
+    plan.has_times = true;
+    if (plan.redundancy == 0)
+      plan.options.insert({{"granular-entry-heal", "on"},
+                           {"data-self-heal", "off"},
+                           {"metadata-self-heal", "off"},
+                           {"entry-self-heal", "off"}});
+    REQUIRE_BRICKS(simulate(1, std::move(plan), [&](SimGroup& simulated) {
+      group = &simulated;
+      graph = simulated.start_client();
+      GroupClient client(*graph, 1);
+      settle();
+      body(client);
+      std::exchange(graph, {})->stop();
+    }));
+  }
+  void without(std::size_t brick, const std::function<void()>& work) const {
+    group->stop(brick);
+    settle();
+    work();
+    settle();
+    group->start(brick);
+    settle();
+  }
+  /// Runs `work` in a client of its own, so that the first client knows nothing of it.
+  void in_other_client(const std::function<void(GroupClient&)>& work) const {
+    const auto other_graph = group->start_client();
+    GroupClient other(*other_graph, 2);
+    settle();
+    work(other);
+    settle();
+    other_graph->stop();
+  }
+  /// Leaves the file "f" with every replica but the first awaiting heal.
+  void make_sinks() const {
+    in_other_client([](GroupClient& other) { make_file(other, "f", "old"); });
+    blame_others("/f", {0, 0, 0, 1});
+  }
+  void blame_others(const std::string& path, const std::array<char, 12>& counter) const {
+    for (std::size_t sink = 1; sink < group->size(); ++sink) {
+      if (!group->has_data(sink)) continue;
+      const std::string name = "trusted.afr." + SimGroup::child(sink);
+      for (std::size_t brick = 0; brick < group->size(); ++brick)
+        if (brick != sink) set_xattr(group->path(brick) + path, name, {counter.data(), 12});
+    }
+  }
+  static void set_xattr(const std::string& path, const std::string& name, std::string_view value) {
+    ASSERT_EQ(::setxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0), 0) << path;
+  }
+  /// Restarts the brick with a new cache epoch, so that clients learn of the power loss.
+  void lose_power(std::size_t brick) const {
+    group->cut_power(brick);
+    const std::string path = group->path(brick) + "/.glusterfs";
+    std::string record(256, '\0');
+    const ssize_t size =
+        ::getxattr(path.c_str(), cache_epoch_keys::epoch_xattr, record.data(), record.size());
+    ASSERT_GT(size, 0);
+    record.resize(static_cast<std::size_t>(size));
+    set_xattr(path, cache_epoch_keys::epoch_xattr, "new-" + record);
+    group->start(brick);
+    settle();
+  }
+  /// Appends are not synced with the post-op, so they stay in the bricks' caches.
+  static FdPtr append(GroupClient& client) {
+    FdPtr fd = open_file(client, "f");
+    EXPECT_TRUE(client.write(fd, 3, "new"));
+    settle();
+    return fd;
+  }
+  void lose_append(std::size_t brick) const {
+    std::filesystem::resize_file(group->path(brick) + "/f", 3);
+    lose_power(brick);
+  }
+  void run_daemon() const {
+    const auto daemon = start_daemon(*group);
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    daemon->stop();
+  }
+  static FdPtr open_root(GroupClient& client) {
+    return client.send(Opendir{.loc = Loc::of(client.root())}).value().fd;
+  }
+  template <class F>
+  static Errno outcome(GroupClient& client, F op) {
+    const auto reply = client.send(std::move(op));
+    return reply ? Errno::ok : reply.error().code;
+  }
+  /// Brick 0 is down, and the request does not reach brick 1.
+  void create_only_on_arbiter(GroupClient& client) const {
+    without(0, [&] {
+      SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+        return fop == Create::name ? Errno::notconn : Errno::ok;
+      };
+      // The client does not get to roll back or to record anything.
+      SimGroup::gate(*graph, 2).after = SimGroup::gate(*graph, 1).before;
+      EXPECT_FALSE(client.create("f"));
+      SimGroup::gate(*graph, 1).before = SimGroup::gate(*graph, 2).after = nullptr;
+    });
+    ASSERT_TRUE(has_file(2));
+    ASSERT_FALSE(has_file(0) || has_file(1));
+  }
+  bool has_file(std::size_t brick) const {
+    return std::filesystem::exists(group->path(brick) + "/f");
+  }
+  void replace_brick(std::size_t brick) const {
+    group->stop(brick);
+    for (const auto& entry : std::filesystem::directory_iterator(group->path(brick)))
+      std::filesystem::remove_all(entry);
+    group->start(brick);
+    settle();
+    GroupClient glusterd(*graph, static_cast<std::uint64_t>(pids::add_replica_mount));
+    Setxattr mark{.loc = Loc::of(glusterd.root())};
+    mark.dict.set_text(DictKey("trusted.replace-brick"), SimGroup::child(brick));
+    ASSERT_TRUE(glusterd.send(mark));
+  }
+
+  const std::vector<SimGroup::Plan> replicated = {{.bricks = 2}, {}, {.has_arbiter = true}};
+  SimGroup* group = nullptr;
+  std::unique_ptr<Graph> graph;
+};
+
+// --- Syncs --------------------------------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, FsyncReportsWritesThatOnlySinksHaveKept) {
+  for (const SimGroup::Plan& plan : replicated)
+    for (const bool is_healed_first : {false, true})
+      with(plan, [&](GroupClient& client) {
+        make_sinks();
+        const FdPtr fd = append(client);
+        lose_append(0);
+        if (is_healed_first) {
+          run_daemon();
+          ASSERT_EQ(std::filesystem::file_size(group->path(1) + "/f"), 3U);
+        }
+        EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::io) << is_healed_first;
+        EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok) << "the loss is reported once";
+      });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncDoesNotRelyOnAReplicaThatWasBlamedAfterTheWrite) {
+  for (const SimGroup::Plan& plan : replicated)
+    with(plan, [&](GroupClient& client) {
+      in_other_client([](GroupClient& other) { make_file(other, "f", "old"); });
+      const FdPtr fd = append(client);
+      blame_others("/f", {0, 0, 0, 1});
+      lose_append(0);
+      EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::io);
+    });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncSucceedsIfAnotherSourceHasKeptTheWrites) {
+  with({}, [&](GroupClient& client) {
+    in_other_client([](GroupClient& other) { make_file(other, "f", "old"); });
+    without(2, [&] {
+      in_other_client(
+          [](GroupClient& other) { EXPECT_TRUE(other.write(open_file(other, "f"), 0, "OLD")); });
+    });
+    const FdPtr fd = append(client);
+    lose_append(0);
+    EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok);
+    run_daemon();
+    EXPECT_EQ(client.content("f").value_or("error"), "OLDnew");
+  });
+}
+
+TEST_F(IncompleteReplicaTest, AHealInTheClientDoesNotConsumeTheReportOfALoss) {
+  const OptionMap heals = {{"data-self-heal", "on"}, {"metadata-self-heal", "on"}};
+  with({.bricks = 2, .options = heals}, [&](GroupClient& client) {
+    in_other_client([](GroupClient& other) { make_file(other, "f", "old"); });
+    const InodePtr file = named(client, "f").inode;  // keeps the client's state of the file
+    group->stop(1);
+    append(client);
+    lose_append(0);
+    group->start(1);
+    settle();
+    for (int lookups = 0; lookups < 3; ++lookups) {
+      ASSERT_TRUE(client.lookup("f"));
+      settle();
+    }
+    ASSERT_FALSE(xattrs_of(group->path(0) + "/f").contains(SimGroup::child(1))) << "not healed";
+    EXPECT_EQ(outcome(client, Fsync{.fd = open_file(client, "f")}), Errno::io);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncReportsWritesThatTooFewUpToDateFragmentsHaveKept) {
+  with({.redundancy = 1}, [&](GroupClient& client) {
+    const std::string block(4096, 'x');
+    make_file(client, "f", block);
+    const FdPtr fd = open_file(client, "f");
+    without(2, [&] { EXPECT_TRUE(client.write(fd, 0, block) && client.send(Fsync{.fd = fd})); });
+    ASSERT_TRUE(client.write(fd, block.size(), block));
+    lose_power(0);
+    EXPECT_NE(outcome(client, Fsync{.fd = fd}), Errno::ok);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncdirReportsNamesThatOnlySinksHaveKept) {
+  for (const SimGroup::Plan& plan : replicated)
+    with(plan, [&](GroupClient& client) {
+      const FdPtr root = open_root(client);
+      make_file(client, "f", "");
+      settle();
+      blame_others("", {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+      lose_power(0);
+      EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::io);
+    });
+}
+
+TEST_F(IncompleteReplicaTest, AnInternalFsyncdirDoesNotHideALossFromTheApplication) {
+  with({.bricks = 2}, [&](GroupClient& client) {
+    const FdPtr root = open_root(client);
+    without(1, [&] { make_file(client, "f", ""); });
+    lose_power(0);
+    run_daemon();
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = Fd::anonymous(client.root(), O_RDONLY)}), Errno::ok);
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::io);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncdirFailsIfItReachesOnlySinks) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    const FdPtr root = open_root(client);
+    without(1, [&] { make_file(client, "missed", ""); });
+    make_file(client, "f", "");
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == Fsyncdir::name ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::notconn);
+  });
+}
+
+// --- Files that only the arbiter has ------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, HealRemovesAFileWhoseCreationReachedOnlyTheArbiter) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    create_only_on_arbiter(client);
+    heal_all(*group);
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(client.root(), "f")}), Errno::noent);
+    expect_equal_and_clean(*group);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, HealRemovesSuchAFileAfterTheOtherDataBrickWasDownToo) {
+  for (const bool is_new_brick : {false, true})
+    with({.has_arbiter = true}, [&](GroupClient& client) {
+      create_only_on_arbiter(client);
+      if (is_new_brick) replace_brick(0);
+      without(1, [&] { run_daemon(); });
+      EXPECT_EQ(has_file(0), is_new_brick);
+      heal_all(*group);
+      EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(client.root(), "f")}), Errno::noent);
+      expect_equal_and_clean(*group);
+    });
+}
+
+TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) {
+  for (const bool are_both_replaced : {false, true})
+    with({.has_arbiter = true}, [&](GroupClient& client) {
+      if (are_both_replaced) {
+        make_file(client, "f", "content");
+        settle();
+        replace_brick(0);
+      } else {
+        without(0, [&] { make_file(client, "f", "content"); });
+      }
+      replace_brick(1);
+      run_daemon();
+      EXPECT_TRUE(has_file(2));
+      const auto content = client.content("f");
+      EXPECT_TRUE(!content && content.error() == Errno::io);
+    });
+}
+
+// --- Descriptors --------------------------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, AnOpenFileIsNotStaleBecauseAMinorityLacksIt) {
+  for (const bool is_quorum_up : {false, true})
+    with({}, [&](GroupClient& client) {
+      FdPtr fd;
+      without(1, [&] {
+        make_file(client, "f", "content");
+        fd = open_file(client, "f");
+      });
+      group->stop(2);
+      // The client has yet to notice that the last complete replica is out of reach.
+      SimGroup::gate(*graph, 0).before = [](std::string_view) { return Errno::notconn; };
+      if (!is_quorum_up) group->stop(0);
+      settle();
+      const auto expect_not_connected = [&]<class F>(F op) {
+        EXPECT_EQ(outcome(client, std::move(op)), Errno::notconn) << F::name << is_quorum_up;
+      };
+      const Flock range{.type = Flock::write}, release{.type = Flock::unlock};
+      expect_not_connected(Flush{.fd = fd});
+      expect_not_connected(Fstat{.fd = fd});
+      expect_not_connected(Read{.fd = fd, .size = 1});
+      expect_not_connected(Write{.fd = fd, .data = Payload(IoBuf::copy_of("x"))});
+      expect_not_connected(Ftruncate{.fd = fd});
+      expect_not_connected(Fsync{.fd = fd});
+      expect_not_connected(Fgetxattr{.fd = fd, .name_ = "user.a"});
+      expect_not_connected(Fgetxattr{.fd = fd, .name_ = "trusted.glusterfs.pathinfo"});
+      expect_not_connected(Lk{.fd = fd, .cmd = LockCmd::getlk, .flock = range});
+      expect_not_connected(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = range});
+      expect_not_connected(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = release});
+    });
+}
+
+}  // namespace
+}  // namespace ashlar
