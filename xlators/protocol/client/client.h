@@ -110,7 +110,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   // unsynced.cc
   void record_unsynced(const InodePtr& inode);
   /// Records a successful sync that covers the first `changes` changes of the inode.
-  /// Sets recovery_keys::earlier_loss in `reply_xdata` if it leaves a loss for a later sync to report.
+  /// Sets recovery_keys::earlier_loss in `reply_xdata` if a later sync has to report a loss.
   /// errors  io: the brick had lost earlier changes in a crash
   Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, Dict& reply_xdata);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
