@@ -5,6 +5,7 @@
 
 #include "core/keys.h"
 #include "protocol/cluster/stray_objects.h"
+#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 namespace ashlar::cluster {
@@ -152,7 +153,11 @@ Result<Void> AnonymousInodes::replace(Call& call, std::size_t child, const Loc& 
 Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc& place,
                                         const Gfid& gfid) {
   TRY(const InodePtr home, find_or_make(call, child));
-  TRY_VOID(group_.wind(child, call, Rename{.from = place, .to = Loc::of(home, gfid.text())}));
+  TRY(const Rename::Reply moved,
+      group_.wind(child, call, Rename{.from = place, .to = Loc::of(home, gfid.text())}));
+  // A concurrent replace() has linked the file there, and a rename between two links does nothing.
+  if (moved.xdata.contains(rename_keys::kept_both))
+    TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
 }
 
