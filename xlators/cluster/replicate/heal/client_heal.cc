@@ -78,16 +78,24 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
 }
 
 /// Heals an object that has a quorum but no good replica, as when one brick returned and another
-/// missed a change before the first was healed. The caller waits rather than fails. For file data
-/// only a split brain gets here, and only a favorite-child policy resolves it.
+/// missed a change before the first was healed. The caller waits rather than fails. The data of
+/// a file is healed only if less than a quorum blames some replica, or by a favorite-child policy.
 /// cost  as the heal, and a round trip for each `pause`. Suspends.
 bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
   constexpr Nanos timeout = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
   const InodePtr keep = inode;
   const bool is_metadata = type == ChangeType::metadata;
   const bool is_data = !is_metadata && !keep->is_dir();
-  if (is_data && group_.options().favorite_child == "none") return false;
   if (call.pid == pids::heal_info || call.pid == pids::self_heal) return false;
+  if (is_data && group_.options().favorite_child == "none") {
+    const Result<ReplicaStates> seen = replicas_.look(call, keep);
+    if (!seen) return false;
+    const Witnesses witnesses = witnesses_of(*seen);
+    // A replica may be unusable for another reason than blame, which heal cannot remove.
+    if (!accused(witnesses, type).contains(group_.all() - group_.arbiters())) return false;
+    const std::optional<Direction> direction = direction_of(group_, witnesses, type);
+    if (!direction || direction->is_split_brain()) return false;
+  }
   const Needs needs{.data = is_data, .metadata = is_metadata, .entry = !is_metadata && !is_data};
   const Nanos end = lane().now() + timeout;
   while (lane().now() < end && group_.quorum().may_heal(group_.up())) {

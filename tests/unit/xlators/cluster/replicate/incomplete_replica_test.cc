@@ -245,6 +245,18 @@ TEST_F(IncompleteReplicaTest, FsyncdirFailsIfItReachesOnlySinks) {
   });
 }
 
+/// Failed syncs can leave such blame. The second of two bricks is no quorum, so heal ignores it.
+TEST_F(IncompleteReplicaTest, AFileThatHealCanResolveIsNotReportedAsASplitBrain) {
+  for (const std::string quorum : {"auto", "none"})
+    with({.bricks = 2, .options = {{"quorum-type", quorum}}}, [&](GroupClient& client) {
+      make_sinks();
+      std::ofstream(group->path(1) + "/f") << "bad";
+      set_xattr(group->path(1) + "/f", "trusted.afr." + SimGroup::child(0),
+                {"\0\0\0\1\0\0\0\0\0\0\0\0", 12});
+      EXPECT_EQ(client.content("f").value_or("error"), quorum == "auto" ? "old" : "error");
+    });
+}
+
 // --- Files that only the arbiter has ------------------------------------------------------------
 
 TEST_F(IncompleteReplicaTest, HealRemovesAFileWhoseCreationReachedOnlyTheArbiter) {
@@ -284,6 +296,41 @@ TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) 
       EXPECT_TRUE(has_file(2));
       const auto content = client.content("f");
       EXPECT_TRUE(!content && content.error() == Errno::io);
+    });
+}
+
+// --- Renamed files ------------------------------------------------------------------------------
+
+/// The heal of another name links a file into the hidden directory before it renames it into place.
+TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHasJustBecomeAnAnonymousInode) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.redundancy = 1}})
+    with(plan, [&](GroupClient& client) {
+      make_file(client, "f", "content");
+      const InodePtr directory = make_directory(client, client.root(), "d");
+      const Loc from = named(client, "f");
+      without(2, [&] {
+        EXPECT_TRUE(client.send(Rename{.from = from, .to = Loc::of(directory, "g")}));
+      });
+      const auto daemon = start_daemon(*group);
+      bool is_linked = false;
+      SimGroup::gate(*daemon, 2).before = [&](std::string_view fop) {
+        // The new name waits, so that the old one is the file's last.
+        if (fop == Mknod::name && !is_linked) return Errno::io;
+        if (fop != Rename::name || !has_file(2) || is_linked) return Errno::ok;
+        for (const auto& entry : std::filesystem::directory_iterator(group->path(2)))
+          if (entry.path().filename().string().contains("anonymous")) {
+            std::filesystem::create_hard_link(group->path(2) + "/f",
+                                              entry.path() / from.gfid().text());
+            is_linked = true;
+          }
+        return Errno::ok;
+      };
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      daemon->stop();
+      EXPECT_TRUE(is_linked);
+      for (std::size_t brick = 0; brick < group->size(); ++brick)
+        EXPECT_FALSE(has_file(brick)) << brick;
+      EXPECT_EQ(client.content(directory, "g").value_or("error"), "content");
     });
 }
 
