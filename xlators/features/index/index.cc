@@ -178,6 +178,33 @@ bool Index::index_failed_create(const Call& caller, const Gfid& gfid) {
   return add(gfid, kind_for_new_files(), state).has_value();
 }
 
+/// Creates the deferred entry of a new file whose data lock is released without a post-op, as after
+/// a write that is in doubt. The file stays dirty, and no disconnect would trigger the entry.
+/// cost  0, or 1 syscall if the entry is deferred
+void Index::index_before_unlock(const InodePtr& file, const Flock& range) {
+  if (!file || range.type != Flock::unlock || range.start != 0) return;
+  const InodePtr keep = file;
+  auto* state = keep->slots().get<IndexedInode>(index());
+  if (state == nullptr || !state->deferred_slot) return;
+  std::lock_guard lock(state->mutex);
+  if (!state->deferred_slot) return;
+  if (const Result<Void> added = add(keep->gfid(), kind_for_new_files(), *state); !added)
+    log_.warning(
+        "cannot add <gfid:{}> to the heal index: {}; self-heal may miss it until the brick "
+        "restarts",
+        keep->gfid().text(), describe(added.error()));
+}
+
+Result<Inodelk::Reply> Index::fop(Call& call, Inodelk& op) {
+  index_before_unlock(op.loc.inode, op.flock);
+  return next(call, op);
+}
+
+Result<Finodelk::Reply> Index::fop(Call& call, Finodelk& op) {
+  index_before_unlock(op.fd ? op.fd->inode() : InodePtr(), op.flock);
+  return next(call, op);
+}
+
 Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
   return with_recovery_state(op,
                              [&] { return track(call, op, op.fd ? op.fd->inode() : InodePtr()); });

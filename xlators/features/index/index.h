@@ -69,6 +69,8 @@ class Index final : public Xlator {
   using Xlator::fop;
   Result<Xattrop::Reply> fop(Call& call, Xattrop& op) override;
   Result<Create::Reply> fop(Call& call, Create& op) override;
+  Result<Inodelk::Reply> fop(Call& call, Inodelk& op) override;
+  Result<Finodelk::Reply> fop(Call& call, Finodelk& op) override;
   Result<Put::Reply> fop(Call& call, Put& op) override;
   Result<Fxattrop::Reply> fop(Call& call, Fxattrop& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
@@ -106,6 +108,7 @@ class Index final : public Xlator {
   Result<Void> make_directories();
   Result<Void> link_deferred_entries();
   bool index_failed_create(const Call& caller, const Gfid& gfid);
+  void index_before_unlock(const InodePtr& file, const Flock& range);
   void release_deferred(IndexedInode& state);
   Plan plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const;
   template <class F>

@@ -299,6 +299,26 @@ TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) 
     });
 }
 
+// --- New files ----------------------------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, HealFindsANewFileWhoseFirstWriteIsInDoubt) {
+  with({}, [&](GroupClient& client) {
+    // The first change shows that the bricks can create a file together with its lock.
+    make_file(client, "first", "content");
+    settle();
+    const FdPtr fd = client.create("f").value().fd;
+    for (const std::size_t brick : {0U, 1U})
+      SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+        return fop == Write::name ? Errno::nospc : Errno::ok;
+      };
+    EXPECT_FALSE(client.write(fd, 0, "content"));
+    settle();
+    ASSERT_NE(picture_of(group->path(0)), picture_of(group->path(2)));
+    heal_all(*group);
+    expect_equal_and_clean(*group);
+  });
+}
+
 // --- Renamed files ------------------------------------------------------------------------------
 
 /// The heal of another name links a file into the hidden directory before it renames it into place.
