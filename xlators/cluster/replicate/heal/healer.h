@@ -245,6 +245,8 @@ class Healer final : public HealWork {
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, const HealRequest& request,
                                   Awaited awaited);
+  Result<Healed> remove_unless_last(Call& call, const Loc& place, const Inspection& found,
+                                    const Inspection& directory);
   std::optional<std::size_t> decide_object(Call& call, const Inspection& found,
                                            const Inspection& directory, const Direction& direction,
                                            ChildSet authorities, ChildSet rivals,

@@ -114,9 +114,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   }
   if ((authorities & having).empty()) {
     if (must_wait(call, found, directory, authorities, awaited)) return Healed::incomplete;
-    for (const std::size_t child : having)
-      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
-    return having.empty() ? Healed::clean : Healed::healed;
+    return having.empty() ? Healed::clean : remove_unless_last(call, place, found, directory);
   }
   // The remains of an interrupted creation are removed if another brick has a complete object.
   const ChildSet made = authorities & found.with_gfid();
@@ -150,6 +148,42 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
   if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
   return propagate_object(call, place, found, *source, present, without_gfid);
+}
+
+/// Removes the name on the children that have it. The two directories of an interrupted rename have
+/// sources of their own, which may each lack one of the names. The name thus stays if it is the
+/// last one of an object that every child still has, because no client has removed that object.
+/// cost  as remove_name(); in a dirty directory 1 round trip more, or 3 and 3 for each child.
+///       Suspends.
+/// errors  a child's
+Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const Inspection& found,
+                                          const Inspection& directory) {
+  const ChildSet all = group_.all(), having = succeeded(found.answers);
+  const auto remove = [&]() -> Result<Healed> {
+    for (const std::size_t child : having)
+      TRY_VOID(remove_name(call, child, place, found.seen[child]->stat));
+    return Healed::healed;
+  };
+  if (directory.present != all || !has_dirty(directory.witnesses, ChangeType::entry) ||
+      found.with_gfid() != having ||
+      !with_other_object(found.seen, having, ChildSet::of(having.front())).empty())
+    return remove();
+  const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
+  if (!without_object(group_.wind_all(all, call, Lookup{.loc = Loc::of(object)})).empty())
+    return remove();
+  // The lock keeps the heals of both names from each relying on the other name.
+  BrickLock lock = BrickLock::make(group_, object, Extent::whole(ChangeType::metadata), call);
+  lock.domain += ":last-name";
+  if (!lock_all(lock, all, false)) return Healed::incomplete;
+  const Result<Healed> outcome = [&]() -> Result<Healed> {
+    for (const std::size_t child : all) {
+      TRY(const std::size_t names, anonymous_.count_names(call, child, object));
+      if (names > (having.contains(child) ? 1U : 0U)) return remove();
+    }
+    return propagate_object(call, place, found, having.front(), all, {});
+  }();
+  unlock_all(lock, all);
+  return outcome;
 }
 
 /// A child that has the object to which the name must lead; nothing in a split brain. Each of

@@ -321,6 +321,40 @@ TEST_F(IncompleteReplicaTest, HealFindsANewFileWhoseFirstWriteIsInDoubt) {
 
 // --- Renamed files ------------------------------------------------------------------------------
 
+TEST_F(IncompleteReplicaTest, AnInterruptedRenameKeepsOneNameIfTheDirectoriesHaveDifferentSources) {
+  for (const bool is_directory : {false, true})
+    with({}, [&](GroupClient& client) {
+      const InodePtr d = make_directory(client, client.root(), "d");
+      if (is_directory)
+        make_file(client, make_directory(client, d, "f"), "inner", "content");
+      else
+        make_file(client, d, "f", "content");
+      const Loc from = Loc::of(d, "f", client.inode(client.lookup(d, "f").value().stat));
+      settle();
+      without(1, [&] {
+        SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+          return fop == Rename::name ? Errno::notconn : Errno::ok;
+        };
+        EXPECT_FALSE(client.send(Rename{.from = from, .to = Loc::of(client.root(), "f")}));
+      });
+      ASSERT_TRUE(has_file(2));
+      // Heals while a brick was down have left brick 2 as the source of "d", and 0 of the root.
+      const std::string_view one_entry("\0\0\0\0\0\0\0\0\0\0\0\1", 12);
+      for (const std::size_t brick : {1U, 2U})
+        set_xattr(group->path(brick) + "/d", "trusted.afr." + SimGroup::child(0), one_entry);
+      set_xattr(group->path(1), "trusted.afr." + SimGroup::child(2), one_entry);
+      heal_all(*group);
+      const InodePtr parent = has_file(0) ? client.root() : d;
+      const auto found = client.lookup(parent, "f");
+      ASSERT_TRUE(found) << "both names are gone";
+      const auto content = is_directory ? client.content(client.inode(found->stat), "inner")
+                                        : client.content(parent, "f");
+      EXPECT_EQ(content.value_or("error"), "content");
+      EXPECT_NE(has_file(0), std::filesystem::exists(group->path(0) + "/d/f"));
+      expect_equal_and_clean(*group);
+    });
+}
+
 /// The heal of another name links a file into the hidden directory before it renames it into place.
 TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHasJustBecomeAnAnonymousInode) {
   for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.redundancy = 1}})
