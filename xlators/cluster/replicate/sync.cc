@@ -14,6 +14,21 @@ void record_sinks(Group& group, GoodReplicas& replicas, const Call& call, const 
   group.missed_changes(*inode)->set_sinks(sinks);
 }
 
+/// Blames the children that have missed the sync of a directory. After a power loss of all bricks,
+/// heal would otherwise merge their names with the synced ones, and bring removed names back.
+/// Returns the children of `done` that have recorded the blame.
+/// cost  1 round trip. Suspends.
+ChildSet blame_unsynced(Group& group, const InodePtr& directory, ChildSet done, ChildSet unsynced) {
+  const Shield shield;
+  Call call{.pid = pids::self_heal};
+  Xattrop op{.loc = Loc::of(directory),
+             .dict = group.names().zeros(),
+             .xdata = keeping_name_index(*directory)};
+  for (const std::size_t child : unsynced)
+    group.names().set_pending(op.dict, child, Counter::of(ChangeType::entry, 1));
+  return succeeded(group.wind_all(done, call, op));
+}
+
 }  // namespace
 
 /// No lock is needed while all children take part, none is blamed, and no change is under way.
@@ -42,8 +57,8 @@ bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
          !locks_.is_locked(*inode, ChangeType::data);
 }
 
-/// A child whose disk fails is blamed for all names of the directory.
-/// cost  1 round trip; 2 more when a child fails. Suspends.
+/// A child that misses the sync is blamed; one whose disk fails, for all names of the directory.
+/// cost  1 round trip; 1 more while a child is down, and 2 more when one fails. Suspends.
 Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
@@ -66,6 +81,12 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   if (done != group_.all()) {
     TRY(const ChildSet good, replicas_.good_for(ChangeType::entry, call, directory));
     if ((good & done).empty()) return std::unexpected(shortfall(group_, answers));
+  }
+  if (const ChildSet absent = group_.all() - done - with_disk_error(answers); !absent.empty()) {
+    done = blame_unsynced(group_, directory, done, absent);
+    pending_heal_ |= done;
+    if (!(absent & group_.up()).empty()) replicas_.forget(*directory);
+    if (!is_enough()) return raise(Errno::notconn);
   }
   return std::move(**answers[done.front()]);
 }

@@ -245,6 +245,25 @@ TEST_F(IncompleteReplicaTest, FsyncdirFailsIfItReachesOnlySinks) {
   });
 }
 
+TEST_F(IncompleteReplicaTest, ABrickThatMissedAnFsyncdirDoesNotBringARemovedNameBack) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    const FdPtr root = open_root(client);
+    settle();
+    const std::string kept = group->path(1) + "/.glusterfs/kept";
+    std::filesystem::create_hard_link(group->path(1) + "/f", kept);
+    ASSERT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
+    settle();
+    group->stop(1);
+    settle();
+    ASSERT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::ok);
+    std::filesystem::rename(kept, group->path(1) + "/f");
+    for (std::size_t brick = 0; brick < group->size(); ++brick) lose_power(brick);
+    run_daemon();
+    for (std::size_t brick = 0; brick < group->size(); ++brick) EXPECT_FALSE(has_file(brick));
+  });
+}
+
 /// Failed syncs can leave such blame. The second of two bricks is no quorum, so heal ignores it.
 TEST_F(IncompleteReplicaTest, AFileThatHealCanResolveIsNotReportedAsASplitBrain) {
   for (const std::string quorum : {"auto", "none"})
