@@ -27,8 +27,14 @@ bool is_hidden_by_gfid(const ChildGroup& group, const Call& call, const Loc& loc
 }
 
 Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
-  const auto found =
-      group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().root(), name())});
+  Lookup look{.loc = Loc::of(group_.inodes().root(), name())};
+  Result<Lookup::Reply> found = group_.wind(child, call, look);
+  // The brick stopped before it had set the gfid. A lookup completes the creation.
+  if (const std::optional<Gfid> gfid = anonymous_directory_gfid(group_);
+      gfid && !found && found.error() == Errno::nodata) {
+    look.xdata.set_gfid(keys::gfid_req, *gfid);
+    found = group_.wind(child, call, look);
+  }
   if (found) return group_.inodes().intern(found->stat);
   if (is_gone(found.error())) return InodePtr();
   return std::unexpected(found.error());

@@ -374,6 +374,20 @@ TEST_F(IncompleteReplicaTest, AnInterruptedRenameKeepsOneNameIfTheDirectoriesHav
     });
 }
 
+TEST_F(IncompleteReplicaTest, HealCompletesAnInterruptedCreationOfTheHiddenDirectory) {
+  with({}, [&](GroupClient& client) {
+    ASSERT_TRUE(client.mkdir(client.root(), "f"));
+    without(2, [&] {
+      EXPECT_TRUE(client.send(Rmdir{.loc = named(client, "f")}));
+      std::filesystem::create_directory(group->path(2) + "/.glusterfs-anonymous-inode-" +
+                                        SimGroup::volume_id);
+    });
+    heal_all(*group);
+    EXPECT_FALSE(has_file(2));
+    EXPECT_TRUE(index_of(group->path(0)).empty());
+  });
+}
+
 /// The heal of another name links a file into the hidden directory before it renames it into place.
 TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHasJustBecomeAnAnonymousInode) {
   for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.redundancy = 1}})
