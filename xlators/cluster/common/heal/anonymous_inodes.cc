@@ -27,8 +27,14 @@ bool is_hidden_by_gfid(const ChildGroup& group, const Call& call, const Loc& loc
 }
 
 Result<InodePtr> AnonymousInodes::find(Call& call, std::size_t child) {
-  const auto found =
-      group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().root(), name())});
+  Lookup look{.loc = Loc::of(group_.inodes().root(), name())};
+  Result<Lookup::Reply> found = group_.wind(child, call, look);
+  // The brick stopped before it had set the gfid. A lookup completes the creation.
+  if (const std::optional<Gfid> gfid = anonymous_directory_gfid(group_);
+      gfid && !found && found.error() == Errno::nodata) {
+    look.xdata.set_gfid(keys::gfid_req, *gfid);
+    found = group_.wind(child, call, look);
+  }
   if (found) return group_.inodes().intern(found->stat);
   if (is_gone(found.error())) return InodePtr();
   return std::unexpected(found.error());
@@ -155,7 +161,7 @@ Result<Void> AnonymousInodes::set_aside(Call& call, std::size_t child, const Loc
   TRY(const InodePtr home, find_or_make(call, child));
   TRY(const Rename::Reply moved,
       group_.wind(child, call, Rename{.from = place, .to = Loc::of(home, gfid.text())}));
-  // Another healer has just linked the file there, so rename(2) has left both names.
+  // A concurrent replace() has linked the file there, and a rename between two links does nothing.
   if (moved.xdata.contains(rename_keys::kept_both))
     TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
