@@ -190,7 +190,9 @@ def test_a_brick_is_not_removed_when_the_target_fails_write_back(box):
     volume.add_disks(1)
     volume.sync()
     volume.disks[1].fail_writeback()
-    assert_commit_is_refused(volume, *drain(volume, [0]))
+    done, words = drain(volume, [0])
+    assert done["skipped"] == "0", done
+    assert_commit_is_refused(volume, done, words)
     volume.lose_power(1)
     volume.disks[1].restore_writeback()
     volume.restore_power(1)

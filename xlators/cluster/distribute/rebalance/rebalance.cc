@@ -503,7 +503,7 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
     // After a lost connection the file may be half migrated, and its xattrs name subvolumes, which
     // are renamed when one is removed.
     if (counts || outcome.error() == Errno::notconn)
-      count_remaining(reason_for(outcome.error()), child, name, stat, why);
+      count_remaining(reason_for(outcome.error()), child, name, stat, why, !is_busy);
     else
       log_.warning("{}: stays on {}: {}", describe(name), child_name(child), why);
     return;
@@ -511,11 +511,12 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
 }
 
 /// Logs a file that stays on `child`, and counts it as failed or skipped.
+/// has_failed  a brick has returned an error, so the file counts as failed whatever the reason
 /// Suspends; cost 1 round trip for the first files of each reason
 void Rebalance::count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
-                                std::string_view why) {
+                                std::string_view why, bool has_failed) {
   if (stat.nlink > 1 && !counted_links_.insert(stat.gfid).second) return;
-  const bool is_failure = reason == SkipReason::error;
+  const bool is_failure = has_failed || reason == SkipReason::error;
   if (is_failure)
     log_.error("{}: not migrated: {}", describe(name), why);
   else

@@ -101,7 +101,7 @@ class Rebalance : Component {
   Result<Migrator::Outcome> try_to_migrate(Directory& directory, Migrator& migrator,
                                            const Loc& name, Child child, const Iatt* listed);
   void count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
-                       std::string_view why);
+                       std::string_view why, bool has_failed = false);
   void count_failed_directory(const Loc& name, const Error& error);
   Result<Void> find_subdirectories(const Directory& directory, std::vector<Unvisited>& found);
   std::string path_of(Child child, const Loc& name);
