@@ -107,8 +107,9 @@ void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
     if (shape().has_disk_faults())
       bricks_[brick]->file_system =
           std::make_unique<FileSystem>(path(brick), streams_.disks.fork());
-    start_brick(brick);
   }
+  // A start suspends, and a fault may then strike any of the disks.
+  for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
 }
 
 /// The caller holds the brick's mutex.
