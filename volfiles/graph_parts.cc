@@ -158,6 +158,7 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
                             has_thin_arbiters ? &volume.thin_arbiters[i] : nullptr);
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
+      if (geometry.arbiter != 0 && graph.is_on("features.trash")) block.set("ashlar.trash", "on");
     } else {
       names.push_back(volume.subvolume_prefix() + "-disperse-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/disperse", members[i]);

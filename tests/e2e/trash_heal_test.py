@@ -4,7 +4,8 @@ import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
-from lib.disks import DiskVolume
+from lib import snapshots
+from lib.disks import SHARDS, DiskVolume
 from lib.kinds import create, for_kinds
 from lib.shell import wait_for
 
@@ -202,3 +203,76 @@ def the_trash_is_emptied_filled_and_restored_during_an_outage(box, kind):
     for path, names in expected.items():
         assert names_below(fresh / path) == names, path
         assert [file.read_bytes() == DATA for file in (fresh / path).glob("sub/*")] == [True] * len(names), path
+
+
+def names_in_trash(brick):
+    return sorted(str(path.relative_to(brick / ".trashcan")) for path in (brick / ".trashcan").rglob("*"))
+
+
+def test_an_arbiter_keeps_the_names_of_the_trash_while_a_data_brick_is_down(box):
+    node = box.node()
+    volume = create(node, "arbiter", [("features.trash-max-filesize", "200KB")])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, 3)
+    kept = ("early", "deleted", "open", "truncated", "overwritten")
+    for name in (*kept, "large", "extended"):
+        (mount / name / "sub").mkdir(parents=True)
+        (mount / name / "sub/file").write_bytes(DATA * 3 if name == "large" else DATA)
+    volume.set("features.trash", "on")
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, 3)
+    (mount / "early/sub/file").unlink()
+
+    volume.kill_brick()
+    (mount / "deleted/sub/file").unlink()
+    (mount / "large/sub/file").unlink()
+    os.truncate(mount / "truncated/sub/file", 1)
+    os.truncate(mount / "extended/sub/file", len(DATA) + 1)
+    (mount / "overwritten/sub/file").write_bytes(b"new")
+    with open(mount / "open/sub/file", "r+b", buffering=0) as file:
+        (mount / "open/sub/file").unlink()
+        file.write(DATA)
+        os.fsync(file.fileno())
+        os.fchmod(file.fileno(), 0o600)
+    assert names_in_trash(volume.bricks[2]) == names_in_trash(volume.bricks[1])
+    assert names_below(mount / ".trashcan") == sorted(f"{name}/sub/file" for name in kept)
+    snapshots.take(volume, "outage")
+    for name in kept:
+        next((mount / ".trashcan" / name).glob("sub/*")).rename(mount / name / "restored")
+
+    volume.restart_brick()
+    DiskVolume(node, volume.name, *volume.bricks).wait_until_healed()
+    volume.kill_brick(index=1)
+    fresh = node.mount(node, volume.name)
+    assert {name: (fresh / name / "restored").read_bytes() == DATA for name in kept} == dict.fromkeys(kept, True)
+
+
+@for_kinds("single", "arbiter")
+def shards_and_removal_markers_do_not_go_to_the_trash(box, kind):
+    node = box.node()
+    volume = create(node, kind, [("features.trash", "on"), *SHARDS])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    data = DATA * 130
+    for name in ("deleted", "truncated"):
+        (mount / name).write_bytes(data)
+    os.truncate(mount / "truncated", 5_000_000)
+    (mount / "deleted").unlink()
+    (kept,) = (mount / ".trashcan").iterdir()
+    assert kept.read_bytes() == data
+    kept.unlink()
+    wait_for("the removal of the shards and the marker", timeout_s=60, condition=lambda: all(
+        len(list(brick.glob(".shard/*-*"))) == 1 and not list(brick.glob(".shard/.remove_me/*"))
+        for brick in volume.bricks))
+    assert [names_in_trash(brick) for brick in volume.bricks] == [[]] * len(volume.bricks)
+
+
+def test_a_file_that_is_older_than_the_trash_is_copied_before_a_truncation(box):
+    node = box.node()
+    volume = create(node, "single")
+    mount = node.mount(node, volume.name)
+    (mount / "file").write_bytes(DATA)
+    volume.set("features.trash", "on")
+    wait_for("the trash directory", (volume.brick / ".trashcan").is_dir)
+    os.truncate(mount / "file", 0)
+    assert [path.read_bytes() == DATA for path in (mount / ".trashcan").iterdir()] == [True]

@@ -53,6 +53,7 @@ struct Options {
   std::string volume_id;
   std::string node_uuid;
   bool has_checksums = false;
+  bool has_trash = false;
   bool halo_enabled = false;
   std::string mandatory_locking = "off";
 
@@ -148,6 +149,8 @@ struct Options {
       key("volume-id", &Options::volume_id, "The volume's id"),
       key("ashlar.bitrot", &Options::has_checksums,
           "Bitrot detection is on: repair bad blocks, and trust no single brick's names"),
+      key("ashlar.trash", &Options::has_trash,
+          "The trash is on: tell the arbiter the size of a file that is deleted or truncated"),
       key("node-uuid", &Options::node_uuid, "The id of this node"),
       key("halo-enabled", &Options::halo_enabled, "Not built"),
   };

@@ -1,4 +1,5 @@
 // Serves reads from one good child, and fails over to another.
+#include "protocol/names/trash_directory.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -126,6 +127,24 @@ Result<Void> Replicate::add_size(Call& call, F& op, std::size_t child, typename 
   return Void{};
 }
 
+/// Adds trash::file_key to the request. If the file cannot be examined, the change itself finds the
+/// error, or the arbiter gets the name in the trash by heal. cost  1 round trip. Suspends.
+template <class F>
+void Replicate::describe_file_for_trash(Call& call, F& op) {
+  const auto add_attributes = [&](auto ask) {
+    if (const auto file = fop(call, ask)) op.xdata.set_iatt(trash::file_key, file->stat);
+  };
+  if constexpr (std::same_as<F, Unlink>)
+    add_attributes(Lookup{.loc = Loc::of(op.loc.parent, op.loc.name)});
+  else if constexpr (std::same_as<F, Truncate>)
+    add_attributes(Stat{.loc = op.loc});
+  else
+    add_attributes(Fstat{.fd = op.fd});
+}
+
+template void Replicate::describe_file_for_trash(Call&, Unlink&);
+template void Replicate::describe_file_for_trash(Call&, Truncate&);
+template void Replicate::describe_file_for_trash(Call&, Ftruncate&);
 template Result<Stat::Reply> Replicate::read(Call&, Stat&);
 template Result<Fstat::Reply> Replicate::read(Call&, Fstat&);
 template Result<Read::Reply> Replicate::read(Call&, Read&);

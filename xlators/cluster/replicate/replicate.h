@@ -106,6 +106,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<typename F::Reply> change(Call& call, F& op) {
     const GoodReplicas::Presumption presumed = presume(op);
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
+    if constexpr (AnyOf<F, Unlink, Truncate, Ftruncate>)
+      if (options_.has_trash) describe_file_for_trash(call, op);
     Result<typename F::Reply> reply = Transaction<F>(engine_, call, op).run();
     if constexpr (std::same_as<F, Rmdir>)
       if (reply) locks_.record_rmdir();
@@ -123,6 +125,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   template <class F>
   Result<Void> add_size(Call& call, F& op, std::size_t child, typename F::Reply& reply);
   Result<Read::Reply> read_data(Call& call, const Read& op, std::size_t child, ChildSet good);
+  template <class F>
+  void describe_file_for_trash(Call& call, F& op);
   void report_unreadable(const Call& call, const InodePtr& file);
   void report_lost_write_back(const Call& call, const InodePtr& file);
 

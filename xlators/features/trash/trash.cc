@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <array>
 
 #include "names.h"
 #include "protocol/names/replace_condition.h"
@@ -13,7 +14,10 @@
 namespace ashlar {
 namespace {
 
-constexpr std::string_view path_key = "glusterfs.ancestry.path";
+/// The first needs storage.gfid2path. The second does not know the files that are older than the
+/// trash, because only that makes the brick record their parents.
+constexpr std::array<std::string_view, 2> path_keys = {"glusterfs.gfidtopath",
+                                                       "glusterfs.ancestry.path"};
 constexpr std::uint64_t copy_step = 1u << 20;
 constexpr unsigned attempts_max = 20;
 
@@ -74,22 +78,32 @@ bool Trash::is_trash_folder(const Call& call, const Loc& loc) const {
   return concerns(call) && loc.parent && loc.parent->is_root() && loc.name == options_.folder.text;
 }
 
-bool Trash::is_worth_keeping(const Call& call, const Iatt& stat) const {
+std::optional<Iatt> Trash::worth_keeping(const Call& call, Iatt stat, const Dict& xdata) const {
+  if (is_arbiter_) {
+    // Without the size, the arbiter leaves it to heal to bring the name that the other bricks keep.
+    const Iatt* const with_data = xdata.get_iatt(trash::file_key);
+    if (with_data == nullptr || with_data->gfid != stat.gfid) return std::nullopt;
+    stat.size = with_data->size;
+  }
   // Distribute's linkto files have no right but the sticky bit. They are empty, except for the one
   // that a migration makes of its source, which clients could neither see nor restore.
   const bool is_linkto = (stat.size == 0 || call.is_internal()) && (stat.mode & 07777) == S_ISVTX;
-  return stat.is_regular() && stat.nlink == 1 && stat.size <= options_.max_size.bytes && !is_linkto;
+  if (!stat.is_regular() || stat.nlink != 1 || stat.size > options_.max_size.bytes || is_linkto)
+    return std::nullopt;
+  return stat;
 }
 
 // Locations in the trash
 
 Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
-  Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(path_key)};
-  TRY(const Getxattr::Reply reply, next(own, ask));
-  const std::optional<std::string_view> path = reply.dict.get_text(path_key);
-  if (!path || !path->starts_with('/'))
-    return raise(Errno::nodata, "the object's path is not known");
-  return std::string(*path);
+  for (const std::string_view key : path_keys) {
+    Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(key)};
+    const Result<Getxattr::Reply> reply = next(own, ask);
+    if (!reply && key == path_keys.back()) return std::unexpected(reply.error());
+    const std::string_view path = reply ? reply->dict.get_text(key).value_or("") : "";
+    if (path.starts_with('/')) return std::string(path);
+  }
+  return raise(Errno::nodata, "the object's path is not known");
 }
 
 Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
@@ -102,6 +116,9 @@ Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
     seed.append("/").append(name);
     Lookup look{.loc = Loc::of(original, name)};
     TRY(const Lookup::Reply found, next(own, look));
+    // Shards and removal markers are not a user's files. A file in the trash keeps its shards where
+    // they are.
+    if (found.stat.gfid == shard::directory_gfid) return InodePtr{};
     original = inodes().intern(found.stat);
     TRY(place, enter(own, place, name, found.stat, seed));
     // The subdirectories of a directory that was moved away may exist only on other bricks, so
@@ -184,7 +201,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   // The brick refuses the unlink if its condition is false.
   if (replace_condition::expected_in(op.xdata).value_or(file.stat.gfid) != file.stat.gfid)
     return std::nullopt;
-  if (!is_worth_keeping(call, file.stat)) return std::nullopt;
+  if (!worth_keeping(call, file.stat, op.xdata)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
   TRY(const InodePtr place, trash_directory_for(own, path));
   if (!place) return std::nullopt;
@@ -227,14 +244,16 @@ bool is_part_of_file(const Iatt& stat, const Dict& xattrs) {
 
 }  // namespace
 
-Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
+Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size,
+                              const Dict& xdata) {
   Call own = own_call(call);
   Stat ask{.loc = Loc::of(inode)};
-  TRY(const Stat::Reply file, next(own, ask));
-  if (file.stat.size <= new_size || !is_worth_keeping(call, file.stat)) return Void{};
+  TRY(const Stat::Reply found, next(own, ask));
+  const std::optional<Iatt> file = worth_keeping(call, found.stat, xdata);
+  if (!file || file->size <= new_size) return Void{};
   Getxattr list{.loc = Loc::of(inode)};
   TRY(const Getxattr::Reply xattrs, next(own, list));
-  if (is_part_of_file(file.stat, xattrs.dict)) return Void{};
+  if (is_part_of_file(*file, xattrs.dict)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
   TRY(const InodePtr place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
@@ -242,12 +261,12 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   TRY(const Loc target, free_name(own, place, std::string_view(path).substr(slash + 1), call.time));
 
   Call maker = own;
-  maker.uid = file.stat.uid;
-  maker.gid = file.stat.gid;
-  Create make{.loc = target, .flags = O_CREAT | O_EXCL | O_WRONLY, .mode = file.stat.mode & 07777};
+  maker.uid = file->uid;
+  maker.gid = file->gid;
+  Create make{.loc = target, .flags = O_CREAT | O_EXCL | O_WRONLY, .mode = file->mode & 07777};
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path + '/' + target.name));
   TRY(const Create::Reply made, next(maker, make));
-  Result<Void> copied = copy_data(own, inode, made.fd, file.stat.size);
+  Result<Void> copied = is_arbiter_ ? Void{} : copy_data(own, inode, made.fd, file->size);
   if (!copied) {
     Unlink half{.loc = target};
     static_cast<void>(next(own, half));  // the error of the copy is reported
@@ -269,23 +288,24 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
   return Void{};
 }
 
-void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size) {
+void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size,
+                            const Dict& xdata) {
   if (!concerns(call) || !inode) return;
-  if (const Result<Void> kept = keep_copy(call, inode, new_size); !kept)
+  if (const Result<Void> kept = keep_copy(call, inode, new_size, xdata); !kept)
     log_.warning("<gfid:{}> is truncated without a copy in the trash: {}", inode->gfid().text(),
                  describe(kept.error()));
 }
 
 Result<Truncate::Reply> Trash::fop(Call& call, Truncate& op) {
-  before_truncate(call, op.loc.inode, op.offset);
+  before_truncate(call, op.loc.inode, op.offset, op.xdata);
   return next(call, op);
 }
 Result<Ftruncate::Reply> Trash::fop(Call& call, Ftruncate& op) {
-  if (op.fd) before_truncate(call, op.fd->inode(), op.offset);
+  if (op.fd) before_truncate(call, op.fd->inode(), op.offset, op.xdata);
   return next(call, op);
 }
 Result<Open::Reply> Trash::fop(Call& call, Open& op) {
-  if (op.flags & O_TRUNC) before_truncate(call, op.loc.inode, 0);
+  if (op.flags & O_TRUNC) before_truncate(call, op.loc.inode, 0, op.xdata);
   return next(call, op);
 }
 

@@ -75,13 +75,13 @@ class Trash final : public Xlator {
     notify_parents(CacheInvalidation{.gfid = directory});
   }
   bool concerns(const Call& call) const {
-    // An arbiter does not know the size of a file. Heal gives it the names that the other bricks
-    // keep.
-    return options_.trash && !is_arbiter_ && (!call.is_internal() || options_.internal);
+    return options_.trash && (!call.is_internal() || options_.internal);
   }
   /// True if a user's request names the trash directory itself.
   bool is_trash_folder(const Call& call, const Loc& loc) const;
-  bool is_worth_keeping(const Call& call, const Iatt& stat) const;
+  /// Returns the attributes of a file with its true size, or nothing if the file is not to be kept.
+  /// xdata  that of the request, from which an arbiter learns the size
+  std::optional<Iatt> worth_keeping(const Call& call, Iatt stat, const Dict& xdata) const;
 
   /// Returns the path of a directory, or the only path of a file. Suspends.
   Result<std::string> path_of(Call& own, const InodePtr& inode);
@@ -100,10 +100,12 @@ class Trash final : public Xlator {
 
   /// Returns nothing if the file is not to be kept.
   Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Unlink& op);
-  Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size);
+  Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size,
+                         const Dict& xdata);
   Result<Void> copy_data(Call& own, const InodePtr& from, const FdPtr& to, std::uint64_t size);
   /// Calls keep_copy if the trash applies to this request. A failure is only logged.
-  void before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size);
+  void before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size,
+                       const Dict& xdata);
 
   Options options_;
   const bool is_arbiter_;
