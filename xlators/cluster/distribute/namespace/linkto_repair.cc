@@ -23,6 +23,20 @@
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
+namespace {
+
+/// Whether the name leads to a file, and no subvolume has the data of the linkto file on `child`
+/// under that name. The linkto file is then no part of a migration, but may still be open: a client
+/// keeps its descriptor on the source of a file that has migrated and was deleted since.
+bool is_left_by_other_file(const Answers<Lookup>& answers, const Place& place, Child child) {
+  return place.exists() && std::ranges::all_of(answers, [&](const Result<Lookup::Reply>& answer) {
+           if (!answer) return is_absent(answer.error().code);
+           return phase_of(answer->stat) == Phase::linkto ||
+                  answer->stat.gfid != answers[child]->stat.gfid;
+         });
+}
+
+}  // namespace
 
 Result<Place> LinktoRepair::repair(Call& call, const Loc& loc, const Dict& xdata) {
   return restart_if_locks_lost([&] { return lock_and_repair(call, loc, xdata); });
@@ -95,7 +109,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
     // A linkto file that a migrator has open stays. The migration removes it at its end.
-    Result<Void> removed = remove_linkto(call, loc, child);
+    Result<Void> removed =
+        remove_linkto(call, loc, child, is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
       continue;
