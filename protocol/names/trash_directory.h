@@ -13,8 +13,8 @@ inline constexpr Gfid folder_gfid = Gfid::reserved(5);
 /// the replicas that miss this change.
 inline constexpr KeyName restore_key{"ashlar.trash-restore"};
 
-/// In an UNLINK, TRUNCATE or FTRUNCATE: the attributes of the file on a replica with data. An arbiter
-/// needs the size to decide, as the other bricks do, whether the file is kept.
+/// In an UNLINK, TRUNCATE or FTRUNCATE: the attributes of the file on a replica with data. An
+/// arbiter needs the size to decide, as the other bricks do, whether the file is kept.
 inline constexpr KeyName file_key{"ashlar.trash-file"};
 
 }  // namespace ashlar::trash

@@ -165,7 +165,7 @@ class ChildGroup {
       return wind(child, call, std::move(op));
     };
     Answers<F> answers = ask_all<F>(targets, send);
-    if constexpr (std::same_as<F, Unlink>)
+    if constexpr (AnyOf<F, Unlink, Rename>)
       if (const ChildSet left = yielded(answers); !left.empty() && !succeeded(answers).empty()) {
         Answers<F> repeated = ask_all<F>(left, [&](std::size_t child) {
           F op = make(child);
@@ -183,8 +183,9 @@ class ChildGroup {
     }
     return answers;
   }
-  /// The children that have refused an unlink because another client holds the file lock.
-  static ChildSet yielded(const Answers<Unlink>& answers) {
+  /// The children that have refused a removal because another client holds the file lock.
+  template <class AnswersOfFop>
+  static ChildSet yielded(const AnswersOfFop& answers) {
     ChildSet found;
     for (const std::size_t child : failed(answers))
       if (file_lock::has_yielded(answers[child]->error())) found.add(child);

@@ -16,9 +16,9 @@ namespace {
 /// because nothing else keeps it out of a rename that is under way.
 template <class F>
 OnFileLock file_lock_rule(const Call& call, const F& op) {
-  if (!std::same_as<F, Unlink>) return OnFileLock::proceed;
   if (const auto yields = op.xdata.get_int(file_lock::yields))
     return *yields != 0 ? OnFileLock::fail : OnFileLock::proceed;
+  if (!std::same_as<F, Unlink>) return OnFileLock::proceed;
   const bool is_cleanup = call.is_internal() || op.xdata.contains(keys::internal_fop) ||
                           caller_flags::has(call, caller_flags::housekeeping);
   return is_cleanup ? OnFileLock::proceed : OnFileLock::wait;
@@ -28,7 +28,10 @@ OnFileLock file_lock_rule(const Call& call, const F& op) {
 
 Result<Unlink::Reply> Locks::fop(Call& call, Unlink& op) { return remove(call, op, op.loc); }
 Result<Rmdir::Reply> Locks::fop(Call& call, Rmdir& op) { return remove(call, op, op.loc); }
-Result<Rename::Reply> Locks::fop(Call& call, Rename& op) { return remove(call, op, op.to); }
+/// A rename into the recycle bin stands for an unlink of its source, and replaces nothing.
+Result<Rename::Reply> Locks::fop(Call& call, Rename& op) {
+  return remove(call, op, op.xdata.contains(file_lock::yields) ? op.from : op.to);
+}
 
 template <class F>
 Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {

@@ -7,6 +7,7 @@
 // flagged the file.
 #include "protocol/recycle.h"
 
+#include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -38,6 +39,7 @@ Result<Rename::Reply> CreateFops::rename_into_bin(Call& call, Rename& op) {
     return raise(Errno::busy);
   const Loc kept = own.to;
   own.xdata.set_int(unlink_keys::no_linkto, 1);
+  file_lock::yield_to_holder(own.xdata);  // it may be renaming the file, and links it by its gfid
   const bool is_durable = own.xdata.erase(s3_keys::durable_name);
   Result<Rename::Reply> reply = at_checked(*hashed, call, own, kept, (**bin)[*hashed].range);
   hints_.forget(op.from);
