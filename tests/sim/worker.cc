@@ -203,7 +203,10 @@ std::string Worker::free_path() {
 void Worker::said(const std::string& what, const Error* error) {
   cluster_.trace().add(Trace::operation, "{} {}: {}", user_, what,
                        error ? describe(*error) : "done");
-  if (error && cluster_.is_calm && is_uncertain(error->code))
+  // The first sync after a migration reports an earlier outage (docs/reference/durability.md).
+  const bool reports_outage = error && cluster_.fault_phases > 0 &&
+                              error->detail.starts_with("its subvolume went down with unsynced");
+  if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage)
     cluster_.trace().wrong("{} {}: {}, though nothing fails", user_, what, describe(*error));
 }
 
