@@ -156,8 +156,9 @@ bool HeldLock::roll_back() {
 
 // --- Versions of attributes and names -----------------------------------------------------------
 
-/// Handles bricks that lost an unsynced version bump. The newest bricks, as many as are needed, get
-/// a common version, and heal then repairs their entries and attributes.
+/// Handles bricks that lost an unsynced version bump, and those that a rollback has given the same
+/// data although their attributes differ. The newest bricks, as many as are needed, get a common
+/// version, and heal then repairs their entries and attributes.
 /// cost  1 round trip. Suspends.
 bool HeldLock::align_versions() {
   ChildSet pool = sound() - unknown();
@@ -165,7 +166,9 @@ bool HeldLock::align_versions() {
     pool = most_alike(pool, [&](std::size_t child) {
       return std::pair(seen_[child].version.data, seen_[child].size);
     });
-  if (!group_.is_enough(pool) || (pool & group_.unverified()).empty()) return false;
+  bool is_explained = !(pool & group_.unverified()).empty();
+  for (const std::size_t child : pool) is_explained |= fragments_[child].is_rolled_back;
+  if (!group_.is_enough(pool) || !is_explained) return false;
   const auto rank = [&](std::size_t child) {
     return std::pair(seen_[child].version.metadata, seen_[child].version.data);
   };

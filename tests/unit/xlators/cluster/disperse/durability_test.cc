@@ -440,6 +440,32 @@ TEST_F(DurabilityTest, ARollbackThatTooFewBricksCompletedIsRepeated) {
   }));
 }
 
+TEST_F(DurabilityTest, ARollbackSucceedsOnBricksThatDifferInTheirAttributes) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(100, 5000);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    EXPECT_FALSE(scene.sync());
+    scene.stop_client();
+    Image changed = Image::of(scene.path(1));
+    ++changed.xattrs["trusted.ec.version"][10];  // the metadata version
+    changed.restore_xattrs(scene.path(1));
+
+    auto graph = group.start_client({{"background-heals", "0"}});
+    this_fiber::sleep_for(1s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view name) {
+      return name == "fxattrop" ? Errno::io : Errno::ok;
+    };
+    EXPECT_FALSE(GroupClient(*graph, 2).content("f")) << "brick 0 might have the higher version";
+    graph->stop();
+    EXPECT_FALSE(Image::of(scene.path(0)).data == scene.synced[0].data) << "it was rolled back";
+    ASSERT_TRUE(read_anew(group) == scene.content);
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
 /// If brick 0 kept its mark, it and the brick that is being healed might have acknowledged the sync.
 TEST_F(DurabilityTest, ASyncThatTooFewBricksCompletedDoesNotPreventTheRollback) {
   REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
