@@ -126,6 +126,8 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
                                  std::uint64_t bytes) {
   const FdPtr fd = Fd::anonymous(held.inode(), O_RDWR);
   const ChildSet members = held.members();
+  if (!group_.is_enough(members))
+    return group_.raise(Errno::notconn, "the lock was lost on too many bricks");
   const Result<Comparison> compared = compare_fragments(group_, call, fd, members, offset, bytes);
   if (!compared && compared.error() == Errno::inval) {
     // Reading must fail rather than return what happens to be decoded.
