@@ -1,5 +1,5 @@
-// The key with which an operation learns that it must take its locks again. See
-// docs/internals/distribution.md.
+// The keys with which translators keep changes from outliving their locks. See
+// docs/internals/distribution.md and docs/internals/sharding.md.
 #pragma once
 
 #include "core/keys.h"
@@ -9,4 +9,16 @@ namespace ashlar {
 /// In an error, within distribute: a connection changed while the caller held locks.
 inline constexpr KeyName lost_locks_key{"ashlar.lost-locks"};
 
+namespace cluster {
+
+/// In an ENTRYLK on a directory, with the value 1: distribute sends the request to every subvolume
+/// that it can reach, and fails only without the first. The key does not leave the client.
+inline constexpr KeyName all_subvolumes_key{"ashlar.lock-all-subvolumes"};
+
+/// In an FSTAT, with the value 1: the caller has taken a lock that replicate does not associate
+/// with this file, and needs the changes of its last holder. Replicate therefore finds out again
+/// which replicas are good. Bricks do not use the key.
+inline constexpr KeyName after_lock_key{"ashlar.after-lock"};
+
+}  // namespace cluster
 }  // namespace ashlar

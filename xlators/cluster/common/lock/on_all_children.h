@@ -15,12 +15,9 @@
 
 #include "core/sync.h"
 #include "core/xlator.h"
+#include "protocol/cluster/lost_locks.h"
 
 namespace ashlar::cluster {
-
-/// In an ENTRYLK on a directory, with the value 1: distribute sends the request to every subvolume
-/// that it can reach, and fails only without the first. The key does not leave the client.
-inline constexpr KeyName all_subvolumes_key{"ashlar.lock-all-subvolumes"};
 
 enum class LockStep : std::uint8_t { attempt, wait, release };
 

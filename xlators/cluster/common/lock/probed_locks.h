@@ -6,11 +6,6 @@
 
 namespace ashlar::cluster {
 
-/// In an FSTAT, with the value 1: the caller has taken a lock that replicate does not associate
-/// with this file, and needs the changes of its last holder. Replicate therefore finds out again
-/// which replicas are good. Bricks do not use the key.
-inline constexpr KeyName after_lock_key{"ashlar.after-lock"};
-
 /// Runs `change(Call&)` for a descriptor that has POSIX locks. `probe()` checks that it still has
 /// them. A request is not sent after a reconnect without a new probe, because the locks may have
 /// gone to another client in between. `change` must be safe to repeat. Suspends
