@@ -76,7 +76,7 @@ class LockDomain {
   }
 
   void grant(Lock lock) {
-    if (lock_counts_) lock_counts_->add(lock.holder);
+    if (lock_counts_) lock_counts_->add(lock.holder, name);
     granted.push_back(std::move(lock));
   }
   /// Grants every waiting request that can be granted, and completes its ticket. With `opens`,
@@ -87,7 +87,7 @@ class LockDomain {
       lock->is_deferred = lock->is_deferred && !opens;
       if (lock->is_deferred || !may_grant(*lock, lock)) continue;
       lock->granted_at = now;
-      if (lock_counts_) lock_counts_->add(lock->holder);
+      if (lock_counts_) lock_counts_->add(lock->holder, name);
       granted.splice(granted.end(), waiting, lock);
       std::exchange(lock->ticket, nullptr)->complete(Errno::ok);
     }
@@ -97,7 +97,7 @@ class LockDomain {
   bool release(const Holder& holder, const Extent& extent) {
     for (auto lock = granted.begin(); lock != granted.end(); ++lock) {
       if (lock->extent != extent || !is_same_holder(lock->holder, holder)) continue;
-      if (lock_counts_) lock_counts_->remove(lock->holder);
+      if (lock_counts_) lock_counts_->remove(lock->holder, name);
       granted.erase(lock);
       return true;
     }
@@ -109,7 +109,7 @@ class LockDomain {
   std::size_t drop_granted(Predicate matches) {
     return granted.remove_if([&](const Lock& lock) {
       if (!matches(lock)) return false;
-      if (lock_counts_) lock_counts_->remove(lock.holder);
+      if (lock_counts_) lock_counts_->remove(lock.holder, name);
       return true;
     });
   }

@@ -37,9 +37,8 @@ template <class F>
 Result<typename F::Reply> Locks::remove(Call& call, F& op, const Loc& victim) {
   const OnFileLock on_file_lock = file_lock_rule(call, op);
   // An unlink that yields does so to its own client too, in which another thread may be renaming.
-  if (!range_lock_counts_.has_other_than(on_file_lock == OnFileLock::fail ? ClientPtr()
-                                                                          : call.client))
-    return every(call, op);
+  const bool may_yield = on_file_lock == OnFileLock::fail && range_lock_counts_.has_file_lock();
+  if (!may_yield && !range_lock_counts_.has_other_than(call.client)) return every(call, op);
   if (op.xdata.contains(victim_keys::is_locked)) return every(call, op);
   const InodePtr inode = find_victim(call, victim);
   if (!inode) return every(call, op);

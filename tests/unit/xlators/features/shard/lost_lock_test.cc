@@ -9,6 +9,7 @@
 
 #include "tests/unit/xlators/cluster/common/interruption.h"
 #include "tests/unit/xlators/features/shard/sharded_volume.h"
+#include "xlators/features/shard/format.h"
 
 namespace ashlar::shard {
 namespace {
