@@ -32,12 +32,13 @@ void drop_first_bytes(Part& part, std::uint64_t size) {
 class Shard::RangeCopy {
  public:
   RangeCopy(Shard& owner, const Call& call, const File& from, const File& to,
-            const SizeKeeper::Hold& held, std::uint64_t source_size)
+            const SizeKeeper::Hold& held, ChangedShards& changed, std::uint64_t source_size)
       : owner_(owner),
         call_(call),
         from_(from),
         to_(to),
         held_(held),
+        changed_(changed),
         source_size_(source_size),
         counts_spare_(has_reserved_space(to.state->stat)) {}
 
@@ -102,7 +103,7 @@ class Shard::RangeCopy {
       op.xdata.set_uint(clones::file_size_key, source_size_);
       TRY(const CopyFileRange::Reply reply, owner_.next(call, op));
       if (reply.copied == 0) break;
-      if (pair.to.block > 0) to_.state->record_unsynced(to->inode(), pair.to.block);
+      if (pair.to.block > 0) changed_.add(to->inode(), pair.to.block);
       blocks_ += blocks_gained(reply.prestat, reply.poststat, counts_spare_);
       pair.advance(std::min<std::uint64_t>(reply.copied, pair.to.size));
     }
@@ -137,7 +138,7 @@ class Shard::RangeCopy {
       if (write.data.empty()) break;
       TRY(const Write::Reply reply,
           owner_.write_part(call_, to_, write, first_bytes(pair.to, write.data.size()),
-                            pair.to.start, &held_));
+                            pair.to.start, &held_, changed_));
       if (reply.written == 0) return fail(Errno::io, owner_.name(), "a brick has written nothing");
       blocks_ += blocks_gained(reply.prestat, reply.poststat, counts_spare_);
       pair.advance(std::min<std::uint64_t>(reply.written, pair.to.size));
@@ -149,7 +150,7 @@ class Shard::RangeCopy {
   /// left data. A missing shard is not created.
   Result<Void> clear(const Part& part) {
     TRY(const std::optional<PrePostReply> reply,
-        owner_.change_part(call_, to_, Discard{}, part, held_));
+        owner_.change_part(call_, to_, Discard{}, part, held_, changed_));
     if (reply) blocks_ += blocks_gained(reply->prestat, reply->poststat, counts_spare_);
     return Void{};
   }
@@ -158,6 +159,7 @@ class Shard::RangeCopy {
   const Call& call_;
   const File &from_, &to_;
   const SizeKeeper::Hold& held_;
+  ChangedShards& changed_;
   const std::uint64_t source_size_;
   const bool counts_spare_;
   std::int64_t blocks_ = 0;
@@ -200,11 +202,14 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
       TRY_VOID(check_quota(call, to, op.off_out, end));
       TRY_VOID(sizes_.reach(call, to, last_block(end, to.block_size())));
       TRY_VOID(cover_growth(call, to, end));
-      TRY(const std::int64_t blocks, RangeCopy(*this, call, from, to, held, source_size).run(op));
+      ChangedShards changed(state);
+      TRY(const std::int64_t blocks,
+          RangeCopy(*this, call, from, to, held, changed, source_size).run(op));
       if (end > before.size || blocks != 0) TRY_VOID(sizes_.count(call, to, end, blocks, &held));
       TRY_VOID(sizes_.confirm(call, to, end, &held));
       TRY_VOID(cover_growth(call, to, end));
       record_write_time(call, to);
+      changed.acknowledge(end);
     }
     return CopyFileRange::Reply{
         .copied = op.size, .stat = source.stat, .prestat = before, .poststat = state.stat};

@@ -134,7 +134,7 @@ Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std
 
 Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, const Write& op,
                                        const Part& part, std::uint64_t start,
-                                       const SizeKeeper::Hold* held) {
+                                       const SizeKeeper::Hold* held, ChangedShards& changed) {
   Call call = caller;
   Write write{.fd = file.fd,
               .offset = part.offset,
@@ -150,8 +150,7 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
       store_.send(
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
-  // Recorded after the write: an fsync that began earlier need not have covered it.
-  file.state->record_unsynced(shard, part.block);
+  changed.add(shard, part.block);
   return *std::move(reply);
 }
 
@@ -169,8 +168,10 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   Nursery asking;
   if (extends) asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
-  const auto answers = parallel(
-      parts, [&](const Part& part) { return write_part(caller, file, op, part, offset, held); });
+  ChangedShards changed(state);
+  const auto answers = parallel(parts, [&](const Part& part) {
+    return write_part(caller, file, op, part, offset, held, changed);
+  });
   asking.join();
   TRY_VOID(asked);
   std::int64_t blocks = 0;
@@ -195,6 +196,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
+  changed.acknowledge(offset + written);
   Write::Reply reply{.written = written, .prestat = before, .poststat = state.stat};
   if (state.quota_room) reply.xdata.set_int(quota_keys::room, *state.quota_room);
   return reply;

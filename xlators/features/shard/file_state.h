@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "core/inode.h"
 #include "core/sync.h"
@@ -70,6 +71,9 @@ struct WrittenShard {
   InodePtr inode;  ///< Translators below record in it whether a brick has lost those writes.
   std::uint64_t index = 0;
   std::uint64_t truncations = 0;  ///< The file's count at the last write.
+  /// False if those writes have failed or lay beyond the end of the file. No data is lost then if
+  /// the shard is gone.
+  bool is_acknowledged = true;
 };
 
 /// The cached state of a sharded file. It is shared because a request may outlive the inode's slot.
@@ -123,7 +127,11 @@ struct FileState {
   std::optional<std::uint64_t> marker_size;
 
   void record_unsynced(const InodePtr& shard, std::uint64_t index) {
-    unsynced[shard->gfid()] = {.inode = shard, .index = index, .truncations = truncations};
+    record_unsynced({.inode = shard, .index = index, .truncations = truncations});
+  }
+  void record_unsynced(const WrittenShard& shard) {
+    WrittenShard& known = unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
+    if (shard.is_acknowledged) known = shard;
   }
   void record_unknown_from(std::uint64_t index) {
     unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));
@@ -156,6 +164,34 @@ struct FileState {
     // explicitly since then has a later ctime.
     if (!is_time_stored || stat.ctime < *written_at) stat.mtime = stat.ctime = *written_at;
   }
+};
+
+/// The shards that one request has changed. They are recorded as unsynced when the request ends,
+/// because an fsync that began earlier need not have covered them.
+class ChangedShards {
+ public:
+  explicit ChangedShards(FileState& state) : state_(state) {}
+  ~ChangedShards() {
+    for (const WrittenShard& shard : shards_) state_.record_unsynced(shard);
+  }
+  ChangedShards(const ChangedShards&) = delete;
+  ChangedShards& operator=(const ChangedShards&) = delete;
+
+  void add(const InodePtr& shard, std::uint64_t index) {
+    shards_.push_back({.inode = shard,
+                       .index = index,
+                       .truncations = state_.truncations,
+                       .is_acknowledged = false});
+  }
+  /// Call this when the request has succeeded for the bytes of the file before `end`.
+  void acknowledge(std::uint64_t end) {
+    for (WrittenShard& shard : shards_)
+      shard.is_acknowledged = shard.index * state_.block_size < end;
+  }
+
+ private:
+  FileState& state_;
+  std::vector<WrittenShard> shards_;
 };
 
 using FileStatePtr = std::shared_ptr<FileState>;

@@ -159,7 +159,7 @@ class Shard final : public EveryFopXlator<Shard> {
                                     const SizeKeeper::Hold* held);
   Result<Write::Reply> write_part(const Call& call, const File& file, const Write& op,
                                   const Part& part, std::uint64_t start,
-                                  const SizeKeeper::Hold* held);
+                                  const SizeKeeper::Hold* held, ChangedShards& changed);
   Result<Write::Reply> write_at(const Call& call, const File& file, const Write& op,
                                 std::uint64_t offset, const SizeKeeper::Hold* held);
   void after_failed_change(const Call& call, const FdPtr& fd);
@@ -209,7 +209,8 @@ class Shard final : public EveryFopXlator<Shard> {
                                            bool keeps_size, const SizeKeeper::Hold& held);
   template <class F>
   Result<std::optional<PrePostReply>> change_part(const Call& call, const File& file, const F& op,
-                                                  const Part& part, const SizeKeeper::Hold& held);
+                                                  const Part& part, const SizeKeeper::Hold& held,
+                                                  ChangedShards& changed);
 
   Options options_;
   Store store_;

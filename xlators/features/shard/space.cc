@@ -158,7 +158,8 @@ Result<Void> Shard::check_quota(const Call& caller, const File& file, std::uint6
 template <class F>
 Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const File& file,
                                                        const F& op, const Part& part,
-                                                       const SizeKeeper::Hold& held) {
+                                                       const SizeKeeper::Hold& held,
+                                                       ChangedShards& changed) {
   Call call = caller;
   F change = op;
   change.fd = file.fd;
@@ -174,13 +175,14 @@ Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const
     admit = [&] { return admit_shard(caller, file, part.block, &held); };
   InodePtr shard;
   auto reply = store_.send(call, file.gfid(), part.block, change, admit, &shard);
-  if (shard) file.state->record_unsynced(shard, part.block);
+  if (shard) changed.add(shard, part.block);
   return reply;
 }
 
 template Result<std::optional<PrePostReply>> Shard::change_part(const Call&, const File&,
                                                                 const Discard&, const Part&,
-                                                                const SizeKeeper::Hold&);
+                                                                const SizeKeeper::Hold&,
+                                                                ChangedShards&);
 
 /// cost  1 round trip for 16 blocks; 1 to 3 more for the size
 template <class F>
@@ -222,11 +224,12 @@ Result<PrePostReply> Shard::change_locked_range(const Call& call, const F& op, c
   const std::vector<Part> parts =
       split(op.offset, end - std::min(end, op.offset), file.block_size());
   std::int64_t blocks = 0;
+  ChangedShards changed(state);
   for (std::size_t first = 0; first < parts.size(); first += parts_max) {
     const std::span batch =
         std::span(parts).subspan(first, std::min(parts_max, parts.size() - first));
-    const auto answers =
-        parallel(batch, [&](const Part& part) { return change_part(call, file, op, part, held); });
+    const auto answers = parallel(
+        batch, [&](const Part& part) { return change_part(call, file, op, part, held, changed); });
     for (const auto& answer : answers) {
       if (!answer) return std::unexpected(answer.error());
       if (*answer)
@@ -239,6 +242,7 @@ Result<PrePostReply> Shard::change_locked_range(const Call& call, const F& op, c
     TRY_VOID(sizes_.count(call, file, reached, blocks, &held));
   TRY_VOID(cover_growth(call, file, reached));
   record_write_time(call, file);
+  changed.acknowledge(state.stat.size);
   return PrePostReply{.prestat = before, .poststat = state.stat};
 }
 

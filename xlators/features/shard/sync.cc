@@ -58,6 +58,9 @@ Result<Void> Shard::sync_size(const Call& call, const File& file) {
 /// Handles a missing shard that this client has written. Unless a truncation explains that, the
 /// brick has lost the shard, and the file records EIO. Suspends; cost 2 round trips
 Result<Void> Shard::check_truncated(const Call& call, const File& file, const WrittenShard& shard) {
+  // Any truncation removes what a failed write has left beyond the end, and only one that shrinks
+  // the file is counted.
+  if (!shard.is_acknowledged) return Void{};
   FileState& state = *file.state;
   std::shared_lock shared(state.data);
   TRY(const SizeKeeper::Hold held, sizes_.hold(call, file));  // awaits a truncation in progress
@@ -78,7 +81,9 @@ Result<Void> Shard::sync_written(const Call& call, const File& file, bool is_dat
   return sync_each(written, [&](const WrittenShard& shard) {
     Result<Void> synced = sync_block(call, file, shard.inode, is_data_only);
     if (!synced && is_absent(synced.error().code)) synced = check_truncated(call, file, shard);
-    if (!synced) state.unsynced.try_emplace(shard.inode->gfid(), shard);
+    if (synced) return synced;
+    WrittenShard& known = state.unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
+    if (!known.is_acknowledged) known = shard;
     return synced;
   });
 }

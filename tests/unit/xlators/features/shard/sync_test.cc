@@ -115,6 +115,40 @@ TEST_F(ShardSync, AShardThatIsGoneFailsTheFsyncUnlessTheFileWasTruncated) {
   });
 }
 
+TEST_F(ShardSync, AShardThatOnlyAFailedWriteHasReachedMayBeGone) {
+  with_volume([&] {
+    SimClient one = client(), two = client(), plain = client(false);
+    const auto fail_to_write = [&](const FdPtr& fd, std::uint64_t offset) {
+      // The data reaches its shard, and then the update of the size fails.
+      script.log.clear();
+      script.fails = [&](const Request& request) {
+        return request.fop == Fxattrop::name &&
+               std::ranges::count(script.log, Write::name, &Request::fop) > 0;
+      };
+      EXPECT_FALSE(
+          one.send(Write{.fd = fd, .offset = offset, .data = Payload(IoBuf::copy_of("x"))}));
+      script.fails = {};
+    };
+    for (const std::uint64_t size : {std::uint64_t{0}, 5 * block}) {
+      const std::string name = std::to_string(size);
+      const FdPtr fd = create(one, name);
+      fail_to_write(fd, 2 * block);
+      const InodePtr directory = plain.inode(plain.lookup(".shard").value().stat);
+      const Lookup look{.loc = Loc::of(directory, fd->gfid().text() + ".2")};
+      ASSERT_TRUE(plain.send(look));
+      ASSERT_TRUE(two.send(Ftruncate{.fd = open(two, name), .offset = size}));
+      ASSERT_FALSE(plain.send(look));
+      EXPECT_TRUE(one.send(Fsync{.fd = fd})) << size;
+    }
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 2 * block, "lost");
+    fail_to_write(fd, 2 * block + 4);
+    const InodePtr directory = plain.inode(plain.lookup(".shard").value().stat);
+    ASSERT_TRUE(plain.send(Unlink{.loc = Loc::of(directory, fd->gfid().text() + ".2")}));
+    EXPECT_FALSE(one.send(Fsync{.fd = fd})) << "the shard also had an acknowledged write";
+  });
+}
+
 TEST_F(ShardSync, AShardIsMadeOnlyWhenWhatLeadsToItIsDurable) {
   with_volume([&] {
     SimClient one = client();
