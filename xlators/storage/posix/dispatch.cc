@@ -69,6 +69,7 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   }
   Result<typename F::Reply> reply = serve_and_sync(call, op);
   if constexpr (WritesToDisk<F>) change_permits_.release();
+  if (scrubber_) scrubber_->settle_damage();
   // ENXIO is the answer of a SEEK that finds no more data.
   if (reply || (std::same_as<F, Seek> && reply.error() == Errno::nxio)) report_damage(op, reply);
   if (!reply && is_storage_error(reply.error().code) &&

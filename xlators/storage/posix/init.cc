@@ -75,7 +75,9 @@ Result<Void> Posix::init() {
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);
   fds_.fit_to_limit();
-  scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this)).start(options);
+  scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
+                    [this](const Gfid& gfid) { sync_suspect_file(gfid); });
+  scrubber_->start(options);
   start_background();
   return Void{};
 }

@@ -66,7 +66,7 @@ Errno Checksums::check_length(const Gfid& gfid, const Node& node, struct stat& s
 }
 
 void Checksums::report_nameless(const Gfid& gfid) {
-  if (!damage_.add(gfid, bitrot::name_block)) return;
+  if (!damage_.add(gfid, bitrot::name_block, BlockFault::corrupt)) return;
   on_corrupt(gfid);
   log_.error(
       "<gfid:{}> has lost its name on {}; \"gluster volume bitrot VOLNAME scrub status\" lists it "

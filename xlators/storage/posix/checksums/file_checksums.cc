@@ -142,7 +142,7 @@ Errno FileChecksums::adopt_bad_file_mark(const Node& node) {
   Errno outcome = Errno::ok;
   for (std::uint64_t at = 0; at < blocks.end && outcome == Errno::ok; at += sums_per_write)
     outcome = store_sums(node, at, Sums(std::min(sums_per_write, blocks.end - at), bad_sum), false);
-  if (outcome == Errno::ok) report_bad(blocks);
+  if (outcome == Errno::ok) report_bad(blocks, BlockFault::corrupt);
   if (outcome != Errno::ok) discard(node);  // the caller fails, and the next one tries again
   return outcome;
 }
@@ -366,13 +366,23 @@ void FileChecksums::discard_after(const Node& node, Errno cause) {
 
 // --- Damage -------------------------------------------------------------------------------------
 
-void FileChecksums::report_bad(Blocks blocks) const {
-  if (!owner_.damage().add(gfid_, blocks)) return;
+void FileChecksums::report_bad(Blocks blocks, BlockFault fault) const {
+  if (!owner_.damage().add(gfid_, blocks, fault)) return;
   owner_.on_corrupt(gfid_);
   owner_.log().error(
-      "<gfid:{}> is corrupt at offset {} on {}; \"gluster volume bitrot VOLNAME scrub status\" "
+      "<gfid:{}> is {} at offset {} on {}; \"gluster volume bitrot VOLNAME scrub status\" "
       "lists it until it is repaired",
-      gfid_.text(), blocks.first * bitrot::block_bytes, owner_.brick().path());
+      gfid_.text(), fault == BlockFault::unreadable ? "unreadable" : "corrupt",
+      blocks.first * bitrot::block_bytes, owner_.brick().path());
+}
+
+/// Only the current epoch and the two before it can have unsynced changes.
+void FileChecksums::report_mismatch(Blocks blocks) {
+  std::unique_lock lock(mutex_);
+  const bool is_synced =
+      covered_blocks() > 0 && record_.stamp.epoch + 2 < owner_.epochs().current().epoch;
+  lock.unlock();
+  report_bad(blocks, is_synced ? BlockFault::corrupt : BlockFault::suspect);
 }
 
 void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair) const {

@@ -24,8 +24,10 @@ class FileChecksums {
   using Blocks = bitrot::Blocks;
   using Sums = block_checksums::Sums;
 
-  /// Stands in for the checksum of a block whose right content is unknown.
+  /// Stands in for the checksum of a corrupt block whose right content is unknown.
   static constexpr std::uint32_t bad_sum = 0xbadb10c5;
+  /// Stands in for the checksum of a block that the scrubber could not read. Any content matches.
+  static constexpr std::uint32_t missing_sum = 0xab5e27ed;
 
   /// Exclusive use of some blocks, first come first served.
   class Lock {
@@ -74,7 +76,7 @@ class FileChecksums {
   /// Records the length after a truncation, or else that the file has at least this length. The
   /// next put() or clear() stores it.
   void set_length(std::uint64_t length, bool is_truncation);
-  /// Discards the checksums, because an error has made them unreliable. Known damage stays.
+  /// Discards the checksums, because an error has made them unreliable. The damage list stays.
   void invalidate(const Node& node, Errno cause);
 
   // file_length.cc
@@ -89,11 +91,15 @@ class FileChecksums {
   /// Returns the first ranges of `blocks` whose checksums are not those of zeros.
   Result<std::vector<Blocks>> find_data(const Node& node, Blocks blocks, std::size_t ranges_max);
 
-  /// Returns those of `blocks` that were found bad. They stay bad if the checksums become invalid.
+  /// Returns those of `blocks` that had a wrong content. They stay bad if the checksums become
+  /// invalid.
   std::vector<std::uint64_t> known_bad(Blocks blocks) const {
     return owner_.damage().find(gfid_, blocks);
   }
-  void report_bad(Blocks blocks) const;
+  void report_bad(Blocks blocks, BlockFault fault) const;
+  /// Lists blocks that do not match their checksums. They are only suspect if the file may have
+  /// unsynced changes.
+  void report_mismatch(Blocks blocks);
   void report_good(const Node& node, Blocks blocks, bool is_repair) const;
   /// Discards the checksums and the known damage.
   Errno accept(const Node& node);

@@ -133,9 +133,9 @@ Errno FileChecksums::restore_length(const Node& node, struct stat& st) {
   // Without a recorded length, the file is known to reach into its last block that has a checksum.
   if (!has_length && !lost->empty()) length = (lost->back().end - 1) * bitrot::block_bytes + 1;
   if (length != size) {
-    for (const Blocks range : *lost) report_bad(range);
+    for (const Blocks range : *lost) report_mismatch(range);
     if (change_length(node, size, length) != Errno::ok) {
-      report_bad({first, first + 1});
+      report_mismatch({first, first + 1});
       return Errno::io;
     }
     allocate_lost_blocks(node, *lost);

@@ -53,7 +53,7 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
                  : block_checksums::of_block(file.fd(), first + i);
     if (!sum && errno != EIO) return fail(last_errno());
     if (!sum) disk.unreadable.push_back(first + i);
-    disk.sums[i] = sum.value_or(FileChecksums::bad_sum);
+    disk.sums[i] = sum.value_or(FileChecksums::missing_sum);
   }
   return disk;
 }
@@ -68,9 +68,27 @@ Result<DiskSums> renew_step(Epochs& epochs, FileChecksums& file, const Node& nod
   for (const std::uint64_t block : file.known_bad({first, first + disk.sums.size()}))
     disk.sums[block - first] = FileChecksums::bad_sum;
   file.extend(node, disk.sums, disk.is_end_of_file ? std::optional(disk.file_bytes) : std::nullopt);
-  for (const std::uint64_t block : disk.unreadable) file.report_bad({block, block + 1});
+  for (const std::uint64_t block : disk.unreadable)
+    file.report_bad({block, block + 1}, BlockFault::unreadable);
   if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");
   return disk;
+}
+
+/// Updates the damage list for each block from `first` on, and stores the checksums that were
+/// missing. The caller has locked the blocks.
+void record_faults(FileChecksums& file, const Node& node, std::uint64_t first, const Sums& stored,
+                   const DiskSums& disk) {
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    const Blocks block{first + i, first + i + 1};
+    if (std::ranges::binary_search(disk.unreadable, block.first)) {
+      file.report_bad(block, BlockFault::unreadable);
+    } else if (stored[i] == disk.sums[i] || stored[i] == FileChecksums::missing_sum) {
+      if (stored[i] != disk.sums[i]) file.put(node, block.first, {disk.sums[i]});
+      file.report_good(node, block, false);
+    } else {
+      file.report_mismatch(block);
+    }
+  }
 }
 
 /// Compares one step from the block `first` on. Writers are locked out only to confirm a mismatch.
@@ -80,14 +98,14 @@ Result<DiskSums> verify_step(FileChecksums& file, const Node& node, std::uint64_
     TRY(DiskSums disk, sums_on_disk(node, first));
     const std::uint64_t end = first + disk.sums.size();
     TRY(const Sums stored, file.get(node, {first, end}));
-    std::vector<std::uint64_t> bad = disk.unreadable;
-    for (std::size_t i = 0; i < stored.size(); ++i)
-      if (stored[i] != disk.sums[i]) bad.push_back(first + i);
-    if (bad.empty())
+    // The file may have lost its checksums meanwhile, and then nothing is known to be good.
+    if (stored.size() < disk.sums.size()) return disk;
+    if (stored == disk.sums && disk.unreadable.empty()) {
       file.report_good(node, {first, disk.is_end_of_file ? Blocks::infinity : end}, false);
-    if (bad.empty()) return disk;
+      return disk;
+    }
     if (!lock) continue;
-    for (const std::uint64_t block : bad) file.report_bad({block, block + 1});
+    record_faults(file, node, first, stored, disk);
     // The page cache may still have the good data, and would hide the damage from other readers.
     ::posix_fadvise(node.fd(), 0, 0, POSIX_FADV_DONTNEED);
     return disk;

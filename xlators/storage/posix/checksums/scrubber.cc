@@ -6,6 +6,7 @@
 #include <chrono>
 #include <fstream>
 #include <iterator>
+#include <mutex>
 #include <sstream>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,8 @@ namespace {
 
 constexpr const char* scrub_state_path = "checksums/scrub";
 constexpr int scrub_state_version = 1;
+/// Follows the damage list, and precedes the part of it that is only unreadable.
+constexpr std::string_view unreadable_heading = "unreadable\n";
 constexpr Nanos scrub_save_interval = std::chrono::seconds(5);
 constexpr Nanos scrub_sleep_min = std::chrono::milliseconds(10);
 
@@ -40,11 +43,10 @@ void decode_progress(std::istream& in, ScrubProgress& progress) {
   if (progress.block >= bitrot::Blocks::infinity) progress.block = 0;
 }
 
-/// The file is not synced: after a power loss, an older state or none only repeats some work.
-Errno write_scrub_state(const Checksums& checksums, const std::string& text) {
+Errno write_scrub_state(const Checksums& checksums, const std::string& text, SyncPolicy policy) {
   if (const Errno made = checksums.make_directories(scrub_state_path); made != Errno::ok)
     return made;
-  return replace_file(scrub_state_path, text, SyncPolicy::none, checksums.brick().private_dir());
+  return replace_file(scrub_state_path, text, policy, checksums.brick().private_dir());
 }
 
 }  // namespace
@@ -84,6 +86,18 @@ Result<Void> Scrubber::start_scrub() {
 void Scrubber::start_renewal() {
   is_renewal_wanted_ = is_woken_ = true;
   woken_.notify_all();
+}
+
+/// A failed sync removes the file's suspect blocks from the list. The saved list must not keep a
+/// block that is good again, because a crash can invalidate the checksum that proves it good.
+void Scrubber::settle_damage() {
+  DamageList& damage = checksums_.damage();
+  for (const auto& [gfid, ranges] : damage.take_suspects()) {
+    sync_file_(gfid);
+    for (const bitrot::Blocks range : ranges) damage.confirm(gfid, range);
+  }
+  if (damage.take_removal() && checksums_.epochs().is_enabled())
+    save(SyncPolicy::contents_and_name);
 }
 
 // --- The fiber ----------------------------------------------------------------------------------
@@ -144,6 +158,7 @@ void Scrubber::work(ScrubPass& pass, ScrubProgress& progress) {
   const Nanos began = lane_.now();
   const ScrubProgress after =
       offload([&, before = progress] { return pass.step(before); }, Priority::least);
+  settle_damage();
   const Nanos worked = lane_.now() - began;
   const std::uint32_t share = pacer_.share();
   owed_sleep_ += std::max(worked * idle_factor_, worked * (qos::full_share - share) / share);
@@ -190,12 +205,17 @@ void Scrubber::load() {
     state_ = {.renewal = {.is_running = true}, .scrub = {}, .due_from_s = lane_.wall_time().sec};
     return;
   }
-  known.damage = bitrot::decode_damage(std::string(std::istreambuf_iterator<char>(in), {}));
-  checksums_.damage().assign(std::move(known));
+  const std::string lists(std::istreambuf_iterator<char>(in), {});
+  known.damage = bitrot::decode_damage(lists);
+  if (const std::size_t heading = lists.find(unreadable_heading); heading != std::string::npos)
+    known.unreadable = bitrot::decode_damage(lists.substr(heading + unreadable_heading.size()));
+  checksums_.damage().assign(known);
   checksums_.unprotected_files = unprotected;
 }
 
-void Scrubber::save() {
+/// Without a sync, a power loss can leave an older state or none, which only repeats some work.
+void Scrubber::save(SyncPolicy policy) {
+  const std::lock_guard lock(saving_);
   saved_at_ = lane_.now();
   if (checksums_.epochs().take_invalidation()) is_renewal_wanted_ = true;
   const DamageList::Contents known = checksums_.damage().contents();
@@ -205,8 +225,11 @@ void Scrubber::save() {
                   known.repaired_blocks, checksums_.unprotected_files.load()) +
       encode_progress(is_renewal_wanted_ ? ScrubProgress{.is_running = true} : state_.renewal) +
       encode_progress(state_.scrub) + bitrot::encode(known.damage);
-  if (text == saved_) return;
-  const Errno written = offload([&] { return write_scrub_state(checksums_, text); }, Priority::low);
+  if (!known.unreadable.empty())
+    text.append(unreadable_heading) += bitrot::encode(known.unreadable);
+  if (text == saved_ && policy == SyncPolicy::none) return;
+  const Errno written =
+      offload([&] { return write_scrub_state(checksums_, text, policy); }, Priority::low);
   if (written == Errno::ok)
     saved_ = std::move(text);
   else

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 
 #include "core/dict.h"
+#include "core/files.h"
 #include "core/sync.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/storage/posix/checksums/scrub_pass.h"
@@ -17,8 +19,14 @@ namespace ashlar::posix {
 /// On the lane.
 class Scrubber {
  public:
-  Scrubber(Lane& lane, Checksums& checksums, qos::Pacer pacer)
-      : lane_(lane), checksums_(checksums), pacer_(std::move(pacer)) {}
+  /// Syncs a file, and records a failure as a failed write-back. Suspends.
+  using SyncFile = std::function<void(const Gfid&)>;
+
+  Scrubber(Lane& lane, Checksums& checksums, qos::Pacer pacer, SyncFile sync_file)
+      : lane_(lane),
+        checksums_(checksums),
+        pacer_(std::move(pacer)),
+        sync_file_(std::move(sync_file)) {}
 
   /// Reads the saved state and starts the fiber. Suspends.
   void start(const Options& options);
@@ -31,6 +39,9 @@ class Scrubber {
   Result<Void> start_scrub();
   /// Computes the checksums that files lack, before it goes on with a scrub.
   void start_renewal();
+  /// Call this after work that may have changed the damage list. It decides whether suspect blocks
+  /// are corrupt, and saves the list if blocks have left it. Suspends only in these cases.
+  void settle_damage();
   /// See bitrot::scrub_key.
   std::uint64_t last_scrub() const { return last_scrub_; }
   /// The reply to bitrot::Request::status.
@@ -49,11 +60,12 @@ class Scrubber {
   void finish(const ScrubProgress& progress);
   void wait(Nanos deadline);
   void load();
-  void save();
+  void save(SyncPolicy policy = SyncPolicy::none);
 
   Lane& lane_;
   Checksums& checksums_;
   qos::Pacer pacer_;
+  const SyncFile sync_file_;
   bool is_wanted_ = false, is_paused_ = false;
   int idle_factor_ = 0;  ///< The scrubber sleeps this many times as long as it works.
   std::int64_t period_s_ = 0;
@@ -63,6 +75,7 @@ class Scrubber {
   bool is_renewal_wanted_ = false, is_woken_ = false;
   Nanos owed_sleep_{0}, saved_at_{0};
   std::string saved_;
+  Mutex saving_;
   Condition woken_;
   Nursery nursery_;
 };

@@ -82,7 +82,8 @@ class PartialBlocks {
       if (stored->empty()) continue;
       const std::optional<std::uint32_t> sum = read(block);
       if (!sum) return last_errno();
-      errors_.emplace_back(block, *sum ^ stored->front());
+      if (stored->front() != FileChecksums::missing_sum)
+        errors_.emplace_back(block, *sum ^ stored->front());
     }
     return Errno::ok;
   }
@@ -157,12 +158,18 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   if (got == 0 || !brick_.checksums().epochs().is_enabled()) return static_cast<ssize_t>(got);
   const auto file = checksums();
   if (!file) return minus_errno_of(file.error());
+  Sums sums;
+  const auto sum_of = [&](std::uint64_t block) { return sums[block - offset / block_bytes]; };
   const auto compare = [&]() -> Result<std::vector<std::uint64_t>> {
     const Blocks blocks = Blocks::of_bytes(offset, got);
-    TRY(const Sums sums, (*file)->get(node_, blocks));
+    TRY(sums, (*file)->get(node_, blocks));
     if (auto bad = (*file)->known_bad({blocks.first + sums.size(), blocks.end}); !bad.empty())
       return bad;
-    return block_checksums::mismatches(fd(), buffer.first(got), offset, got < buffer.size(), sums);
+    std::vector<std::uint64_t> bad =
+        block_checksums::mismatches(fd(), buffer.first(got), offset, got < buffer.size(), sums);
+    std::erase_if(bad,
+                  [&](std::uint64_t block) { return sum_of(block) == FileChecksums::missing_sum; });
+    return bad;
   };
   if (const auto bad = compare(); bad && bad->empty()) return static_cast<ssize_t>(got);
   const FileChecksums::Lock lock(**file, Blocks::of_bytes(offset, buffer.size()));
@@ -172,8 +179,11 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   const auto bad = compare();
   if (!bad) return minus_errno_of(bad.error());
   // A block whose other sectors cannot be read is not known to be corrupt, and may recover.
-  for (const std::uint64_t block : *bad)
-    if (block_checksums::of_block(fd(), block)) (*file)->report_bad({block, block + 1});
+  for (const std::uint64_t block : *bad) {
+    if (block - offset / block_bytes >= sums.size()) break;  // these are listed already
+    const std::optional<std::uint32_t> found = block_checksums::of_block(fd(), block);
+    if (found && *found != sum_of(block)) (*file)->report_mismatch({block, block + 1});
+  }
   return bad->empty() ? again : -EIO;
 }
 
@@ -344,6 +354,7 @@ Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_fai
   if (file) {
     whole.emplace(*file, Blocks{});
     file->invalidate(node_, synced);
+    brick_.checksums().damage().remove_suspects(gfid_);
   }
   ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);
   return synced;

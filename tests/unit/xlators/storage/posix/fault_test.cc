@@ -2,8 +2,10 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
+#include <array>
 #include <atomic>
 #include <fstream>
+#include <sstream>
 
 #include "core/file_read.h"
 #include "protocol/bitrot.h"
@@ -315,6 +317,7 @@ class ChecksumFaultTest : public PosixFaultTest {
   void SetUp() override {
     PosixFaultTest::SetUp();
     options["ashlar.bitrot"] = "on";
+    options["ashlar.scrub-throttle"] = "aggressive";
   }
   /// Creates a synced file, and proves that the brick verifies it.
   FdPtr make_synced(const std::string& name) {
@@ -338,7 +341,42 @@ class ChecksumFaultTest : public PosixFaultTest {
     std::ofstream(path(name)) << synced;
     faults.syncs_to_fail = 1;
   }
+  /// Changes a byte of the file behind the brick's back.
+  void corrupt(const std::string& name, std::streamoff offset) const {
+    std::fstream(path(name)).seekp(offset).put('?');
+  }
+  Errno error_at(const FdPtr& fd, std::uint64_t offset) {
+    return error_of(Read{.fd = fd, .offset = offset, .size = 1});
+  }
+  std::int64_t status(const char* name) {
+    return must(bitrot::request(bitrot::Request::status)).xdata.get_int(name).value_or(-1);
+  }
+  void await_scrubber() {
+    wait_for([&] { return status("renewing") == 0 && status("scrubbing") == 0; });
+  }
+  void scrub() {
+    must(bitrot::request(bitrot::Request::start_scrub));
+    await_scrubber();
+  }
+  /// As serve(), but leaves the brick's records as a kill at the end of `body` would.
+  void serve_until_killed(const std::function<void()>& body) {
+    const std::array records{path(".glusterfs/unlink/checksum-epochs"),
+                             path(".glusterfs/checksums/scrub")};
+    std::array<std::stringstream, 2> saved;
+    serve([&] {
+      body();
+      for (std::size_t i = 0; i < records.size(); ++i)
+        saved.at(i) << std::ifstream(records.at(i)).rdbuf();
+    });
+    for (std::size_t i = 0; i < records.size(); ++i)
+      std::ofstream(records.at(i)) << saved.at(i).str();
+  }
+  FdPtr reopen(const std::string& name) {
+    return Fd::anonymous(inode_of(lookup(root(), name).stat), O_RDWR);
+  }
 
+  /// No checksum file of these tests reaches this offset.
+  static constexpr off_t sector = 4096;
   const std::string synced = std::string(12 * 4096, 's');
 };
 
@@ -411,6 +449,105 @@ TEST_F(ChecksumFaultTest, ABlockThatWasUnreadableOnceIsNotListedAsCorrupt) {
     const Dict status = must(bitrot::request(bitrot::Request::status)).xdata;
     EXPECT_EQ(status.get_int("damaged_files"), 0);
   });
+}
+
+TEST_F(ChecksumFaultTest, ABlockThatIsUnreadableDuringARenewalRecoversAndGetsAChecksum) {
+  serve_until_killed([&] { make_synced("f"); });
+  faults.bad_sector = sector;
+  serve([&] {
+    const FdPtr fd = reopen("f");
+    await_scrubber();
+    EXPECT_EQ(status("damaged_files"), 1);
+    faults.bad_sector = -1;
+    EXPECT_TRUE(content_of(fd) == synced);
+    scrub();
+    EXPECT_EQ(status("damaged_files"), 0);
+    corrupt("f", sector);
+    EXPECT_EQ(error_at(fd, sector), Errno::io);
+  });
+}
+
+TEST_F(ChecksumFaultTest, APartialWriteGivesARecoveredBlockItsChecksum) {
+  serve_until_killed([&] { make_synced("f"); });
+  faults.bad_sector = sector;
+  serve([&] {
+    const FdPtr fd = reopen("f");
+    await_scrubber();
+    faults.bad_sector = -1;
+    write(fd, "new", sector + 10);
+    EXPECT_EQ(error_at(fd, sector), Errno::ok);
+    corrupt("f", sector);
+    EXPECT_EQ(error_at(fd, sector), Errno::io);
+  });
+}
+
+TEST_F(ChecksumFaultTest, OnlyCorruptBlocksStayBadWhenTheChecksumsAreLost) {
+  constexpr off_t corrupted = 5 * sector;
+  serve([&] {
+    make_synced("f");
+    await_scrubber();
+    corrupt("f", corrupted);
+    // A block that is known to be corrupt stays so if it is also unreadable for a while.
+    for (const off_t unreadable : {off_t{-1}, corrupted, sector}) {
+      faults.bad_sector = unreadable;
+      scrub();
+    }
+    EXPECT_EQ(status("found_blocks"), status("repaired_blocks") + 2);
+    faults.bad_sector = -1;
+    must(bitrot::request(bitrot::Request::failed_checkpoint));
+  });
+  serve([&] {
+    await_scrubber();
+    const FdPtr fd = reopen("f");
+    EXPECT_EQ(error_at(fd, sector), Errno::ok);
+    EXPECT_EQ(error_at(fd, corrupted), Errno::io);
+  });
+}
+
+TEST_F(ChecksumFaultTest, AMismatchThatAFailedWriteBackCausedIsNotCorruption) {
+  serve([&] {
+    await_scrubber();
+    for (const std::string finder : {"read", "scrub"}) {
+      const FdPtr fd = make_synced(finder);
+      lose_write(fd, finder);
+      if (finder == "read")
+        EXPECT_EQ(error_at(fd, 0), Errno::io);
+      else
+        scrub();
+      EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io) << finder;
+      EXPECT_TRUE(content_of(fd) == synced) << finder;
+      EXPECT_EQ(status("damaged_files"), 0) << finder;
+    }
+  });
+}
+
+TEST_F(ChecksumFaultTest, ACorruptBlockStaysBadAfterALaterWriteBackFails) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    write(fd, synced);
+    corrupt("f", sector);
+    EXPECT_EQ(error_at(fd, sector), Errno::io);
+    faults.syncs_to_fail = 1;
+    EXPECT_EQ(error_of(Fsync{.fd = fd}), Errno::io);
+    EXPECT_EQ(error_at(fd, sector), Errno::io);
+    EXPECT_EQ(status("damaged_files"), 1);
+  });
+}
+
+TEST_F(ChecksumFaultTest, ARewrittenBlockIsNotBadAgainAfterAKill) {
+  serve([&] {
+    const FdPtr fd = make_synced("f");
+    corrupt("f", sector);
+    EXPECT_EQ(error_at(fd, sector), Errno::io);
+  });
+  serve_until_killed([&] {
+    const FdPtr fd = reopen("f");
+    await_scrubber();
+    EXPECT_EQ(status("damaged_files"), 1);
+    write(fd, synced);
+    must(Fsync{.fd = fd});
+  });
+  serve([&] { EXPECT_TRUE(content_of(reopen("f")) == synced); });
 }
 
 TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
