@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "core/check.h"
+#include "core/reached.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 
@@ -84,6 +85,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       good.add(child);
     }
   }
+  if (last == Errno::io) reached("disperse: a read uses another fragment for an unreadable range");
   got.data = decode_payloads(group_.codec(), fragments, good, call.priority);
   return got;
 }

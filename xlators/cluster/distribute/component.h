@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/reached.h"
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 #include "xlators/cluster/distribute/errors.h"
@@ -114,6 +115,7 @@ class Component {
       if (outcome || !outcome.error().xdata.erase(lost_locks_key) ||
           attempt == retry_limits::lost_locks)
         return outcome;
+      reached("distribute: an operation starts over because its locks were lost");
     }
   }
   /// Sends `make_op(child)` to each of the subvolumes in parallel. Suspends

@@ -1,6 +1,8 @@
 // Decodes the changelog, and computes sources and sinks from it. Sends no fops.
 #include "xlators/cluster/replicate/changelog.h"
 
+#include "core/reached.h"
+
 namespace ashlar::replicate {
 
 Counter Counter::decode(std::string_view text) {
@@ -235,7 +237,10 @@ std::optional<Direction> find_direction_among(ChildSet present, const Witnesses&
   for (const std::size_t child : present) direction.witness[child] = witnesses[child]->dirty[type];
   const ChildSet useful =
       type == ChangeType::data ? direction.sources - without_data : direction.sources;
-  if (useful.empty()) return std::nullopt;
+  if (useful.empty()) {
+    reached("replicate heal: no present brick is a source, so heal waits");
+    return std::nullopt;
+  }
   return direction;
 }
 

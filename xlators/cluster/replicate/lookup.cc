@@ -1,5 +1,6 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
+#include "core/reached.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -187,6 +188,7 @@ void Replicate::finish_resolution(Call& call, const Lookup& op, Lookup::Reply& r
 }
 
 Error Replicate::name_in_split_brain(const Loc& name) const {
+  reached("replicate: the lookup of a name in split brain fails");
   return raise(Errno::io,
                fmt::format("{}: the bricks have different objects of this name: resolve the gfid "
                            "split brain; if sizes or times are equal, use source-brick; if the "

@@ -1,4 +1,5 @@
 // Serves reads from one good child, and fails over to another.
+#include "core/reached.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/cluster/replicate/faults.h"
@@ -54,6 +55,9 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     }
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (reply && reply->stat.is_regular()) TRY_VOID(add_size(call, op, child, *reply));
+    if (reply && !seen_damaged.empty() && !seen_damaged.contains(child))
+      reached("replicate: a read leaves a replica that a failed write-back has damaged");
+    if (reply && is_damage(last.code)) reached("replicate: a read leaves an unreadable replica");
     // ACCESS denies with EACCES. EPERM means that this brick's copy is immutable.
     const bool is_immutable = std::same_as<F, Access> && !reply && reply.error() == Errno::perm;
     if (reply || !(is_immutable || is_child_failure(reply.error().code))) return reply;

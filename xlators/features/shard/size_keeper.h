@@ -1,6 +1,7 @@
 // The size protocol of sharded files. See docs/internals/sharding.md.
 #pragma once
 
+#include "core/reached.h"
 #include "core/xlator.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/features/shard/file_state.h"
@@ -60,6 +61,7 @@ class SizeKeeper {
       held.reset();
       request_release(*file.state);
       if (attempt == attempts_max) return outcome;
+      reached("shard: an operation starts over because its lock may be lost");
       await_release(*file.state);
     }
   }

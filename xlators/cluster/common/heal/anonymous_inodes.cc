@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/keys.h"
+#include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/entry_keys.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
@@ -81,7 +82,10 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
                                      const Iatt& stat) {
   const bool may_stay = are_used() && !stat.gfid.is_null();
   // No other brick has the content of such an object. An older brick can only remove it.
-  if (stat.gfid.is_null() && group_.wind(child, call, strays::set_aside(place))) return Void{};
+  if (stat.gfid.is_null() && group_.wind(child, call, strays::set_aside(place))) {
+    reached("heal: an object without a gfid is set aside because no source has its name");
+    return Void{};
+  }
   if (stat.is_dir()) {
     if (may_stay) {
       TRY(const bool is_kept, keep_directory(call, child, place, stat));

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "core/reached.h"
 #include "protocol/bitrot.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
@@ -63,6 +64,7 @@ Result<Void> HealDaemon::repair_file(std::size_t child, const Gfid& gfid,
     }
   }
   TRY_VOID(outcome);
+  reached("heal daemon: blocks with a wrong checksum are repaired");
   // The child may be behind, or a reader that met the damage has listed the file for heal.
   TRY_VOID(work_.heal_object(call, inode));
   return Void{};

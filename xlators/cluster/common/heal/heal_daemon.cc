@@ -1,6 +1,7 @@
 // The self-heal daemon's schedule, its statistics, and its full crawl.
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
+#include "core/reached.h"
 #include "protocol/index_keys.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/group_keys.h"
@@ -103,6 +104,7 @@ Result<Void> HealDaemon::verify_bricks() {
                     unverified.size(), group_.size());
   const Result<std::size_t> compared = verification.run();
   if (!compared) return std::unexpected(compared.error());
+  reached("heal daemon: unverified bricks are verified");
   group_.log().info("the bricks are verified; {} objects had changed recently", *compared);
   wake();
   return Void{};
@@ -240,6 +242,7 @@ Result<std::size_t> HealDaemon::sweep(std::size_t child) {
   const std::size_t healed = crawl.healed;
   finish(child, crawl);
   if (!done) return std::unexpected(done.error());
+  if (healed > 0) reached("heal daemon: an index sweep heals an object");
   return healed;
 }
 
@@ -286,6 +289,7 @@ void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome,
 Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
   std::lock_guard turn(walking_);
   HealCrawl& crawl = begin(child, true);
+  reached("heal daemon: a full crawl begins");
   const Result<Void> done = heal_tree(child, group_.inodes().root(), crawl);
   const std::size_t healed = crawl.healed;
   finish(child, crawl);
@@ -302,6 +306,7 @@ Result<Void> HealDaemon::heal_trash(std::size_t child) {
   if (!found) return std::unexpected(found.error());
   std::lock_guard turn(walking_);
   HealCrawl crawl;  // the statistics list only index sweeps and full crawls
+  reached("heal daemon: a crawl of the trash begins");
   return heal_tree(child, top, crawl);
 }
 

@@ -1,6 +1,7 @@
 // Rebuilds the fragments of a file, one window at a time.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
@@ -92,6 +93,9 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
         return group_.wind(sink, call, op);
       });
   plan.sinks = succeeded(marked);
+  for (const std::size_t sink : plan.sinks)
+    if (held.xattrs_of(sink).version.data == plan.version && plan.lengths[sink] < due)
+      reached("disperse heal: a fragment that is too short is rebuilt");
   // The old content of a damaged fragment is dropped, because a bad sector cannot be overwritten in
   // part. The healing bit must be on disk before that.
   const ChildSet damaged = plan.sinks & (held.damaged() | held.unreadable());

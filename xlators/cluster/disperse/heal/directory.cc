@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 
+#include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -420,6 +421,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         child, owner,
         Mknod{.loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)}));
   }
+  reached("disperse heal: a missing name is created");
   // Files and directories get their times with their content. Nothing would show that others lack
   // them.
   if (!has_content && !is_there) copy_times(group_, call, object, source, ChildSet::of(child));

@@ -2,6 +2,7 @@
 // heal.
 #include "xlators/cluster/disperse/heal/healer.h"
 
+#include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 
 namespace ashlar::disperse {
@@ -255,6 +256,7 @@ Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& h
         !have_same_status(source, of(child)))
       sinks.add(child);
   }
+  if (!(sinks - filled).empty()) reached("disperse heal: differing attributes are copied");
   return group_.ask_all<Setattr>(sinks, [&](std::size_t sink) -> Result<Setattr::Reply> {
     TRY_VOID(copy_all_attributes(group_, call, held.inode(), source, sink, of(sink)));
     if (source.stat.ctime == ctime) return Setattr::Reply{};

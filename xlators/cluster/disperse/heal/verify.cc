@@ -2,6 +2,7 @@
 // place.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/heal/healer.h"
@@ -147,6 +148,8 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
     return group_.wind(child, call, Fsync{.fd = fd});
   });
   group_.log_disk_errors("heal", held.inode()->gfid(), answers);
+  if (!succeeded(answers).empty())
+    reached("disperse heal: a range of a fragment is rewritten in place");
   if (failed(answers).empty()) return Void{};
   // These get a whole new fragment.
   return held.confirm(members - failed(answers), ChangeType::data);

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "core/reached.h"
 #include "protocol/compound_keys.h"
 #include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/change_outcome.h"
@@ -204,6 +205,9 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
     if (!group_.is_enough(answered_)) return std::unexpected(group_.relevant_error(answers));
     const ChildSet best = most_that_fit(sound(), seen_);
     if (group_.is_enough(best)) {
+      for (const std::size_t child : damaged_)
+        if (fragments_[child].is_suspect && repair == repairs.begin())
+          reached("disperse: enough fragments agree without the suspect ones");
       admit(best, seen);
       return Void{};
     }

@@ -2,6 +2,7 @@
 // returns true if it has changed bricks, which must then be examined again.
 #include <set>
 
+#include "core/reached.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -66,7 +67,9 @@ bool HeldLock::roll_forward() {
   if (!group_.is_enough(succeeded(answers)) && !with_disk_error(answers).empty())
     sync_error_ = group_.relevant_error(answers);
   const ChildSet synced = succeeded(answers) | with_earlier_loss(answers);
-  if (group_.is_enough(synced)) request(synced, xdata);
+  if (!group_.is_enough(synced)) return true;
+  reached("disperse: consistent unsynced writes are kept");
+  request(synced, xdata);
   return true;
 }
 
@@ -104,13 +107,18 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
     const bool has_way_back = one.base && (one.is_suspect || one.has_failed);
     if (!one.is_sound() && !has_way_back) ahead.add(child);
   }
-  if (!down.empty() && group_.is_enough(most_alike(unharmed, claim) | down)) return std::nullopt;
+  if (!down.empty() && group_.is_enough(most_alike(unharmed, claim) | down)) {
+    reached("disperse: a rollback waits for bricks that could complete the verified fragments");
+    return std::nullopt;
+  }
   if (group_.is_enough(ahead)) return std::nullopt;
   for (const SyncPoint& point : points) {
     if (group_.is_enough(able_to_reach(point))) {
       // Nothing would be left, while one more brick might show that these fragments are right.
       const bool may_wait =
           !down.empty() && point.size == 0 && group_.is_enough(most_alike(complete, claim));
+      if (may_wait)
+        reached("disperse: a file that was never synced waits for a brick to compare it with");
       return may_wait ? std::nullopt : std::optional(point);
     }
     bool was_synced = false;
@@ -138,6 +146,7 @@ bool HeldLock::roll_back() {
   if (!has_lost_writes || group_.is_enough(most_alike(sound() - unknown(), data))) return false;
   const std::optional<SyncPoint> target = choose_rollback();
   if (!target) return false;
+  reached("disperse: a file is rolled back to its last synced state");
   group_.log().warning(
       "<gfid:{}>: too many bricks have lost unsynced writes; the file is rolled back to its last "
       "synced state, of {} bytes",

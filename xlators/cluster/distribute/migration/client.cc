@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
@@ -214,6 +215,7 @@ Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode
                inode->gfid().text(), describe(why));
   TRY_VOID(steps_.exchange_mode(call, inode, source, seen.stat.mode,
                                 [&](std::uint32_t now) { return (now & ~migration_bits) | bits; }));
+  reached("migration: a client cancels a migration");
   return durability_.sync_file(call, inode, source);
 }
 

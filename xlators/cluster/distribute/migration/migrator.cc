@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/reached.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -156,6 +157,7 @@ Result<Void> Migrator::end_orphaned_migration(Job& job) {
   Call call = call_;
   TRY(const MigrationState left, steps_.read_state(call, job.inode, job.source));
   if (left.phase != Phase::migrating || left.role == MigrationState::Role::target) return Void{};
+  reached("migration: an interrupted migration is undone because the file has hard links");
   if (!left.peer) return left.has_migration_xattrs() ? restore_source(job, left, true) : Void{};
   job.target = *left.peer;
   job.has_begun = true;
@@ -174,6 +176,7 @@ Result<Void> Migrator::check_last_target(const Job& job, const MigrationState& s
   if (!target && !is_absent(target.error().code)) return std::unexpected(target.error());
   if (!target || target->phase != Phase::migrating) return Void{};
   TRY_VOID(steps_.await_switch(call, job.inode, *source.peer, job.source));
+  reached("migration: an earlier migration with a complete target is ended first");
   return raise(Errno::again, "an interrupted migration had to be ended first");
 }
 
@@ -278,6 +281,8 @@ Result<Void> Migrator::settle(Job& job) {
   if (hashed == job.source || !left.is_ordinary()) {
     TRY_VOID(check_last_target(job, left));
     TRY_VOID(restore_source(job, left, true));
+    if (left.phase == Phase::normal && left.has_migration_xattrs())
+      reached("migration: a rebalance removes the xattrs that a migration has left");
   }
   if (hashed == job.source) return Void{};
   TRY(const MigrationState linkto, steps_.read_state(call, job.inode, hashed));
@@ -368,6 +373,10 @@ Result<Void> Migrator::begin(Job& job) {
   // is confirmed on all its bricks before the target is discarded. But a target to which clients
   // have not mirrored their changes is emptied before the source points to it.
   const bool has_followed = before.phase == Phase::migrating && before.peer == job.target;
+  if (has_followed)
+    reached("migration: an interrupted migration starts again with the same target");
+  else if (before.phase == Phase::migrating)
+    reached("migration: an interrupted migration starts again with another target");
   if (has_followed) TRY_VOID(begin_source(job, before));
   TRY_VOID(steps_.discard_copy(call, job.inode, job.target));
   Ftruncate empty{.fd = target.fd};
@@ -489,8 +498,10 @@ void Migrator::unblock_posix_locks(Job& job) {
 /// errors  again: the copy lock was lost, so this process may have overwritten a client's newer
 ///         data on the target
 Result<Void> Migrator::check_lock(const Job& job) {
-  if (job.copy_lock.is_lost())
+  if (job.copy_lock.is_lost()) {
+    reached("migration: the migrator notices that its copy lock is lost");
     return raise(Errno::again, "the copy lock was lost with the connection to the source");
+  }
   return Void{};
 }
 
@@ -510,6 +521,7 @@ Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& se
   if (!left) {
     // The state of the source before and after the request is unknown. Leave both ends as if this
     // process had died.
+    reached("migration: nothing is undone because the mode of the source is unknown");
     job.has_begun = false;
     unblock_posix_locks(job);
     return std::unexpected(left.error());
@@ -707,6 +719,7 @@ void Migrator::abandon(Job& job, const Error& why) {
     job.copy_lock.release();
     return;
   }
+  reached("migration: the migrator gives up and discards the target");
   const bool is_undone =
       check(steps_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
   if (job.ends.to) {

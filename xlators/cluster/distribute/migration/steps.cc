@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/reached.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -206,12 +207,17 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
     if (has_gone_on) {
       TRY_VOID(confirm_source(call, inode, source, *left));
       TRY_VOID(discard_copy(call, inode, target));
+      reached("migration: an obsolete complete target becomes a linkto file");
       return false;
     }
     if (left && left->phase == Phase::migrating) TRY_VOID(copy_acl(call, inode, source, target));
     TRY_VOID(durability_.sync_file(call, inode, target));
     if (auto done = discard_copy(call, inode, source); !done && !is_absent(done.error().code))
       return std::unexpected(done.error());
+    if (left && left->phase == Phase::migrating)
+      reached("migration: another process retires the source of two complete ends");
+    else
+      reached("migration: another process finishes the target of a retired source");
   }
   TRY_VOID(finish_target(call, inode, target, seen));
   return true;
@@ -232,6 +238,8 @@ Result<std::uint32_t> MigrationSteps::exchange_mode(
     if (was(expected) || was(op.stbuf.mode)) return before;
     // If the replicas had different modes, the reply has the majority's. The linkto mode does not
     // count where another mode was seen: a migrator died before all replicas had it.
+    if ((reply.prestat.mode & 07777) == linkto_bits)
+      reached("migration: a change of the mode meets an unexpected linkto mode");
     before = (reply.prestat.mode & 07777) == linkto_bits ? seen : reply.prestat.mode;
     expected = reply.poststat.mode;
   }

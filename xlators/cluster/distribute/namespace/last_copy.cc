@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/reached.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/steps.h"
@@ -54,6 +55,7 @@ Result<bool> LinktoRepair::recover_last_copy(Call& caller, const Loc& loc,
   TRY_VOID(at(*best, call, restore));
   TRY_VOID(steps_.drop_migration_xattrs(call, inode, *best));
   TRY_VOID(durability_.sync_file(call, inode, *best));
+  reached("distribute: a linkto file with the last copy becomes the file again");
   log_.warning("{}: recovered from an interrupted migration: {} has the only copy ({} bytes){}",
                describe(loc), child_name(*best), end.stat.size,
                has_mode ? "" : "; its mode was lost and is now 0600; check its content and mode");

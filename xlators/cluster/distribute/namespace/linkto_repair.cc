@@ -11,6 +11,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -116,6 +117,7 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
       continue;
     }
     if (!removed && child == hashed) return std::unexpected(removed.error());
+    if (removed) reached("distribute: a stale linkto file is removed");
     if (removed)
       log_.info("{}: removed the stale linkto file on {}", describe(loc), child_name(child));
   }
@@ -295,6 +297,7 @@ Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, 
     if (!is_linkto(present) || present->stat.gfid != file.gfid ||
         migration_state(*present).linkto_target() != target)
       return std::unexpected(made.error());
+    reached("distribute: an existing linkto file is used again");
     return present->stat;
   }
   if (!made) return std::unexpected(made.error());

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
@@ -151,6 +152,7 @@ Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
 Result<Void> NameLookup::check_partial_miss(const Place& miss, const Range& range) const {
   const bool is_trusted = context_.commit_hash == 0 && range.commit != Range::changed;
   if (!miss.is_partial || is_trusted || range.commit == context_.commit_hash) return Void{};
+  reached("distribute: a lookup fails because a subvolume that may have the name is down");
   return raise(Errno::notconn, "a subvolume that may have the name is down");
 }
 

@@ -16,6 +16,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
@@ -147,9 +148,10 @@ Result<Void> RemoveFops::remove_hidden_files(Call& call, const Unlink& op, const
     file_lock::ignore_holder(hidden.xdata);
     const Result<Unlink::Reply> removed = at(child, call, hidden);
     if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
-    if (removed)
-      log_.warning("{}: the unlink also removed a second file of that name from {}",
-                   describe(op.loc), child_name(child));
+    if (!removed) continue;
+    reached("distribute: an unlink removes a hidden file");
+    log_.warning("{}: the unlink also removed a second file of that name from {}", describe(op.loc),
+                 child_name(child));
   }
   return Void{};
 }

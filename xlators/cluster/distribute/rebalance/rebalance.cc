@@ -15,6 +15,7 @@
 #include <set>
 
 #include "core/name_text.h"
+#include "core/reached.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/names/trash_directory.h"
 #include "protocol/rebalance_keys.h"
@@ -495,6 +496,8 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
     const bool may_be_back = (is_missing || outcome.error() == Errno::notconn) &&
                              attempt < retry_limits::migration_after_loss;
     if ((is_busy || may_be_back) && attempt < retry_limits::migration && !is_ending()) {
+      if (outcome.error() == Errno::notconn)
+        reached("migration: the migrator starts again after a lost connection");
       this_fiber::sleep_for(std::chrono::milliseconds(1 << attempt));
       continue;
     }

@@ -1,6 +1,7 @@
 // Heals the data of a file, block by block.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -149,8 +150,11 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
                             : pick_winner(group_.options().favorite_child, request, plan.seen,
                                           group_.all() - group_.arbiters(), unfinished);
     outcome = Healed::split_brain;
-    if (!winner) post_split_brain(*inode, "data");
-    if (!winner) return std::nullopt;
+    if (!winner) {
+      reached("replicate heal: data is in split brain");
+      post_split_brain(*inode, "data");
+      return std::nullopt;
+    }
     if (!commit_source(call, inode, *winner, plan)) return std::nullopt;
   } else {
     const ChildSet counting = plan.sources - group_.arbiters();

@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "core/reached.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -304,6 +305,11 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
     return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});
   });
   if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
+  if (!torn.empty()) reached("replicate heal: a sink blames itself until it is complete");
+  if (!(absent & accused(before, type)).empty())
+    reached("replicate heal: all present bricks keep the blame of an absent brick");
+  else if (!absent.empty() && has_dirty(before, type))
+    reached("replicate heal: an absent brick is blamed for a change in doubt");
   before = std::move(after);
   return Void{};
 }

@@ -1,5 +1,6 @@
 // Resolves entries left by an interrupted operation: matching replicas decide whether to roll
 // forward or back.
+#include "core/reached.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -41,16 +42,22 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
                                      const Inspection& directory, ChildSet sources) {
   if (directory.present != group_.all()) return first_present(call, found, directory);
   const ChildSet doubting = in_doubt(found, directory);
-  ChildSet most =
-      most_alike(doubting, [&](std::size_t child) { return object_on(found.seen, child); });
+  const auto object_of = [&](std::size_t child) { return object_on(found.seen, child); };
+  ChildSet most = most_alike(doubting, object_of);
   if (!group_.quorum().may_heal(most))
     most = doubting.empty() ? ChildSet() : decisive(found, directory);
-  if (most.empty() || found.seen[most.front()]) return most;
+  if (most.empty()) return most;
+  if (found.seen[most.front()]) {
+    if (most_alike(group_.all(), object_of) != group_.all())
+      reached("replicate heal: a majority's new name stays");
+    return most;
+  }
   const ChildSet having = sources & found.with_gfid();
   if (having.empty()) return {};
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
   for (const std::size_t child : most)
     if (!anonymous_.has_name(call, child, object)) return {};
+  reached("replicate heal: a majority's rename removes the old name");
   return most;
 }
 
@@ -71,6 +78,10 @@ ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspe
   if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | down)) return {};
   for (const std::size_t child : authorities)
     if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
+  if (group_.quorum().may_heal(alike))
+    reached("replicate heal: a majority's directory stays although the sources lack it");
+  else
+    reached("replicate heal: a directory that a dirty source lacks waits for all bricks");
   return alike;
 }
 
@@ -99,7 +110,9 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   const bool has_no_good_data = !old_data.empty() && old_data.contains(keepers - group_.arbiters());
   if (!has_no_good_data && !old_attributes.contains(keepers)) return {};
   const Lookup look{.loc = Loc::of(group_.inodes().intern(found.seen[keepers.front()]->stat))};
-  return without_object(group_.wind_all(removers, call, look)) == removers ? removers : ChildSet();
+  if (without_object(group_.wind_all(removers, call, look)) != removers) return {};
+  reached("replicate heal: an interrupted unlink is completed");
+  return removers;
 }
 
 /// Whether the child may have missed an acknowledged creation of the object that `having` have: it
@@ -137,9 +150,17 @@ ChildSet Healer::without_file_of_arbiter(Call& call, const Inspection& found,
   if (stat.ctime == stat.mtime)
     for (const std::size_t child : others)
       is_interrupted = is_interrupted || !may_have_missed(child, found, directory, having);
-  if (!is_interrupted) return {};
+  if (!is_interrupted) {
+    reached("replicate heal: a file that only the arbiter has keeps its name");
+    return {};
+  }
   const Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
-  return without_object(group_.wind_all(others, call, look)) == others ? others : ChildSet();
+  if (without_object(group_.wind_all(others, call, look)) != others) return {};
+  if (blamed.contains(others))
+    reached("replicate heal: an arbiter's file is removed although the other bricks are blamed");
+  else
+    reached("replicate heal: an arbiter's file that an unblamed brick lacks is removed");
+  return others;
 }
 
 /// Returns children that agree and that every quorum needs, such as the first of two. If no child
@@ -155,7 +176,10 @@ ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) 
       if (object_on(found.seen, other) == object_on(found.seen, child)) alike.add(other);
     // An interrupted creation leaves an object without a gfid.
     const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
-    if (is_made && group_.quorum().is_needed(alike)) return alike;
+    if (!is_made || !group_.quorum().is_needed(alike)) continue;
+    if (alike != directory.present)
+      reached("replicate heal: the bricks that every quorum needs decide a name");
+    return alike;
   }
   return {};
 }
@@ -178,6 +202,8 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
   for (const std::size_t child : having)
     if (object_on(found.seen, child) != wanted) return {};
   const std::size_t first = directory.present.front();
+  if (!wanted.gfid.is_null() && found.seen[first] && having != directory.present)
+    reached("replicate heal: the first present brick's new name stays");
   if (wanted.gfid.is_null() || found.seen[first])
     return wanted.gfid.is_null() ? ChildSet() : ChildSet::of(first);
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
@@ -185,6 +211,7 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
   if (names == 0) return {};
   for (const std::size_t child : having)
     if (anonymous_.count_names(call, child, object).value_or(0) <= names) return {};
+  reached("replicate heal: the first present brick's rename removes the old name");
   return ChildSet::of(first);
 }
 
@@ -203,9 +230,15 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
       if (object_on(found.seen, other) == here) alike.add(other);
     if (here == wanted || !group_.quorum().may_heal(alike) || !is_name_indexed(call, child, place))
       continue;
-    if (!here.gfid.is_null()) return true;
+    if (!here.gfid.is_null()) {
+      reached("replicate heal: a new name waits for a brick that may have carried out the change");
+      return true;
+    }
     const InodePtr object = group_.inodes().intern(found.seen[right.front()]->stat);
-    if (anonymous_.has_name(call, child, object)) return true;
+    if (anonymous_.has_name(call, child, object)) {
+      reached("replicate heal: an old name waits for a brick that may have carried out the rename");
+      return true;
+    }
   }
   return false;
 }
@@ -231,7 +264,9 @@ std::optional<std::size_t> Healer::majority_object(const Inspection& found,
       if (found.seen[other]->stat.is_dir()) return std::nullopt;
       alike += object_on(found.seen, other) == object_on(found.seen, child);
     }
-    if (alike * 2 > group_.size() && !group_.arbiters().contains(child)) return child;
+    if (alike * 2 <= group_.size() || group_.arbiters().contains(child)) continue;
+    reached("replicate heal: the majority's file stays under a name with different files");
+    return child;
   }
   return std::nullopt;
 }

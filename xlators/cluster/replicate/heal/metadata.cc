@@ -1,4 +1,5 @@
 // Heals the owner, mode and xattrs of an object.
+#include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/torn_layout.h"
@@ -16,6 +17,7 @@ std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet 
     for (const auto& [key, value] : copy.xdata)
       if (!leading && key.text().ends_with(".linkto")) leading = child;
   }
+  if (leading) reached("replicate heal: a replica with a linkto xattr wins a metadata conflict");
   return leading;
 }
 
@@ -98,8 +100,11 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
       winner = pick_winner(group_.options().favorite_child, request, found.seen, group_.all(),
                            unfinished, ChangeType::metadata);
     outcome = Healed::split_brain;
-    if (!winner) post_split_brain(*inode, "metadata");
-    if (!winner) return std::nullopt;
+    if (!winner) {
+      reached("replicate heal: metadata is in split brain");
+      post_split_brain(*inode, "metadata");
+      return std::nullopt;
+    }
     if (!make_source(call, inode, ChangeType::metadata, *winner, found.witnesses))
       return std::nullopt;
     found = look(call, Loc::of(inode), request_attributes(), plan.present);

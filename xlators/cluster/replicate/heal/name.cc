@@ -1,4 +1,5 @@
 // Heals one name of a directory by creating, removing or replacing it.
+#include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -180,6 +181,7 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
       TRY(const std::size_t names, anonymous_.count_names(call, child, object));
       if (names > (having.contains(child) ? 1U : 0U)) return remove();
     }
+    reached("replicate heal: the last name of a file stays after a minority's rename");
     return propagate_object(call, place, found, having.front(), all, {});
   }();
   unlock_all(lock, all);
@@ -200,7 +202,11 @@ std::optional<std::size_t> Healer::decide_object(Call& call, const Inspection& f
   source = rename_survivor(found, direction.sources | rivals);
   if (source) return source;
   const ChildSet rest = made - failed_directories(call, found, directory);
-  return rest.empty() ? made.front() : choose_object(found, rest, request);
+  if (rest.empty()) return made.front();
+  source = choose_object(found, rest, request);
+  if (source && rest != made)
+    reached("replicate heal: the empty directory of an interrupted mkdir loses its name");
+  return source;
 }
 
 /// Makes the name lead to the object of `source` on all of `present`. `without_gfid` had an object
@@ -274,10 +280,12 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
   if (stat.is_regular() && stat.size > 0) return false;
   if (!stat.is_dir()) {
     TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+    reached("replicate heal: an empty file without a gfid is removed");
     return true;
   }
   const Result<Rmdir::Reply> removed = group_.wind(child, call, Rmdir{.loc = place});
   if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
+  if (removed) reached("replicate heal: an empty directory without a gfid is removed");
   return removed.has_value();
 }
 
@@ -294,9 +302,12 @@ bool Healer::resolve_stray(Call& call, std::size_t child, const Loc& place, cons
   // Only a majority can decide that the object has the wrong type.
   if (right.type() != found.seen[child]->stat.type() && made.size() * 2 <= group_.size())
     return false;
-  if (!do_agree || !right.is_dir() || !found.seen[child]->stat.is_dir())
+  if (!do_agree || !right.is_dir() || !found.seen[child]->stat.is_dir()) {
+    reached("replicate heal: an object without a gfid is set aside for the other bricks' object");
     return group_.wind(child, call, strays::set_aside(place, right.gfid)).has_value();
+  }
   if (blame_for_new(group_, call, right, made, ChildSet::of(child)) != made) return false;
+  reached("replicate heal: a directory without a gfid gets that of the other bricks");
   replicas_.forget(*group_.inodes().intern(right));
   Lookup look{.loc = place};
   look.xdata.set_gfid(keys::gfid_req, right.gfid);
@@ -306,6 +317,7 @@ bool Healer::resolve_stray(Call& call, std::size_t child, const Loc& place, cons
 /// Makes heal info list the directory as in split brain. cost  0 or 1 round trip. Suspends.
 void Healer::report_conflict(const Loc& place, const Inspection& found, const Inspection& directory,
                              std::string_view what) {
+  reached("replicate heal: a name is in split brain");
   post_split_brain(place, found);
   group_.log().warning("{} is in split brain: {}", describe(place), what);
   mark_fault(group_, place.parent, ChangeType::entry, directory.witnesses);
@@ -329,6 +341,7 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   look.xdata.set_gfid(keys::gfid_req, request.gfid.value_or(group_.lane().new_gfid()));
   const Answers<Lookup> answers = group_.wind_all(having, call, look);
   if (succeeded(answers) != having) return std::unexpected(most_relevant_error(answers));
+  reached("replicate heal: an object that has a gfid on no brick gets one");
   return Void{};
 }
 
@@ -354,7 +367,12 @@ bool Healer::may_heal_degraded(const Inspection& found, ChildSet right) const {
   for (const std::size_t child : succeeded(found.answers)) {
     const bool stays =
         !right.empty() && found.seen[child]->stat.gfid == found.seen[right.front()]->stat.gfid;
-    if (!stays && (right.contains(child) || !anonymous_.are_used())) return false;
+    if (stays || (!right.contains(child) && anonymous_.are_used())) continue;
+    if (right.contains(child))
+      reached("replicate heal: a name with different files waits for all bricks");
+    else
+      reached("replicate heal: a removal without anonymous inodes waits for all bricks");
+    return false;
   }
   return true;
 }
@@ -371,7 +389,10 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
     if (found.seen[child] && found.seen[child]->stat.gfid == stat.gfid) continue;
     if (may_have_missed(child, found, directory, right)) continue;
     Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
-    if (!group_.wind(child, call, look)) return true;
+    if (!group_.wind(child, call, look)) {
+      reached("replicate heal: a file that has lost a replica waits for all bricks");
+      return true;
+    }
   }
   return false;
 }
@@ -386,8 +407,10 @@ std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspec
     const InodePtr object = group_.inodes().intern(found.seen[child]->stat);
     if (anonymous_.count_names(call, child, object).value_or(0) > 1) continue;
     for (const std::size_t keeper : keepers)
-      if (anonymous_.has_name(call, keeper, object))
+      if (anonymous_.has_name(call, keeper, object)) {
+        reached("replicate heal: a file keeps its last name until it has its new one");
         return RenamedFile{.file = object, .keeper = keeper};
+      }
   }
   return std::nullopt;
 }
@@ -420,6 +443,7 @@ Result<Void> Healer::record_name(Call& call, const Loc& place, const Inspection&
   op.xdata.set_text(index_keys::entry_create, place.name);
   const auto answers = group_.wind_all(present, call, op);
   if (succeeded(answers) != present) return std::unexpected(most_relevant_error(answers));
+  reached("replicate heal: the present bricks index a name for an absent brick");
   return Void{};
 }
 
@@ -485,6 +509,9 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
 Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
                                  const Iatt& stat) {
   TRY_VOID(anonymous_.remove(call, child, place, stat));
+  if (group_.up() != group_.all() && anonymous_.are_used() && !stat.is_dir() && stat.nlink == 1 &&
+      !stat.gfid.is_null())
+    reached("replicate heal: a removed file stays as an anonymous inode while a brick is down");
   return advance_ctime_of_removed(call, child, stat);
 }
 

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "core/lane.h"
+#include "core/reached.h"
 #include "protocol/local/file_revocation.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -211,6 +212,7 @@ void WritebackErrors::erase_if_unused(const Gfid& gfid) {
 void WritebackErrors::make_final(const Gfid& gfid) {
   File* file = find(gfid);
   if (file == nullptr || !file->is_damaged) return;
+  reached("posix: a write-back loss becomes final");
   file->final_at = file->failed_at;
   for (WriterState& one : file->writers)
     if (one.report.current != Errno::ok && one.writer != any_healer)
