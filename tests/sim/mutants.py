@@ -111,7 +111,7 @@ def build_mutant(build, patch, scratch):
                else [CORE, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
     linked = []
-    for target in targets:
+    for target in filter(lambda one: (build / one).exists(), targets):
         words = link_command(build, target)
         if not affected.intersection(output for word in words for output in objects_of(build, word)):
             continue
