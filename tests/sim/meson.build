@@ -20,7 +20,9 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_his
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])
-test('cluster-sim-drawn', cluster_sim, args: ['--seeds', '1-24'], timeout: 300)
+test('cluster-sim-drawn', cluster_sim, timeout: 300,
+  args: ['--seeds', '1-24', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
+    '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
 test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', is_sanitized ? '25-120' : '25-2000'], suite: 'long',
   timeout: 3600)
 subdir('pool')
