@@ -83,6 +83,8 @@ class BrickGraph {
     layer("features/changelog", [&](VolumeBlock& block) {
       block.set("changelog-brick", brick_.path);
       block.set("changelog-dir", brick_.path + "/.glusterfs/changelogs");
+      if (graph_.is_on("changelog.changelog"))
+        block.set("ashlar.brick-count", std::to_string(volume_.bricks.size()));
       block.set("changelog-notification", graph_.is_on("features.bitrot") ? "on" : "off");
     });
     layer("features/bitrot-stub", [&](VolumeBlock& block) {

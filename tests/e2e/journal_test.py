@@ -107,6 +107,27 @@ def test_a_backup_equals_a_sharded_dispersed_volume(box):
     assert backup.update() == ["MODIFY image"]
 
 
+@timeout(180)
+def test_a_backup_has_the_changes_on_a_brick_that_has_joined_and_left_since_the_last_one(box):
+    volume, mount = start(box, "distribute")
+    backup = Backup(volume)
+    for number in range(30):
+        (mount / str(number)).write_text("old")
+    backup.update()
+    rebalance.add_brick(volume)
+    volume.node.gluster("volume", "rebalance", "vol", "start", "force")
+    rebalance.wait_until_done(volume, "rebalance", "vol")
+    volume.wait_for_bricks(mount, 3)
+    removed, changed, *_ = rebalance.data_files(volume.bricks[-1])
+    (mount / removed).unlink()
+    (mount / changed).write_text("new")
+    removal = ("remove-brick", "vol", volume.brick_name(-1))
+    volume.node.gluster("volume", *removal, "start")
+    rebalance.wait_until_done(volume, *removal)
+    volume.node.gluster("volume", *removal, "commit")
+    assert f"DELETE {removed}" in backup.update()
+
+
 @timeout(300)
 def test_a_backup_survives_restarts_lost_records_and_a_rebalance(box):
     volume, mount = start(box, "distribute")

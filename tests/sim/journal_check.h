@@ -10,6 +10,7 @@
 
 #include "core/xlator.h"
 #include "protocol/journal/reader.h"
+#include "protocol/lock_keys.h"
 #include "protocol/recycle.h"
 #include "tests/sim/trace.h"
 
@@ -57,6 +58,10 @@ class JournalTap final : public EveryFopXlator<JournalTap> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Rename>)  // two names of one file stay as they are
       if (op.from.inode == op.to.inode) return next(call, op);
+    // These two are commands: one moves locks, and the other asks for heal.
+    if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+      if (op.dict.contains(lock_keys::lockinfo) || op.dict.contains("trusted.replace-brick"))
+        return next(call, op);
     std::vector<JournalCheck::Ticket> tickets;
     const auto add_name = [&](const Loc& loc) {
       tickets.push_back(check->begin({.name = {loc.pargfid(), loc.name}}));

@@ -56,6 +56,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
     std::string brick;
     Seconds retention{std::int64_t{7} * 24 * 3600};
     Size size_max{std::uint64_t{1} << 30};
+    std::uint32_t brick_count = 0;
     static constexpr auto keys = std::tuple{
         key("changelog", &Options::is_on, "Keep the change journal"),
         key("changelog-brick", &Options::brick, "The brick's directory"),
@@ -63,6 +64,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
             .range(1, 1e9),
         key("ashlar.max-size", &Options::size_max, "Older records are removed beyond this size")
             .range(1 << 20, 1e15),
+        key("ashlar.brick-count", &Options::brick_count, "The number of bricks in the volume"),
     };
   };
 
@@ -73,6 +75,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
     if (options_.is_on) {
       std::ifstream file(closed_path());
       if (std::getline(file, closed)) closed += '\n';
+      if (std::uint32_t count = 0; file >> count && count > options_.brick_count) closed.clear();
     }
     writer_ = std::make_unique<Writer>(lane(), log_, options_.brick, limits(), std::move(closed));
   }
@@ -93,6 +96,9 @@ class Changelog final : public EveryFopXlator<Changelog> {
     if (fresh.is_on && !options_.is_on) {
       writer_->add_gap();
       start_writer();
+    } else if (fresh.is_on && fresh.brick_count < options_.brick_count) {
+      // A brick has left with its records. A reader that has never seen it cannot notice that.
+      writer_->add_gap();
     }
     options_ = std::move(fresh);
     writer_->set_limits(limits());
@@ -101,8 +107,9 @@ class Changelog final : public EveryFopXlator<Changelog> {
 
   void fini() override {
     if (!is_writer_started_) return;
-    const std::string closed = writer_->close();
+    std::string closed = writer_->close();
     if (closed.empty() || !options_.is_on) return;
+    closed += std::to_string(options_.brick_count) + '\n';
     // storage/posix syncs the file when it stops.
     if (const auto written = offload([&] { return write_private_file(closed_path(), closed); });
         !written)
