@@ -258,12 +258,19 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
       entry.stat = {};
       continue;
     }
+    const Loc loc = Loc::of(directory, entry.name);
+    if (phase_of(entry.stat) == Phase::migrating) {
+      // This may be an abandoned target, whose content is out of date. Only a lookup on all
+      // subvolumes can tell.
+      entry.stat = {};
+      hints_.record(loc, NameHints::Kind::linked);
+      continue;
+    }
     cache_location(entry.stat, child);
     hide_migration(entry.stat);
     // A file off its hashed subvolume has a linkto file, unless a client died before creating it.
     // With the hint `linked`, the next lookup asks all subvolumes and creates it. The hint also
     // stays if the hashed subvolume has a file, so that a name on two subvolumes is repaired.
-    const Loc loc = Loc::of(directory, entry.name);
     const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
     if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
       hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);

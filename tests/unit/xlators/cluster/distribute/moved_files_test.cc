@@ -48,6 +48,25 @@ class MovedFiles : public MoveTest {
   }
 };
 
+TEST_F(MovedFiles, AnAbandonedTargetGivesAListingNeitherItsAttributesNorItsLocation) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "content", 1, 0);
+    mark(file.target, file, "t 0640 0", "vol-client-1");
+    PathClient reader = client();
+    const FdPtr directory = reader.send(Opendir{.loc = Loc::of(reader.root())})->fd;
+    const auto batch = reader.send(Readdirp{.fd = directory, .size = 4096});
+    ASSERT_TRUE(batch);
+    const auto entry = std::ranges::find(batch->entries, file.name, &DirEntry::name);
+    ASSERT_NE(entry, batch->entries.end());
+    EXPECT_TRUE(!entry->stat.is_valid() || entry->stat.size == file.content.size());
+    const InodePtr inode = graph_of_last_client().inodes().intern(file.gfid, S_IFREG);
+    const auto read = reader.send(Read{.fd = Fd::anonymous(inode, O_RDONLY), .size = 100});
+    ASSERT_TRUE(read);
+    EXPECT_EQ(read->data.to_string(), file.content);
+  });
+}
+
 TEST_F(MovedFiles, AreListedOnceWheneverTheyMigrate) {
   for (int steps = 1; steps <= 8; ++steps)
     with(2, [&] {
