@@ -182,6 +182,30 @@ def test_writes_for_a_removed_single_brick_fail_without_stalling_the_graph_switc
 
 
 @timeout(180)
+def test_a_library_client_learns_once_of_writes_that_a_graph_switch_has_lost(box):
+    server = box.node()
+    volume = Volume.create(server)
+    client = box.node(glusterd=False)
+    removal = ("remove-brick", "vol", volume.brick_name())
+    with GfapiClient(client, server, "vol") as program:
+        for name in ("synced", "closed", "idle"):
+            for words in (("open", name), ("write", name, "old"), ("fsync", name)):
+                assert program.ask(*words) == "ok"
+        with without_glusterd(client, server, "REJECT"):
+            rebalance.add_brick(volume)
+            server.gluster("volume", *removal, "start")
+            rebalance.wait_until_done(volume, *removal)
+            server.gluster("volume", *removal, "commit")
+            for name in ("synced", "closed"):
+                assert program.ask("write", name, "new") == "ok"
+        wait_for("the graph switch", lambda: program.ask("volfile-has", "vol-client-0") == "no", timeout_s=90)
+        assert [program.ask(verb, "synced") for verb in ("fsync", "fsync", "close")] == ["EIO", "ok", "ok"]
+        assert program.ask("close", "closed") == "EIO"
+        assert program.ask("close", "idle") == "ok"
+    assert {(volume.bricks[-1] / name).read_text() for name in ("synced", "closed", "idle")} == {"old"}
+
+
+@timeout(180)
 def test_a_request_that_waited_for_a_suspended_client_gets_no_wrong_answer(box):
     server = box.node()
     volume = Volume.create(server, form=("replica", "2"), bricks=2)

@@ -7,6 +7,7 @@ import ctypes, errno, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
 lib.glfs_new.restype = lib.glfs_creat.restype = lib.glfs_opendir.restype = lib.glfs_readdir.restype = c_void_p
+files = {}
 def outcome(status):
     return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
 fs = c_void_p(lib.glfs_new(sys.argv[2].encode()))
@@ -27,6 +28,15 @@ for line in sys.stdin:
         fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
         is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
         answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
+    elif verb == b"open":  # creates the file, and keeps it open for the three verbs below
+        files[words[0]] = c_void_p(lib.glfs_creat(fs, words[0], os.O_RDWR, 0o644))
+        answer = outcome(0 if files[words[0]] else -1)
+    elif verb == b"write":
+        answer = outcome(lib.glfs_write(files[words[0]], words[1], c_size_t(len(words[1])), 0))
+    elif verb == b"fsync":
+        answer = outcome(lib.glfs_fsync(files[words[0]], None, None))
+    elif verb == b"close":
+        answer = outcome(lib.glfs_close(files.pop(words[0])))
     elif verb == b"pid":
         answer = os.getpid()
     elif verb == b"truncate":

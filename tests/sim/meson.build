@@ -12,7 +12,7 @@ sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_history.cc', 'faults.cc', 'lister.cc',
   'lock_model.cc', 'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
   'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
-  'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc',
+  'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc',
   '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',

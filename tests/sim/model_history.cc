@@ -9,6 +9,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
+#include "tests/sim/idle_writer.h"
 #include "tests/sim/lister.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/quota_audit.h"
@@ -32,7 +33,8 @@ class ModelHistory {
         trace_(cluster.trace()),
         domains_(trace_, shape_.has_races ? 1 : 3, shape_.has_races),
         racers_(cluster),
-        lister_(cluster) {
+        lister_(cluster),
+        idle_writer_(cluster) {
     for (std::size_t i = 0; i < (shape_.has_races ? 3U : 4U); ++i)
       workers_.emplace_back(cluster_, i % Cluster::clients, i + 1, domains_);
   }
@@ -204,6 +206,8 @@ class ModelHistory {
       work(1);
       nursery.join();
     }
+    if (cluster_.volume().groups().size() > 1 && (shape_.is_dispersed() || draw(3) == 0))
+      idle_writer_.run(keeper);
   }
 
   /// One brick is lost with all it had, and applications go on.
@@ -238,6 +242,7 @@ class ModelHistory {
   /// What each client sees must be possible, and the same.
   std::set<std::string> look() {
     std::set<std::string> seen = lister_.paths();
+    seen.insert(idle_writer_.paths().begin(), idle_writer_.paths().end());
     for (std::size_t i = 0; i < Cluster::clients; ++i) {
       if (shape_.has_races) racers_.verify(i, seen);
       const Using process(cluster_.client(i));
@@ -263,6 +268,7 @@ class ModelHistory {
   std::deque<Worker> workers_;
   Racers racers_;
   Lister lister_;
+  IdleWriter idle_writer_;
 };
 
 }  // namespace

@@ -77,6 +77,19 @@ void Operator::act() {
   rebalance();
 }
 
+void Operator::migrate_all(bool to_cold) {
+  random_ = plan_.fork();
+  if (!cluster_.shape().has_classes) {
+    rebalance();
+    return;
+  }
+  classes::Policy policy;
+  policy.rules.push_back({.class_name = to_cold ? "cold" : "default", .pattern = "*"});
+  say("all files belong to {}", policy.rules.back().class_name);
+  cluster_.set_policy(std::move(policy));
+  crawl_whole(Volume::User::class_run);
+}
+
 /// Gives some directories a class, and replaces the rules.
 void Operator::change_policy() {
   const auto any_class = [&] { return draw(2) == 0 ? "cold" : "default"; };

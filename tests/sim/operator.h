@@ -30,6 +30,9 @@ class Operator {
   void finish();
   /// One change of the volume, and the moves that it asks for. Suspends.
   void act();
+  /// Migrates the files without a change of the bricks. With classes, all go to the dispersed
+  /// class or to the other one. Suspends.
+  void migrate_all(bool to_cold);
 
  private:
   void grow();

@@ -1,6 +1,7 @@
 // Starts and ends a simulated process, and moves its open files to a new graph.
 #include "tests/sim/process.h"
 
+#include <algorithm>
 #include <tuple>
 
 #include "core/check.h"
@@ -112,6 +113,19 @@ OpenFilePtr Process::adopt(FdPtr fd) {
   return file;
 }
 
+Result<FdPtr> Process::usable(const FdPtr& fd) {
+  const auto found = std::ranges::find_if(files_, [&](const std::weak_ptr<OpenFile>& known) {
+    const OpenFilePtr file = known.lock();
+    return file && file->awaits_brick && file->fd == fd;
+  });
+  if (found == files_.end()) return fd;
+  const OpenFilePtr file = found->lock();
+  TRY(FdPtr opened, front::open_again(*graph(), FdPtr(fd)));
+  reached("a file is opened again after a graph switch in which its bricks were unreachable");
+  if (std::exchange(file->awaits_brick, false)) file->fd = std::move(opened);
+  return file->fd;
+}
+
 void Process::hold_requests(Nanos until) {
   held_until_ = until;
   changed_.notify_all();
@@ -127,6 +141,10 @@ Result<Void> Process::move_files(Graph& next) {
   for (const std::weak_ptr<OpenFile>& known : files_) {
     const OpenFilePtr file = known.lock();
     if (!file || !file->fd) continue;
+    if (file->awaits_brick) {
+      file->fd = front::unopened_fd(next, *file->fd);
+      continue;
+    }
     reached("an open file moves to a new graph");
     std::vector<front::LockRecord> locks;
     if (file->lock) {
@@ -134,7 +152,9 @@ Result<Void> Process::move_files(Graph& next) {
       locks.push_back(*file->lock);
     }
     front::Handover handover(old, next, sync_errors, log_);
-    file->fd = handover.file(file->fd, false, locks).value_or(FdPtr{});
+    const Result<FdPtr> moved = handover.file(file->fd, false, locks);
+    file->awaits_brick = handover.awaits_brick();
+    file->fd = file->awaits_brick ? front::unopened_fd(next, *file->fd) : moved.value_or(FdPtr{});
     file->has_lost_writes |= handover.has_lost_writes();
   }
   is_switching_ = false;

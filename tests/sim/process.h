@@ -22,6 +22,7 @@ struct OpenFile {
   LkOwner lock_owner;  ///< Each open file is an owner of its own.
   std::optional<front::LockRecord> lock;
   bool has_lost_writes = false;  ///< In a graph switch; the next close reports it.
+  bool awaits_brick = false;     ///< `fd` is not open on the current graph yet.
 };
 using OpenFilePtr = std::shared_ptr<OpenFile>;
 
@@ -48,6 +49,8 @@ class Process : public std::enable_shared_from_this<Process> {
   Graph& join();
   void leave() { use_.left(); }
   OpenFilePtr adopt(FdPtr fd);
+  /// Returns `fd`, or its replacement if its file awaits a brick and can be opened now. Suspends.
+  Result<FdPtr> usable(const FdPtr& fd);
 
   const std::string name;
   const Volume::User user;

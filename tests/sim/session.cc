@@ -63,7 +63,7 @@ Result<Void> Session::unlock(OpenFile& file) {
 
 Result<Void> Session::flush_as(const LkOwner& lock_owner, OpenFile& file) {
   if (!file.fd) return fail(Errno::badfd, "sim", "the graph switch has lost the descriptor");
-  TRY_VOID(send_as(lock_owner, Flush{.fd = file.fd}));
+  if (!file.awaits_brick) TRY_VOID(send_as(lock_owner, Flush{.fd = file.fd}));
   if (std::exchange(file.has_lost_writes, false)) return process_.sync_errors.take(file.gfid);
   return Void{};
 }

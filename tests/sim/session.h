@@ -45,6 +45,12 @@ class Session {
               .gid = user_,
               .pid = static_cast<std::int32_t>(owner_),
               .lk_owner = lock_owner};
+    if constexpr (FdFop<F>) {
+      TRY(op.fd, process_.usable(op.fd));
+    } else if constexpr (std::same_as<F, CopyFileRange>) {
+      TRY(op.from, process_.usable(op.from));
+      TRY(op.to, process_.usable(op.to));
+    }
     return graph_.top().fop(call, op);
   }
   template <class F>

@@ -120,9 +120,8 @@ void Worker::call(Process& process, const std::function<void()>& action) {
 void Worker::drop_lost_files() {
   for (Opened& file : opened_) {
     if (file.fd()) continue;
-    if (!cluster_.may_be_behind && !(file.had_lock && cluster_.fault_phases > 0) &&
-        !may_be_nameless(file.gfid))
-      wrong("{} loses {} in a graph switch, though nothing fails", user_, file.what);
+    if (!(file.had_lock && cluster_.fault_phases > 0) && !may_be_nameless(file.gfid))
+      wrong("{} loses {} in a graph switch", user_, file.what);
     close(file);
   }
   std::erase_if(opened_, [](const Opened& file) { return !file.fd(); });
@@ -203,9 +202,11 @@ std::string Worker::free_path() {
 void Worker::said(const std::string& what, const Error* error) {
   cluster_.trace().add(Trace::operation, "{} {}: {}", user_, what,
                        error ? describe(*error) : "done");
-  // The first sync after a migration reports an earlier outage (docs/reference/durability.md).
+  // The first sync after a migration or a graph switch reports an earlier outage
+  // (docs/reference/durability.md).
   const bool reports_outage = error && cluster_.fault_phases > 0 &&
-                              error->detail.starts_with("its subvolume went down with unsynced");
+                              (error->detail.starts_with("its subvolume went down with unsynced") ||
+                               error->detail.starts_with("a brick with unsynced writes was"));
   if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage)
     cluster_.trace().wrong("{} {}: {}, though nothing fails", user_, what, describe(*error));
 }

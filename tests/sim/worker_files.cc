@@ -187,8 +187,7 @@ void Worker::note_flush(Opened& file, const Result<Void>& outcome, const std::st
   if (outcome) return;
   cluster_.interrupted_files.insert(file.gfid);
   const Errno code = outcome.error().code;
-  if (!is_uncertain(code) && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, code) &&
-      !(code == Errno::badfd && !file.fd() && cluster_.may_be_behind))
+  if (!is_uncertain(code) && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, code))
     wrong("{} {} fails with {}", user_, what, describe(outcome.error()));
 }
 

@@ -110,6 +110,9 @@ namespace {
 /// Sends FLUSH if it can have an effect: it reports acknowledged writes that have failed, and
 /// releases the owner's locks.
 Result<Void> flush(Request& request, const glfs_fd& file) {
+  // A file that is not open at the bricks has neither buffered writes nor locks.
+  if (file.awaits_brick && file.fd)
+    return file.has_lost_writes ? request.volume().sync_errors.take(file.fd->gfid()) : Void{};
   TRY(const FdPtr fd, request.use(file));
   const LkOwner owner = request.call().lk_owner;
   const front::LockRecords* locks = request.volume().locks_of(fd->gfid());

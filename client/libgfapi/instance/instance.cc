@@ -243,7 +243,7 @@ void Instance::forget_session() {
 void Instance::reopen_after_fork() {
   std::lock_guard lock(mutex_);
   if (!is_forked_) return;
-  const std::set<glfs_fd*> open = session_->volume->files();
+  const Volume::Files open = session_->volume->files();
   const Trail working_directory = session_->volume->working_directory;
   arguments_.volume_id = session_->volume->pinned_id();
   forget_session();

@@ -29,6 +29,8 @@ glfs_fd* glfs_fd::make(ashlar::gfapi::Instance& instance, ashlar::FdPtr opened, 
   file->flags = opened->flags();
   file->fd = std::move(opened);
   file->broken = ashlar::Errno::ok;
+  file->awaits_brick = false;
+  file->has_lost_writes = false;
   file->last_attributes = {};
   file->is_dir = is_dir;
   file->offset = 0;

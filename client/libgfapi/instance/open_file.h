@@ -34,6 +34,8 @@ struct glfs_fd {
   ashlar::FdPtr fd;
   /// The error that prevented a reopen after a graph switch or a fork; ok if there was none.
   ashlar::Errno broken = ashlar::Errno::ok;
+  /// It is broken only until its bricks are back; see Volume::reopen.
+  bool awaits_brick = false;
   /// A graph switch has lost acknowledged writes. The close reports that unless an fsync has.
   bool has_lost_writes = false;
 

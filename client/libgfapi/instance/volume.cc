@@ -8,6 +8,7 @@
 #include "client/libgfapi/instance/open_file.h"
 #include "client/places.h"
 #include "protocol/caller_flags.h"
+#include "xlators/mount/front/gone.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/statedump.h"
@@ -175,12 +176,50 @@ void Volume::move_file(Graph& from, Graph& next, glfs_fd& file) {
       return;
     }
     file.broken = fd.error().code;
+    file.awaits_brick = handover.awaits_brick();
     if (front::LockRecords* all = locks_of(old->gfid())) {
       all->drop_handle(handle);
       if (all->empty()) locks_.erase(old->gfid());
     }
   }
-  file.fd = FdPtr(new Fd(next.inodes().intern(old->gfid(), old->inode()->type()), old->flags()));
+  file.fd = front::unopened_fd(next, *old);
+  if (file.awaits_brick) start_reopening();
+}
+
+void Volume::reopen(Graph& graph, const glfs_fd& file) {
+  const FdPtr old = file.fd;
+  // A graph switch has moved the file, and this request completes on the old graph.
+  if (!old || &old->inode()->table() != &graph.inodes()) return;
+  const Result<FdPtr> opened = front::open_again(graph, old);
+  const auto found = files_.find(&file);
+  if (found == files_.end() || file.fd != old || (!opened && !front::is_gone(opened))) return;
+  glfs_fd& waiting = **found;
+  if (opened) waiting.fd = *opened;
+  waiting.broken = opened ? Errno::ok : opened.error().code;
+  waiting.awaits_brick = false;
+}
+
+/// Idle files are reopened too, so that the bricks keep them when their last name is removed.
+void Volume::start_reopening() {
+  if (std::exchange(is_reopening_, true)) return;
+  reopening_.spawn([this] {
+    while (this_fiber::sleep_for(front::reopen_interval) != Wake::canceled && reopen_all()) {
+    }
+    is_reopening_ = false;
+  });
+}
+
+/// Returns false if no file awaits its brick. Suspends.
+bool Volume::reopen_all() {
+  std::vector<glfs_fd*> waiting;
+  std::ranges::copy_if(files_, std::back_inserter(waiting), &glfs_fd::awaits_brick);
+  for (glfs_fd* file : waiting) {
+    if (reopening_.is_closing()) break;
+    front::GraphUse& use = join();
+    if (files_.contains(file) && file->awaits_brick) reopen(*use.graph, *file);
+    use.left();
+  }
+  return !waiting.empty();
 }
 
 // --- Files --------------------------------------------------------------------------------------
@@ -201,6 +240,9 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     Result<FdPtr> fd = file->flags & O_PATH
                            ? Fd::anonymous(inode, O_PATH)
                            : front::open_by_gfid(graph(), call, inode, file->flags, file->is_dir);
+    if (file->awaits_brick) file->broken = Errno::ok;
+    file->awaits_brick = !fd && front::is_outage(fd.error()) && file->broken == Errno::ok;
+    if (file->awaits_brick) start_reopening();
     if (!fd) {
       log_.error("cannot reopen <gfid:{}> after fork: {}", gfid.text(), describe(fd.error()));
       file->broken = fd.error().code;
@@ -264,6 +306,7 @@ void Volume::take_down() {
   Shield shield;
   source_.stop();
   hold_requests(Nanos(0));
+  reopening_.close();
   if (use_) end_calls();
   release_locks();
   for (glfs_fd* file : files_) {

@@ -39,6 +39,8 @@ struct WaitingLock {
 /// on it. It belongs to the lane, and requests (request/request.h) operate on it.
 class Volume {
  public:
+  using Files = std::set<glfs_fd*, std::less<>>;
+
   /// listener  receives the events of the graph, such as upcalls
   /// statedump_directory  returns the program's choice, or an empty string for the default
   Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
@@ -65,7 +67,10 @@ class Volume {
   /// Registers a file that was opened on `graph`. Suspends if that is no longer the current graph.
   void opened(glfs_fd& file, Graph& graph);
   void closed(glfs_fd& file) { files_.erase(&file); }
-  const std::set<glfs_fd*>& files() const { return files_; }
+  const Files& files() const { return files_; }
+  /// Tries to open a file that awaits its brick, for a request on `graph`. The file shows the
+  /// outcome. Suspends.
+  void reopen(Graph& graph, const glfs_fd& file);
 
   /// The locks granted through this instance on a file; null if there are none.
   front::LockRecords* locks_of(const Gfid& gfid);
@@ -111,6 +116,8 @@ class Volume {
   void release_locks();
   void move_files(Graph& from, Graph& next);
   void move_file(Graph& from, Graph& next, glfs_fd& file);
+  void start_reopening();
+  bool reopen_all();
 
   RealLane& lane_;
   Arguments arguments_;
@@ -127,8 +134,10 @@ class Volume {
   const std::int32_t client_pid_;
   const LkOwner lock_owner_;
   std::set<Fiber*> request_fibers_;
-  std::set<glfs_fd*> files_;
+  Files files_;
   std::unordered_map<Gfid, front::LockRecords, GfidHash> locks_;
+  bool is_reopening_ = false;
+  Nursery reopening_;
 };
 
 }  // namespace ashlar::gfapi

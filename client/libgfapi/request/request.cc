@@ -24,7 +24,8 @@ void Request::change_graph() {
 
 Result<FdPtr> Request::use(const glfs_fd& file) {
   if (file.lock_owner.size > 0) call_.lk_owner = file.lock_owner;
-  if (file.broken != Errno::ok) return fail(Errno::badfd);
+  if (file.awaits_brick) volume_.reopen(graph(), file);
+  if (file.broken != Errno::ok) return fail(file.awaits_brick ? Errno::notconn : Errno::badfd);
   if (!file.fd) return fail(Errno::badf);
   const Inode& inode = *file.fd->inode();
   // A graph switch has moved the file, but this call completes on the old graph.

@@ -57,7 +57,7 @@ class Request {
   }
   /// Returns the file's descriptor on this request's graph, and adopts the file's lock owner.
   /// errors  badf: the file is closed · badfd: it could not be reopened after a graph switch or a
-  ///         fork
+  ///         fork · notconn: it can be once its bricks are back. Suspends to try that
   Result<FdPtr> use(const glfs_fd& file);
   /// Returns xdata with a new gfid, for an object that the fop may create.
   Dict new_gfid_xdata() const;

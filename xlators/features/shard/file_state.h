@@ -117,6 +117,7 @@ struct FileState {
   /// Counts detected losses of written data. Each open fd reports a loss once.
   std::uint64_t losses = 0;
   Errno last_loss = Errno::ok;
+  std::string last_loss_cause;
   Mutex syncing;
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
   std::optional<FileTime> written_at;
@@ -136,9 +137,10 @@ struct FileState {
   void record_unknown_from(std::uint64_t index) {
     unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));
   }
-  void record_loss(Errno code) {
+  void record_loss(Errno code, const std::string& cause = {}) {
     ++losses;
     last_loss = code;
+    last_loss_cause = cause.empty() ? "earlier writes to the file did not reach the disk" : cause;
   }
   /// The file size that covers every shard that this client knows may exist.
   std::uint64_t covered() const { return std::max(stat.size, (reach + 1) * block_size); }

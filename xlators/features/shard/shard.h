@@ -178,6 +178,7 @@ class Shard final : public EveryFopXlator<Shard> {
 
   // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
+  Ipc::Reply report_unsynced(const Ipc& op) const;
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
                           bool is_data_only);
   Result<Void> sync_size(const Call& call, const File& file);

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "protocol/cluster/unsynced_changes.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -40,7 +41,7 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   if (synced) return Void{};
   const Errno code = synced.error().code;
   if (code != Errno::notconn && code != Errno::canceled && !is_absent(code))
-    file.state->record_loss(code);
+    file.state->record_loss(code, synced.error().detail);
   return std::unexpected(synced.error());
 }
 
@@ -111,6 +112,16 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
   return outcome;
 }
 
+/// Answers unsynced::query_ipc.
+Ipc::Reply Shard::report_unsynced(const Ipc& op) const {
+  std::string list;
+  if (const FileStatePtr state = known(unsynced::file_in(op)))
+    for (const auto& [gfid, shard] : state->unsynced) list += gfid.text();
+  Ipc::Reply reply;
+  reply.xdata.set_bytes(unsynced::shards_key, std::move(list));
+  return reply;
+}
+
 /// Syncs the shards first, then block 0, which has the size.
 /// cost  1 round trip; 2 or more when other blocks were written, and for the first fsync of a file
 ///       that this client did not create
@@ -132,8 +143,7 @@ Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   if (!op.fd->is_anonymous())
     losses_before =
         std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);
-  if (losses_before != state.losses)
-    return raise(state.last_loss, "earlier writes to the file did not reach the disk");
+  if (losses_before != state.losses) return raise(state.last_loss, state.last_loss_cause);
   TRY_VOID(written);
   TRY_VOID(unknown);
   if (!op.datasync) TRY_VOID(dated);

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/unwritten.h"
 
@@ -67,6 +68,23 @@ Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std:
   return std::move(reply.fd);
 }
 
+/// Replicate and disperse report a lack of quorum as EROFS or EIO.
+bool is_outage(const Error& error) {
+  return error == Errno::notconn || error == Errno::timedout || error == Errno::rofs ||
+         error == Errno::io;
+}
+
+FdPtr unopened_fd(Graph& graph, const Fd& old) {
+  const InodePtr inode = graph.inodes().intern(old.gfid(), old.inode()->type());
+  return FdPtr(new Fd(inode, old.flags(), old.pid()));
+}
+
+Result<FdPtr> open_again(Graph& graph, const FdPtr& unopened) {
+  Call call = caller_flags::for_housekeeping({.pid = unopened->pid()});
+  const InodePtr inode = unopened->inode();
+  return open_by_gfid(graph, call, inode, unopened->flags(), inode->is_dir());
+}
+
 bool has_unwritten_changes(Graph& graph, const Gfid& file) {
   const NoSuspend here;
   Call call;
@@ -113,19 +131,14 @@ Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& recor
 Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks) {
   const InodePtr inode = next_.inodes().intern(old->gfid(), old->inode()->type());
   Call call = caller_flags::for_housekeeping({.pid = old->pid()});
-  if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) {
-    const bool had_changes = has_unwritten_changes(from_, old->gfid());
-    if (const Result<Void> synced = sync_for_handover(from_, old); !synced) {
-      log_.warning("fsync of {} before the graph switch: {}", old->gfid().text(),
-                   describe(synced.error()));
-      // An unreachable brick matters only if acknowledged writes have not reached it.
-      has_lost_writes_ = had_changes;
-      const Errno code = synced.error().code;
-      sync_errors_.record(old->gfid(),
-                          had_changes && !SyncErrors::is_disk_error(code) ? Errno::io : code);
-    }
-  }
+  if (!is_dir && (old->flags() & O_ACCMODE) != O_RDONLY) sync(old);
   Result<FdPtr> fd = open_by_gfid(next_, call, inode, old->flags(), is_dir);
+  awaits_brick_ = !fd && is_outage(fd.error()) && locks.empty();
+  if (awaits_brick_) {
+    log_.warning("open file {} cannot be used until its bricks are back: {}", old->gfid().text(),
+                 describe(fd.error()));
+    return fd;
+  }
   if (!fd) {
     log_.error("open file {} is lost in the graph switch: {}", old->gfid().text(),
                describe(fd.error()));
@@ -139,6 +152,39 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
     return std::unexpected(moved.error());
   }
   return fd;
+}
+
+/// An unreachable brick matters only if it lacks acknowledged writes, or has not synced them. The
+/// next graph would not notice that the brick has lost those.
+void Handover::sync(const FdPtr& old) {
+  const Gfid file = old->gfid();
+  const bool had_changes = has_unwritten_changes(from_, file);
+  const Result<Void> synced = sync_for_handover(from_, old);
+  if (synced) return;
+  const Error& error = synced.error();
+  log_.warning("fsync of {} before the graph switch: {}", file.text(), describe(error));
+  has_lost_writes_ = had_changes;
+  if (SyncErrors::is_disk_error(error.code))
+    sync_errors_.record(file, error.code, error.detail);
+  else if (had_changes)
+    sync_errors_.record(file, Errno::io);
+  else if (has_changes_at_risk(file))
+    sync_errors_.record(file, Errno::io,
+                        "a brick with unsynced writes was unreachable during a graph switch");
+}
+
+/// A brick that has left the volume does not count, because migration has synced its files.
+bool Handover::has_changes_at_risk(const Gfid& file) const {
+  const NoSuspend here;
+  std::vector<Gfid> parts = {file};
+  for (const std::unique_ptr<Xlator>& xlator : from_.xlators())
+    std::ranges::copy(unsynced::shards_of(*xlator, file), std::back_inserter(parts));
+  return std::ranges::any_of(from_.xlators(), [&](const std::unique_ptr<Xlator>& brick) {
+    const auto is_at_risk = [&](const Gfid& part) {
+      return unsynced::fate_on(*brick, part) == unsynced::Fate::at_risk;
+    };
+    return std::ranges::any_of(parts, is_at_risk) && next_.find(brick->name()) != nullptr;
+  });
 }
 
 /// After the bricks have moved the locks, each is released on the old graph and requested on the

@@ -15,6 +15,17 @@ inline constexpr Nanos switch_timeout = std::chrono::seconds(5);
 Result<FdPtr> open_by_gfid(Graph& graph, Call& call, const InodePtr& inode, std::int32_t flags,
                            bool is_dir);
 
+/// How often a file that awaits its brick is tried while no request needs it.
+inline constexpr Nanos reopen_interval = std::chrono::seconds(1);
+
+/// Whether a file that could not be opened for this reason can be once its bricks are back.
+bool is_outage(const Error& error);
+/// Returns an fd that stands for the file of `old` on `graph`, and that no translator has opened.
+FdPtr unopened_fd(Graph& graph, const Fd& old);
+/// Opens the file of such an fd. Suspends.
+/// errors  as open_by_gfid
+Result<FdPtr> open_again(Graph& graph, const FdPtr& unopened);
+
 // The steps of a transfer. A restart of a mount takes them in two processes.
 
 /// Whether `graph` has acknowledged a change of the file that the bricks do not have, and whose
@@ -43,14 +54,20 @@ class Handover {
 
   /// Syncs what was written through `old`, opens the file on the next graph, and transfers `locks`,
   /// which were granted through `old`. A disk error of the sync is kept in `sync_errors`. Suspends.
-  /// errors  those of OPEN, OPENDIR or LK, which are also logged. The caller must fail every later
-  ///         request on the file, or the application would go on without its locks
+  /// errors  those of OPEN, OPENDIR or LK, which are also logged. Unless awaits_brick(), the caller
+  ///         must fail every later request on the file, or the application would go on without its
+  ///         locks
   Result<FdPtr> file(const FdPtr& old, bool is_dir, const std::vector<LockRecord>& locks);
   /// Whether file() could not deliver acknowledged writes. `sync_errors` then has an error for the
   /// next fsync, and the caller must also fail the descriptor's close.
   bool has_lost_writes() const { return has_lost_writes_; }
+  /// Whether file() has failed only because bricks are unreachable, and no lock is lost. The caller
+  /// then keeps the descriptor, and uses open_again() until that succeeds or the file is gone.
+  bool awaits_brick() const { return awaits_brick_; }
 
  private:
+  void sync(const FdPtr& old);
+  bool has_changes_at_risk(const Gfid& file) const;
   Result<Void> move_locks(const FdPtr& old, const FdPtr& fd, const std::vector<LockRecord>& locks);
 
   Graph& from_;
@@ -58,6 +75,7 @@ class Handover {
   SyncErrors& sync_errors_;
   const Log& log_;
   bool has_lost_writes_ = false;
+  bool awaits_brick_ = false;
 };
 
 }  // namespace ashlar::front

@@ -4,6 +4,7 @@
 // the application on the new graph would otherwise succeed.
 #pragma once
 
+#include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -20,20 +21,25 @@ class SyncErrors {
   }
   /// Keeps `code` if it means that data of the file may be lost. Other errors only mean that the
   /// old graph no longer reaches the file.
-  void record(const Gfid& file, Errno code) {
-    if (is_disk_error(code)) errors_.emplace(file, code);
+  void record(const Gfid& file, Errno code, std::string cause = {}) {
+    if (cause.empty()) cause = "earlier writes did not reach the disk";
+    if (is_disk_error(code)) errors_.emplace(file, Error(code, {}, std::move(cause)));
   }
   /// Returns one of the file's errors, if it has any, and forgets it.
   Result<Void> take(const Gfid& file) {
     const auto found = errors_.find(file);
     if (found == errors_.end()) return Void{};
-    return fail(errors_.extract(found).mapped(), {}, "earlier writes did not reach the disk");
+    return std::unexpected(std::move(errors_.extract(found).mapped()));
   }
   bool contains(const Gfid& file) const { return errors_.contains(file); }
-  std::vector<std::pair<Gfid, Errno>> all() const { return {errors_.begin(), errors_.end()}; }
+  std::vector<std::pair<Gfid, Errno>> all() const {
+    std::vector<std::pair<Gfid, Errno>> codes;
+    for (const auto& [file, error] : errors_) codes.emplace_back(file, error.code);
+    return codes;
+  }
 
  private:
-  std::unordered_multimap<Gfid, Errno, GfidHash> errors_;
+  std::unordered_multimap<Gfid, Error, GfidHash> errors_;
 };
 
 }  // namespace ashlar::front

@@ -29,6 +29,7 @@
 #include "xlators/mount/fuse/node_table.h"
 #include "xlators/mount/fuse/ops/listing.h"
 #include "xlators/mount/fuse/receive_buffers.h"
+#include "xlators/mount/fuse/reopener.h"
 #include "xlators/mount/fuse/request_reader.h"
 #include "xlators/mount/fuse/restart/inheritance.h"
 #include "xlators/mount/fuse/restart/pause.h"
@@ -52,7 +53,7 @@ struct Handle {
   /// The error that prevented a reopen after a graph switch or a restart; ok if there was none.
   Errno broken = Errno::ok;
   bool has_lost_writes = false;  ///< It is broken because a crash may have lost changes.
-  bool awaits_brick = false;     ///< It is broken until its brick is back, see Takeover.
+  bool awaits_brick = false;     ///< It is broken until its brick is back, see Reopener.
   /// An error that the sync before a restart or graph switch has received for the application.
   Errno write_error = Errno::ok;
   bool has_failed_write = false;  ///< With that error, which fsync or close must still report.
@@ -195,6 +196,7 @@ class Bridge {
   Recorder recorder_{*this};
   Pause pause_{*this};
   Takeover takeover_{*this};
+  Reopener reopener_{*this};
   Nursery requests_;
 
  private:

@@ -109,11 +109,12 @@ void Bridge::move_handle(Graph& from, Handle& handle) {
       return;
     }
     handle.broken = fd.error().code;
+    handle.awaits_brick = handover.awaits_brick();
     drop_locks_of(handle);
     recorder_.handle_changed(handle);
   }
-  const InodePtr inode = inodes_->intern(old->gfid(), old->inode()->type());
-  handle.fd = FdPtr(new Fd(inode, old->flags(), old->pid()));
+  handle.fd = front::unopened_fd(*next_graph_, *old);
+  if (handle.awaits_brick) reopener_.start();
 }
 
 }  // namespace ashlar::fuse

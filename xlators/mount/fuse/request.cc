@@ -107,6 +107,10 @@ Result<InodePtr> Request::inode(fuse_ino_t id) {
 
 Result<FdPtr> Request::fd(const fuse_file_info* info) const {
   Handle* handle = info ? bridge_.find_handle(info->fh) : nullptr;
+  if (handle && handle->awaits_brick) {
+    bridge_.reopener_.reopen_now(graph(), handle->id);
+    handle = bridge_.find_handle(info->fh);
+  }
   // Of the requests for a file that the kernel has opened alone, only changes come here.
   if (!handle) return ashlar::fail(bridge_.skips_opens_ ? Errno::rofs : Errno::badf);
   if (handle->broken != Errno::ok) return ashlar::fail(handle->refusal());

@@ -51,7 +51,8 @@ class Request {
   /// Returns the inode of a nodeid. Suspends if the current graph has not looked it up yet.
   /// errors  stale: no such node · perm: a virtual directory
   Result<InodePtr> inode(fuse_ino_t id);
-  /// errors  badf
+  /// Suspends if the handle awaits its brick.
+  /// errors  badf · Handle::refusal()
   Result<FdPtr> fd(const fuse_file_info* info) const;
   /// Whether the kernel has opened the file without asking the mount, see ImplicitOpens.
   bool lacks_handle(const fuse_file_info* info) const;

@@ -319,7 +319,7 @@ void Bridge::close() {
   invalidator_.stop();
   requests_.close();
   pause_.close();
-  takeover_.close();
+  reopener_.close();
   recorder_.close();
   retries_.close();
   implicit_opens_.close();

@@ -116,6 +116,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   void record_lost_cache();
+  /// Answers unsynced::query_ipc.
+  Ipc::Reply report_unsynced(const Ipc& op);
 
   // local_reads.cc
   std::optional<Read::Reply> read_locally(const Call& call, const Read& op);

@@ -5,6 +5,7 @@
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
@@ -123,6 +124,8 @@ bool ProtocolClient::may_replay(const F& op) const {
 
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
+  if constexpr (std::same_as<F, Ipc>)
+    if (op.op == unsynced::query_ipc) return report_unsynced(op);
   TRY_VOID(prepare(op));
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == locations::holders.text) return name_holder(call);

@@ -1,5 +1,6 @@
 // Tracks changes that the brick has acknowledged but not synced, so that fsync fails if the brick
 // has lost them (docs/internals/reconnect.md).
+#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
@@ -68,9 +69,24 @@ void ProtocolClient::record_lost_cache() {
     auto* known = inode.slots().get<RemoteInode>(index());
     if (!known || known->changes == known->synced_changes) return;
     known->synced_changes = known->changes;
+    known->has_ever_lost = true;
     if (lost_at_ - known->changed_at < written_back_after)
       known->lost_unsynced = known->lost_unsynced_for_heal = true;
   });
+}
+
+Ipc::Reply ProtocolClient::report_unsynced(const Ipc& op) {
+  using unsynced::Fate;
+  const InodePtr inode = inodes().find(unsynced::file_in(op));
+  const auto* known = inode ? inode->slots().get<RemoteInode>(index()) : nullptr;
+  if (known && known->lost_unsynced) return unsynced::reply(Fate::at_risk);
+  if (session_ && session_->is_open()) {
+    const bool is_kept = !boot_id_.empty() && !(known && known->has_ever_lost);
+    return unsynced::reply(is_kept ? Fate::kept : Fate::unknown);
+  }
+  const bool has_recent_changes = known && known->changes != known->synced_changes &&
+                                  lost_at_ - known->changed_at < written_back_after;
+  return unsynced::reply(has_recent_changes ? Fate::at_risk : Fate::unknown);
 }
 
 }  // namespace ashlar::client

@@ -254,6 +254,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
       if (is_repeated) continue;
     }
     if (!reply) {
+      if (std::same_as<F, Fsync>) unsynced_.record_failed_sync(*inode, child, reply.error());
       if (done_before && was_done_before(op, reply.error().code)) return *std::move(done_before);
       return reply;
     }

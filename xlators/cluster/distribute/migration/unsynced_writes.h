@@ -2,15 +2,16 @@
 //
 // A subvolume reports the loss of unsynced writes to the next fsync that it gets. After a
 // migration, that fsync goes to another subvolume, which has a durable copy of the damaged file
-// and knows of no loss. So the client remembers where it has unsynced writes. If that subvolume was
-// down before the client sees the file elsewhere, or says that its disks have lost the writes, the
-// next fsync fails once.
+// and knows of no loss. So the client remembers where it has unsynced writes. The next fsync fails
+// once if that subvolume says that its disks have lost the writes. It also fails if the subvolume
+// was down before the client saw the file elsewhere, unless all its bricks have kept their caches.
 #pragma once
 
 #include <algorithm>
 #include <map>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/unsynced_changes.h"
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
@@ -50,6 +51,12 @@ class UnsyncedWrites : Component {
     }
   }
 
+  /// Records that an fsync has failed on `child`. EIO tells the caller of a possible loss there.
+  void record_failed_sync(Inode& inode, Child child, const Error& error) {
+    InodeState::Writes& writes = state_of(inode).writes;
+    if (error == Errno::io && writes.child == child) writes.is_in_doubt = false;
+  }
+
   /// As record(), and then checks an fsync. errors, cost  as check_earlier_subvolumes()
   template <class F>
   Result<Void> record_and_check(Call& call, Inode& inode, Child child, Nanos sent_at) {
@@ -64,8 +71,11 @@ class UnsyncedWrites : Component {
   /// Suspends; cost 0, or 1 round trip if the file has migrated with unsynced writes
   Result<Void> check_earlier_subvolumes(Call& call, Inode& inode) {
     InodeState& state = state_of(inode);
-    const bool was_down = std::exchange(state.writes.may_be_lost, false);
     std::vector<Child> left = std::exchange(state.left_unsynced, {});
+    const bool may_be_lost = std::exchange(state.writes.may_be_lost, false) &&
+                             !std::ranges::all_of(left, [&](Child child) {
+                               return is_up_[child] && has_kept(*xlator().children()[child], inode);
+                             });
     std::erase_if(left, [&](Child child) { return !is_up_[child]; });
     if (!left.empty()) {
       const Shield shield;  // a subvolume answers only once
@@ -74,9 +84,17 @@ class UnsyncedWrites : Component {
       if (std::ranges::any_of(answers, lost_writes::is_loss))
         return report_loss(inode, "a write-back failed, and the file has migrated since");
     }
-    if (!was_down) return Void{};
+    if (!may_be_lost) return Void{};
     return report_loss(
         inode, "its subvolume went down with unsynced writes, and the file has migrated since");
+  }
+
+  /// Whether it is certain that no brick of `subvolume` has lost the file's changes with its cache.
+  static bool has_kept(Xlator& subvolume, const Inode& file) {
+    if (subvolume.children().empty())
+      return unsynced::fate_on(subvolume, file.gfid()) == unsynced::Fate::kept;
+    return std::ranges::all_of(subvolume.children(),
+                               [&](Xlator* child) { return has_kept(*child, file); });
   }
 
   /// A brick's kernel writes changes back long before they reach this age.

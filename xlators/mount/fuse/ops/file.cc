@@ -145,6 +145,12 @@ void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t
 Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   if (request.lacks_handle(info)) return fail(Errno::nosys);  // the kernel then never asks again
   request.set_lock_owner(info->lock_owner);
+  // A file that is not open at the bricks has neither buffered writes nor locks.
+  if (const Handle* waiting = request.bridge().find_handle(info->fh);
+      waiting && waiting->awaits_brick) {
+    request.fail(waiting->write_error);
+    return Void{};
+  }
   TRY(FdPtr fd, request.fd(info));
   Handle& handle = *request.bridge().find_handle(info->fh);
   if (!std::exchange(handle.was_flushed, true)) request.bridge().recorder_.handle_changed(handle);

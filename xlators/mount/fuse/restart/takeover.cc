@@ -6,6 +6,7 @@
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"
 #include "xlators/mount/front/gone.h"
+#include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
@@ -169,7 +170,7 @@ Result<Void> Takeover::for_each_working_handle(Result<Void> (Takeover::*step)(Ha
                                  handle.fd->gfid().text(), describe(done.error())));
       return;
     }
-    handle.awaits_brick = done.error() == Errno::notconn && bridge_.locks_of(handle).empty();
+    handle.awaits_brick = front::is_outage(done.error()) && bridge_.locks_of(handle).empty();
     break_handle(bridge_, handle, done.error());
   });
   return outcome;
@@ -216,39 +217,8 @@ Result<Void> Takeover::complete() {
     bridge_.invalidator_.data(node);
   for (const Invalidator::Item& item : stop.invalidations) bridge_.invalidator_.add(item);
   bridge_.forget_attributes();  // the bricks have sent no upcalls meanwhile
-  background_.spawn([this] { reopen_when_bricks_return(); });
+  bridge_.reopener_.start();
   return Void{};
-}
-
-/// A client that had not been restarted would also reopen these files when their brick is back.
-void Takeover::reopen_when_bricks_return() {
-  constexpr Nanos interval = std::chrono::seconds(1);
-  for (;;) {
-    std::vector<std::pair<std::uint64_t, FdPtr>> waiting;
-    bridge_.for_each_handle([&](const Handle& handle) {
-      if (handle.awaits_brick) waiting.emplace_back(handle.id, handle.fd);
-    });
-    if (waiting.empty()) return;
-    if (!bridge_.graph_change_.is_locked()) {
-      GraphUse& use = *bridge_.graph_;
-      ++use.in_flight;
-      run_in_parallel(waiting.size(), [&](std::size_t index) {
-        const auto& [id, old] = waiting[index];
-        if (&use != bridge_.graph_.get() || background_.is_closing()) return;
-        const Result<FdPtr> fd = reopen(bridge_, old, old->inode()->is_dir());
-        Handle* handle = bridge_.find_handle(id);
-        if (!handle || handle->fd != old || bridge_.graph_change_.is_locked()) return;
-        if (!fd && !front::is_gone(fd)) return;
-        if (fd) handle->fd = *fd;
-        handle->broken = fd ? Errno::ok : fd.error().code;
-        handle->awaits_brick = false;
-        bridge_.recorder_.handle_changed(*handle);
-      });
-      use.left();
-    }
-    waiting.clear();  // a graph switch may stop the graph of these fds
-    if (this_fiber::sleep_for(interval) == Wake::canceled) return;
-  }
 }
 
 }  // namespace ashlar::fuse

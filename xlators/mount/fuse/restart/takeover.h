@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "core/result.h"
-#include "core/sync.h"
 #include "xlators/mount/fuse/restart/inheritance.h"
 #include "xlators/mount/fuse/restart/table_file.h"
 
@@ -24,8 +23,6 @@ class Takeover {
 
   Result<Void> prepare(const Inheritance& inheritance);
   Result<Void> complete();
-  /// Suspends.
-  void close() { background_.close(); }
 
  private:
   Result<Void> adopt_device();
@@ -36,14 +33,12 @@ class Takeover {
   Result<Void> for_each_working_handle(Result<Void> (Takeover::*step)(Handle&));
   Result<Void> reopen_file(Handle& handle);
   Result<Void> acquire_locks(Handle& handle);
-  void reopen_when_bricks_return();
 
   Bridge& bridge_;
   Inheritance inheritance_;
   bool is_held_ = false;
   std::unique_ptr<StopState> stop_;  ///< Null after a crash.
   std::vector<std::uint64_t> nodes_with_lost_writes_;
-  Nursery background_;
 };
 
 }  // namespace ashlar::fuse

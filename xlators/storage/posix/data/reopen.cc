@@ -2,6 +2,7 @@
 // when the file migrates away and back. See docs/internals/migration.md.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -36,7 +37,9 @@ Result<Void> Posix::follow_new_inode(const FdPtr& fd) {
   }));
   if (file->creations >= creations) return Void{};  // another request has done the same
   file->creations = creations;
-  if (fresh) file->replace(std::move(fresh));
+  if (!fresh) return Void{};
+  reached("a descriptor follows its file to a new inode on the same brick");
+  file->replace(std::move(fresh));
   return Void{};
 }
 

@@ -79,8 +79,9 @@ TEST_F(Durability, TheSourceIsSyncedBeforeItsDataIsCopied) {
 }
 
 TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithWrites) {
+  enum class Outage : std::uint8_t { none, over_with_cache_kept, lasting };
   for (const bool is_synced_first : {false, true})
-    for (const bool goes_down : {false, true})
+    for (const Outage outage : {Outage::none, Outage::over_with_cache_kept, Outage::lasting})
       with(2, [&] {
         PathClient writer = client();
         Xlator& distribute = *graph_of_last_client().find(dht);
@@ -90,13 +91,17 @@ TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithW
         if (is_synced_first) {
           ASSERT_TRUE(writer.send(Fsync{.fd = fd}));
         }
-        if (goes_down) {
+        if (outage != Outage::none) {
           distribute.notify(*distribute.children()[file.source], ChildDown{});
           distribute.notify(*distribute.children()[file.source], ChildUp{});
         }
         PathClient other = client();
         ASSERT_EQ(move(other, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
-        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(), is_synced_first || !goes_down);
+        ASSERT_TRUE(writer.send(Fstat{.fd = fd}));
+        if (outage == Outage::lasting)
+          distribute.notify(*distribute.children()[file.source], ChildDown{});
+        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(),
+                  is_synced_first || outage != Outage::lasting);
         EXPECT_TRUE(writer.send(Fsync{.fd = fd})) << "the loss is reported once";
       });
 }

@@ -138,6 +138,17 @@ TEST_F(FuseSwitch, AFileThatCannotBeOpenedAgainIsLostAlone) {
   log_sink::set_level(LogLevel::info);
 }
 
+TEST_F(FuseSwitch, AFileWhoseBrickIsDownWorksAgainWhenTheBrickIsBack) {
+  with_open_file([&] {
+    second.child->on<Open>([](Call&, Open&) -> Result<Open::Reply> { return fail(Errno::notconn); });
+    second.child->on<Fsync>([](Call&, Fsync&) -> Result<Fsync::Reply> { return PrePostReply{}; });
+    switch_now();
+    EXPECT_EQ(fsync(), ENOTCONN);
+    script_opens(*second.child);
+    EXPECT_EQ(fsync(), 0);
+  });
+}
+
 TEST_F(FuseSwitch, LocksAreHeldOnTheNewGraph) {
   with_open_file([&] {
     std::vector<std::pair<std::string, std::uint32_t>> asked;
