@@ -60,6 +60,26 @@ def slow_listings_survive_remove_brick(box, kind):
     readers.assert_complete()
 
 
+@for_kinds("distribute", "2x3")
+def a_library_listing_through_several_descriptors_survives_remove_brick(box, kind):
+    volume = kinds.create(box.node(), kind, FAST)
+    fill(mount(volume) / "dir")
+    with GfapiClient(volume.node, volume.node, volume.name) as program:
+        assert program.ask("opendir", "/dir") == "ok"
+        names = program.ask("readdir", 650).split()[1:]
+        words = ("remove-brick", "vol", *map(volume.brick_name, range(len(volume.bricks) // 2, len(volume.bricks))))
+        volume.node.gluster("volume", *words, "start")
+        assert int(rebalance.wait_until_done(volume, *words)["files"]) > 100
+        while True:
+            assert program.ask("reopendir", "/dir") == "ok"
+            status, *part = program.ask("readdir", 100).split()
+            assert status == "ok"
+            if not part:
+                break
+            names += part
+    assert sorted(name[:4] for name in names) == [".", "..", *(name[:4] for name in NAMES)]
+
+
 @for_kinds("distribute", "stripe")
 def slow_listings_survive_a_rebalance(box, kind):
     volume = kinds.create(box.node(), kind, FAST)

@@ -7,6 +7,7 @@ import ctypes, errno, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
 lib.glfs_new.restype = lib.glfs_creat.restype = lib.glfs_opendir.restype = lib.glfs_readdir.restype = c_void_p
+lib.glfs_telldir.restype = ctypes.c_long
 files = {}
 def outcome(status):
     return "ok" if status >= 0 else errno.errorcode[ctypes.get_errno()]
@@ -49,6 +50,12 @@ for line in sys.stdin:
         answer = outcome(-1 if written < 0 else lib.glfs_close(fd))
     elif verb == b"opendir":
         directory = c_void_p(lib.glfs_opendir(fs, words[0]))
+        answer = outcome(0 if directory else -1)
+    elif verb == b"reopendir":  # continues the listing through a new descriptor, as NFS-Ganesha does
+        position = ctypes.c_long(lib.glfs_telldir(directory))
+        lib.glfs_closedir(directory)
+        directory = c_void_p(lib.glfs_opendir(fs, words[0]))
+        lib.glfs_seekdir(directory, position)
         answer = outcome(0 if directory else -1)
     elif verb == b"readdir":  # up to that many names, or the error
         names = []

@@ -2,6 +2,7 @@
 #include "client/libgfapi/calls/directories.h"
 
 #include <cstring>
+#include <utility>
 
 #include "client/libgfapi/calls/attributes.h"
 
@@ -11,13 +12,27 @@ namespace {
 /// The size of one READDIRP request, in bytes of entries as the bricks count them.
 constexpr std::uint32_t page_bytes = 128 * 1024;
 
+/// Replaces the fd, through which nothing has been read, with that of the listing that it continues.
+void resume_listing(Request& request, glfs_fd& directory) {
+  Listing& listing = directory.listing;
+  Volume& volume = request.volume();
+  const Gfid gfid = directory.fd->gfid();
+  if (listing.position == 0 || volume.locks_of(gfid)) return;
+  auto paused = volume.paused_listings.take(gfid, listing.position);
+  if (!paused) return;
+  listing.offsets = paused->offsets;
+  if (paused->fd && paused->fd->inode() == directory.fd->inode()) directory.fd = paused->fd;
+}
+
 /// Always uses READDIRP: with READDIR a brick reports the inode numbers of its own file system.
 Result<Void> read_page(glfs_fd& directory) {
   Listing& listing = directory.listing;
   auto page = directory.instance->serve([&](Request& request) -> Result<Readdirp::Reply> {
-    TRY(const FdPtr fd, request.use(directory));
+    TRY_VOID(request.use(directory));
     if (!directory.is_dir) return fail(Errno::notdir);
     if (directory.flags & O_PATH) return fail(Errno::badf);
+    if (!std::exchange(listing.has_read, true)) resume_listing(request, directory);
+    TRY(const FdPtr fd, request.use(directory));
     Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
     return listing.offsets.read(request.graph(), listing.position,
                                 [&] { return request.send(read); });
@@ -44,19 +59,21 @@ Result<Iatt> attributes_of_entry(glfs_fd& directory, const std::string& name) {
 Result<std::optional<DirEntry>> next_entry(glfs_fd& directory, bool needs_attributes) {
   Listing& listing = directory.listing;
   const std::lock_guard lock(listing.mutex);
+  listing.is_unfinished = false;
   for (;;) {
     if (listing.next == listing.entries.size()) {
       TRY_VOID(read_page(directory));
       if (listing.entries.empty()) return std::nullopt;
     }
     DirEntry entry = std::move(listing.entries[listing.next++]);
-    listing.position = entry.d_off;
+    listing.previous = std::exchange(listing.position, entry.d_off);
     if (needs_attributes && !entry.stat.is_valid() && entry.name != "..") {
       const Result<Iatt> stat = attributes_of_entry(directory, entry.name);
       if (!stat && (stat.error() == Errno::noent || stat.error() == Errno::stale)) continue;
       if (!stat) return std::unexpected(stat.error());
       entry.stat = *stat;
     }
+    listing.is_unfinished = true;
     return entry;
   }
 }
@@ -134,6 +151,7 @@ void glfs_seekdir(glfs_fd_t* fd, long offset) noexcept {
   const std::lock_guard lock(listing.mutex);
   if (listing.position == static_cast<std::uint64_t>(offset)) return;
   listing.position = static_cast<std::uint64_t>(offset);
+  listing.is_unfinished = false;
   listing.entries.clear();
   listing.next = 0;
 }

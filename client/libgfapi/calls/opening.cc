@@ -126,13 +126,28 @@ Result<Void> flush(Request& request, const glfs_fd& file) {
   return Void{};
 }
 
+/// A directory with a lock is really closed, because that releases the lock.
+void pause_listing(Volume& volume, const glfs_fd& directory) {
+  const Listing& listing = directory.listing;
+  if (!listing.is_unfinished || !directory.fd || directory.broken != Errno::ok) return;
+  const Gfid gfid = directory.fd->gfid();
+  if (volume.locks_of(gfid)) return;
+  volume.paused_listings.add({.directory = gfid,
+                              .positions = {listing.previous, listing.position},
+                              .fd = directory.fd,
+                              .offsets = listing.offsets});
+}
+
 }  // namespace
 
 int close_file(glfs_fd* given) {
   const FileUse file(given);
   if (!file || !file->close()) return failed(EBADF);
+  // If another thread is reading the directory, its position is not settled.
+  const std::unique_lock settled(file->listing.mutex, std::try_to_lock);
   return status_of(file->instance->serve([&](Request& request) -> Result<Void> {
     const Result<Void> flushed = flush(request, *file);
+    if (settled) pause_listing(request.volume(), *file);
     request.volume().closed(*file);
     file->fd = {};
     return flushed;

@@ -37,7 +37,8 @@ glfs_fd* glfs_fd::make(ashlar::gfapi::Instance& instance, ashlar::FdPtr opened, 
   file->lock_owner = {};
   file->listing.entries.clear();
   file->listing.next = 0;
-  file->listing.position = 0;
+  file->listing.position = file->listing.previous = 0;
+  file->listing.has_read = file->listing.is_unfinished = false;
   file->listing.offsets = {};
   file->uses_ = 1;
   file->is_open_ = true;

@@ -19,6 +19,9 @@ struct Listing {
   std::vector<DirEntry> entries;
   std::size_t next = 0;
   std::uint64_t position = 0;  ///< The offset after the last entry that was returned.
+  std::uint64_t previous = 0;  ///< The offset before that entry.
+  bool has_read = false;       ///< A page has been requested through this descriptor.
+  bool is_unfinished = false;  ///< The last call has returned an entry.
   dirent last{};               ///< The entry that glfs_readdir returns.
   front::ListingOffsets offsets;
 };

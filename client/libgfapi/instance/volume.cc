@@ -138,6 +138,7 @@ Result<Void> Volume::switch_to(Graph& next) {
   is_switching_ = false;
   hold_requests(Nanos(0));
   old->wait_unused();
+  paused_listings.close_fds();
   return Void{};
 }
 
@@ -314,6 +315,7 @@ void Volume::take_down() {
     file->close();
   }
   files_.clear();
+  paused_listings.close_fds();
   follower_.stop();
 }
 

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "client/libgfapi/instance/paused_listings.h"
 #include "client/libgfapi/request/setid_files.h"
 #include "client/volfile_follower.h"
 #include "core/graph.h"
@@ -108,6 +109,7 @@ class Volume {
   bool has_leases = false;
   SetidFiles setid_files;
   front::SyncErrors sync_errors;
+  PausedListings paused_listings;
   std::list<WaitingLock> waiting_locks;
 
  private:
