@@ -12,7 +12,7 @@ namespace {
 /// The size of one READDIRP request, in bytes of entries as the bricks count them.
 constexpr std::uint32_t page_bytes = 128 * 1024;
 
-/// Replaces the fd, through which nothing has been read, with that of the listing that it continues.
+/// Replaces the fd, which is still unread, with that of the listing that it continues.
 void resume_listing(Request& request, glfs_fd& directory) {
   Listing& listing = directory.listing;
   Volume& volume = request.volume();

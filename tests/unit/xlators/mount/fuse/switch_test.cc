@@ -140,7 +140,8 @@ TEST_F(FuseSwitch, AFileThatCannotBeOpenedAgainIsLostAlone) {
 
 TEST_F(FuseSwitch, AFileWhoseBrickIsDownWorksAgainWhenTheBrickIsBack) {
   with_open_file([&] {
-    second.child->on<Open>([](Call&, Open&) -> Result<Open::Reply> { return fail(Errno::notconn); });
+    second.child->on<Open>(
+        [](Call&, Open&) -> Result<Open::Reply> { return fail(Errno::notconn); });
     second.child->on<Fsync>([](Call&, Fsync&) -> Result<Fsync::Reply> { return PrePostReply{}; });
     switch_now();
     EXPECT_EQ(fsync(), ENOTCONN);
