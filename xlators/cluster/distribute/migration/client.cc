@@ -270,6 +270,11 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
 
 Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child source) {
   TRY(const MigrationState state, steps_.read_state(call, op.from.inode, source));
+  // A link that has reached the target would be discarded with it, so the migration must end first.
+  if (state.is_complete_target() && state.peer) {
+    TRY_VOID(steps_.await_switch(call, op.from.inode, source, *state.peer));
+    return Void{};
+  }
   // Ashlar's migrator notices the new name and leaves the file where it is.
   if (state.phase != Phase::migrating || !state.peer || state.is_ashlar_migration()) return Void{};
   Link copy = op;

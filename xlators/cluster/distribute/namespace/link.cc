@@ -29,17 +29,17 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
     if (reply) {
       using Kind = NameHints::Kind;
       hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
-      TRY(const bool is_late, phase_of(reply->stat) == Phase::linkto
+      if (phase_of(reply->stat) == Phase::migrating)
+        TRY_VOID(migration_.link_at_target(call, op, cached));
+      TRY(const bool is_late, phase_of(reply->stat) != Phase::normal
                                   ? migration_.has_left(call, op.from.inode, cached)
                                   : false);
       if (is_late) {
-        // The file had just migrated, so the new name is a link to a linkto file.
+        // The file has migrated or its target was discarded, so the name is a linkto file's.
         TRY_VOID(linkto_.remove_linkto(call, op.to, cached, true));
         TRY_VOID(lookup_.relocate(call, op.from.inode));
         continue;
       }
-      if (phase_of(reply->stat) == Phase::migrating)
-        TRY_VOID(migration_.link_at_target(call, op, cached));
       hide_migration(reply->stat);
       normalise(reply->preparent);
       normalise(reply->postparent);

@@ -145,6 +145,27 @@ TEST_F(Durability, AClientThatEndsADeadMoveSyncsInTheSameOrder) {
   });
 }
 
+TEST_F(Durability, ALinkToTheTargetOfADeadMoveEndsThatMove) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "");
+    mark(file.source, file, "s 0640", "vol-client-1");
+    mark(file.target, file, "t 0640 0", "vol-client-0");
+    PathClient other = client();
+    const std::string name = name_on(file.target, "", "link");
+    const InodePtr inode = open(other, file.name)->inode();
+    ASSERT_TRUE(other.send(Link{.from = Loc::of(inode), .to = Loc::of(other.root(), name)}));
+    struct stat linked{};
+    ASSERT_EQ(::stat(on_brick(file.target, name).c_str(), &linked), 0);
+    EXPECT_EQ(linked.st_mode & 07777, 0640U) << "a migrator could still discard this copy";
+    PathClient reader = client();
+    const auto found = reader.send(Lookup{.loc = Loc::of(reader.root(), name)});
+    ASSERT_TRUE(found);
+    EXPECT_EQ(found->stat.gfid, file.gfid);
+    EXPECT_EQ(found->stat.nlink, 2U);
+  });
+}
+
 TEST_F(Durability, AWriteReachesTheDiskOfACompleteTargetWhoseMoverHasDied) {
   with(2, [&] {
     PathClient user = client();
