@@ -30,6 +30,10 @@ inline constexpr KeyName rollback{"ashlar.lk.rollback"};
 /// for a mount, across graphs and processes. protocol/server sets it.
 inline constexpr KeyName claimant{"ashlar.lk.claimant"};
 
+/// In the reply to a request for a lock: a number that identifies the brick process and the
+/// connection. The request that reclaims the lock repeats it.
+inline constexpr KeyName receipt{"ashlar.lk.receipt"};
+
 /// What EAGAIN means in the reply to a request with keys::lock_reclaim.
 inline constexpr std::string_view reclaim_refusal =
     "another program has the lock, or may have had it meanwhile";

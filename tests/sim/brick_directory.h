@@ -35,6 +35,7 @@ class BrickDirectory : public TemporaryBrick {
   }
   ~BrickDirectory() {
     std::error_code failed;
+    std::filesystem::remove(path() + ".requests");
     for (const auto& entry : std::filesystem::directory_iterator(folders(), failed)) {
       const bool is_for_handles = entry.path().filename().string().size() == 2;
       if (is_for_handles && has_no_directories(entry.path())) continue;

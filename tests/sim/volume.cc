@@ -177,6 +177,7 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                     {"vol-index", "mount-id", boot_id},
                     // The simulator kills a brick by stopping its graph, which is no clean stop.
                     {"vol-index", "record-clean-stop", "off"},
+                    {"vol-server", "request-log", directory + ".requests"},
                     {"vol-server", "transport.sim.name", site_ + host(brick)}},
       .brick_name = std::string(brick_path)};
   const auto own = std::ranges::find(definition_.bricks, brick, &Brick::id);

@@ -1,6 +1,7 @@
 // Reads, writes and truncations of files.
 #include <fcntl.h>
 
+#include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -61,8 +62,9 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
   Shield shield;
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, true));
-  const LockRef held(locks_, std::move(acquired));
+  Result<HeldLockPtr> acquired = locks_.acquire(inode, fd, call, true);
+  if (!acquired) return append_keys::with_verdict(op, std::unexpected(acquired.error()), false);
+  const LockRef held(locks_, *std::move(acquired));
   const bool appends = (fd->flags() & O_APPEND) != 0;
   const std::uint64_t first = group_.align_down(op.offset);
   const Turn turn(good_bricks_.state(*inode).bytes,

@@ -3,6 +3,7 @@
 #include <cstring>
 #include <numeric>
 
+#include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
@@ -226,18 +227,22 @@ Result<Void> Stripe::sync_pieces_once(const Call& caller, const Write& op, FileS
 
 /// Appends under a lock, so that no other client appends at the same offset. Suspends
 Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileState& state) {
-  return with_file_lock(caller, op.fd, "append", [&](Call& guarded) -> Result<Write::Reply> {
+  bool has_begun = false;
+  const auto write_at_end = [&](Call& guarded) -> Result<Write::Reply> {
     Call call = as_root(guarded);
     TRY_VOID(check_locks(guarded, op.fd));
     Fstat ask{.fd = op.fd};
     ask.xdata.set_int(cluster::after_lock_key, 1);
     TRY(const Fstat::Reply now, fop(call, ask));
+    has_begun = true;
     TRY(Write::Reply reply, write_at(guarded, op, state, now.stat.size));
     // Distribute derives the offset of the append from these sizes.
     reply.prestat.size = now.stat.size;
     reply.poststat.size = now.stat.size + reply.written;
     return reply;
-  });
+  };
+  Result<Write::Reply> reply = with_file_lock(caller, op.fd, "append", write_at_end);
+  return append_keys::with_verdict(op, std::move(reply), has_begun);
 }
 
 /// cost  1 round trip; to append 4

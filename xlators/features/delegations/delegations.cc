@@ -73,6 +73,8 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     std::optional<Table::Request> request;
     if (changes || DomainLock<F>) request.emplace(table_, sender, touched);
     if (changes || table_.has_write_delegations()) TRY_VOID(admit(sender, touched, changes));
+    // The connection has ended during the wait, and other clients may have seen the old state since.
+    if (changes && call.deadline <= lane().now()) return raise(Errno::intr);
     const bool is_heal = call.pid == pids::self_heal && !AnyOf<F, Xattrop, Fxattrop>;
     if (changes && (call.time_flags & tracked_flag) == 0 && (ChangesNames<F> || is_heal))
       recall_from_sender(sender, touched);

@@ -5,17 +5,30 @@
 // then no other client may get them, or two programs would hold the same lock. So a brick that
 // grants POSIX locks sets an xattr on its root, and a process that starts with that xattr delays
 // new lock requests for `grace`. GlusterFS's clients do not reclaim locks; they lose them.
+#include <mutex>
+
 #include "protocol/inode_keys.h"
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
 
 using lock_keys::posix_locks_xattr;
 
+namespace {
+
+struct ConnectionReceipt final : Slot {
+  LockReceipts::Receipt receipt = 0;
+};
+
+}  // namespace
+
 Result<Void> Locks::begin_grace() {
   Call own = own_call();
   Getxattr get{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   const Result<Getxattr::Reply> found = next(own, get);
+  receipts_.load(found ? found->dict.get_bytes(posix_locks_xattr).value_or("") : "",
+                 static_cast<std::uint32_t>(lane().wall_time().sec));
   if (!found && found.error() == Errno::nodata) return Void{};
   if (!found)
     log_.warning("cannot read {}; new POSIX locks wait {} s while old ones are reclaimed: {}",
@@ -44,18 +57,42 @@ Errno Locks::wait_for_reclaims(const Lk& op) {
   return this_fiber::sleep_until(grace_ends_) == Wake::canceled ? Errno::intr : Errno::ok;
 }
 
-/// cost  1 setxattr for the first lock in the life of the process, then none
-void Locks::set_grace_xattr() {
+/// cost  1 setxattr and 1 sync for the first lock in the life of the process, and for each lock that
+///       a disconnected client loses to another; otherwise none
+void Locks::record_for_restart(const Call& call, const Lk& op, const PosixLock& lock, Dict& reply) {
+  // A brick that stops grants locks to waiters who never learn of it.
+  if (call.deadline <= lane().now() || this_fiber::stopping()) return;
+  if (call.client) {
+    auto& known = call.client->slots().get_or_make<ConnectionReceipt>(index());
+    if (known.receipt == 0) known.receipt = receipts_.issue();
+    reply.set_int(lock_keys::receipt, known.receipt);
+  }
   has_granted_posix_ = true;
-  if (std::exchange(has_grace_xattr_, true)) return;
+  receipts_.record_granted(op.fd->gfid(), lock.summary(), op.xdata.contains(keys::lock_reclaim));
+  const std::scoped_lock one_at_a_time(saving_receipts_);
+  if (receipts_.is_saved()) return;
   Call own = own_call();
   Setxattr set{.loc = Loc::of(inodes().root())};
-  set.dict.set_bytes(posix_locks_xattr, "1");
-  if (auto done = next(own, set); !done)
+  set.dict.set_bytes(posix_locks_xattr, receipts_.save());
+  Fsyncdir sync{.fd = Fd::anonymous(inodes().root(), O_DIRECTORY)};
+  const Result<Void> saved = [&]() -> Result<Void> {
+    TRY_VOID(next(own, set));
+    TRY_VOID(next(own, sync));
+    return Void{};
+  }();
+  if (!saved)
     log_.warning(
-        "cannot set {}; after a restart of the brick, other clients may get POSIX locks "
-        "before their holders reclaim them: {}",
-        posix_locks_xattr.text, ashlar::describe(done.error()));
+        "cannot store {}; after a restart of the brick, two clients may hold a POSIX lock in turn "
+        "without an error: {}",
+        posix_locks_xattr.text, ashlar::describe(saved.error()));
+}
+
+void Locks::record_lost_locks(const InodeLocks& locks, const ClientPtr& gone) {
+  const auto* known = gone->slots().get<ConnectionReceipt>(index());
+  if (known == nullptr) return;
+  for (const PosixLock& lock : locks.posix.granted())
+    if (!lock.is_kept() && is_same_client(lock.holder.client, gone))
+      receipts_.record_lost(locks.inode.gfid(), lock.summary(), known->receipt);
 }
 
 }  // namespace ashlar::locks

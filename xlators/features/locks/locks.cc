@@ -57,6 +57,7 @@ void Locks::client_gone(Client& client) {
     add_abandoned(locks, gone, xattrops);
     drop_of_client<RangeExtent>(locks, gone);
     drop_of_client<NameExtent>(locks, gone);
+    record_lost_locks(locks, gone);
     keep_posix_locks(locks, gone);
     const auto is_its_own = [&](const PosixLock& lock) {
       return !lock.is_kept() && is_same_client(lock.holder.client, gone);

@@ -8,6 +8,7 @@
 #include "xlators/features/locks/counts.h"
 #include "xlators/features/locks/inode_locks.h"
 #include "xlators/features/locks/lock_history.h"
+#include "xlators/features/locks/lock_receipts.h"
 #include "xlators/features/locks/options.h"
 
 namespace ashlar::locks {
@@ -199,8 +200,10 @@ class Locks final : public EveryFopXlator<Locks> {
   void end_grace();
   /// ok or intr. Suspends.
   Errno wait_for_reclaims(const Lk& op);
-  /// Records for the next process that POSIX locks were held. Suspends the first time.
-  void set_grace_xattr();
+  /// Records a granted lock for the next process, and adds its receipt to the reply. May suspend.
+  void record_for_restart(const Call& call, const Lk& op, const PosixLock& lock, Dict& reply);
+  /// Watches the locks of a connection that has ended.
+  void record_lost_locks(const InodeLocks& locks, const ClientPtr& gone);
 
   // Keeping and reclaiming POSIX locks, reclaim.cc
 
@@ -288,6 +291,8 @@ class Locks final : public EveryFopXlator<Locks> {
   bool has_grace_xattr_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
   LockHistory history_;
+  LockReceipts receipts_;
+  Mutex saving_receipts_;
   bool expires_kept_locks_ = false;  ///< expire_kept_locks() is running.
 };
 

@@ -96,7 +96,9 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
                    .outlives_connection = op.xdata.contains(lock_keys::keep)};
   if (op.flock.type == Flock::unlock) return unlock(op, wanted);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
-  set_grace_xattr();
+  if (const auto receipt = op.xdata.get_int(lock_keys::receipt);
+      is_reclaim && receipt && !receipts_.is_valid(*receipt))
+    return raise(Errno::again);
   wanted.fd_number = assign_fd_number(*op.fd);
   wanted.asked_at = wanted.granted_at = lane().now();
   if (is_fencing) preempt(locks, wanted);
@@ -110,6 +112,7 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   Lk::Reply reply{.flock = op.flock};
   reply.flock.start = range->start;
   reply.flock.len = range->len();
+  record_for_restart(call, op, wanted, reply.xdata);
   return reply;
 }
 

@@ -83,7 +83,8 @@ Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFile
       collect_notices(locks, domain, everything, notices);
     send(notices);
     const Wake wake = locks.range_locks_changed.wait(deadline);
-    if (wake == Wake::canceled) return raise(Errno::intr);
+    // protocol/server sets the deadline when the connection ends.
+    if (wake == Wake::canceled || call.deadline <= lane().now()) return raise(Errno::intr);
     if (wake == Wake::signaled) continue;
     log_.warning(
         "removing <gfid:{}> although clients did not release their locks on it within {} s; "

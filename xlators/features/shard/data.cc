@@ -4,6 +4,7 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
@@ -250,16 +251,20 @@ Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op
   FileState& state = *file.state;
   const std::lock_guard alone(state.data);
   std::optional<std::uint64_t> doubtful_offset;
-  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) -> Result<Write::Reply> {
+  bool has_begun = false;
+  const auto write_at_end = [&](const SizeKeeper::Hold& held) -> Result<Write::Reply> {
     TRY_VOID(check_locks(call, op.fd));
     TRY_VOID(sizes_.ensure_size_known(call, file));
     const std::uint64_t offset = state.stat.size, updates = state.sent_size_updates;
     if (doubtful_offset.value_or(offset) != offset)
       return raise(Errno::notconn, "a connection broke; the append may have taken effect");
+    has_begun = true;
     Result<Write::Reply> reply = write_at(held.guard(call), file, op, offset, &held);
     if (state.sent_size_updates != updates) doubtful_offset = offset;
     return reply;
-  });
+  };
+  Result<Write::Reply> reply = sizes_.with_lock(call, file, write_at_end);
+  return append_keys::with_verdict(op, std::move(reply), has_begun);
 }
 
 // --- flush --------------------------------------------------------------------------------------

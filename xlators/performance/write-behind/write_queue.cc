@@ -1,10 +1,10 @@
 // Merges, orders, sends and retries the acknowledged writes of one file.
 #include "xlators/performance/write-behind/write_queue.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 
+#include "core/reached.h"
+#include "protocol/append_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/streams/keys.h"
 
@@ -16,7 +16,7 @@ constexpr Nanos retry_after = std::chrono::seconds(1);
 /// Bounds the fibers of a file, and the time that the search for overlaps takes.
 constexpr std::size_t chunks_max = 256;
 
-bool is_append(const Write& op) { return (op.fd->flags() & O_APPEND) != 0; }
+using append_keys::is_append;
 
 }  // namespace
 
@@ -125,15 +125,17 @@ Result<Void> WriteQueue::drain() {
 }
 
 void WriteQueue::give_up_failed() {
-  for (Chunk& chunk : in_flight_) {
-    if (!chunk.has_failed()) continue;
-    chunk.is_given_up = true;
-    --failures_;
-    outlet_.data_lost(*chunk.op.fd, chunk.call.pid, *chunk.failure);
-    for (const Writer& other : chunk.other_writers)
-      outlet_.data_lost(*other.fd, other.pid, *chunk.failure);
-  }
+  for (Chunk& chunk : in_flight_) give_up(chunk);
   changed_.notify_all();
+}
+
+void WriteQueue::give_up(Chunk& chunk) {
+  if (!chunk.has_failed()) return;
+  chunk.is_given_up = true;
+  --failures_;
+  outlet_.data_lost(*chunk.op.fd, chunk.call.pid, *chunk.failure);
+  for (const Writer& other : chunk.other_writers)
+    outlet_.data_lost(*other.fd, other.pid, *chunk.failure);
 }
 
 // --- Sending ------------------------------------------------------------------------------------
@@ -220,6 +222,10 @@ void WriteQueue::send(Chunks::iterator chunk) {
     }
     if (!chunk->failure) ++failures_;
     chunk->failure = outcome.error();
+    if (is_append(chunk->op) && !chunk->failure->xdata.contains(append_keys::not_applied)) {
+      reached("write-behind: an append in doubt is not retried");
+      give_up(*chunk);
+    }
     changed_.notify_all();
     const auto is_given_up = [&] { return chunk->is_given_up; };
     const Nanos again_at = outlet_.queue_lane().now() + retry_after;

@@ -64,7 +64,8 @@ class Outlet {
 /// a time, so that no client sees a hole where data is still on its way. Those that wait meanwhile
 /// are merged into one chunk. The exception is a stream whose order the bricks keep
 /// (docs/internals/stream-writes.md). A failed write stays in the queue and is retried every
-/// second. It fails every wait that includes it, until drain() discards it.
+/// second. It fails every wait that includes it, until drain() discards it. An append that may have
+/// been applied is discarded at once, because a retry could repeat its data.
 /// cost  one fiber, and a copy of at most 32 KiB, for each write that is sent; waits are linear in
 ///       the number of queued writes
 class WriteQueue final : public Slot {
@@ -151,6 +152,7 @@ class WriteQueue final : public Slot {
   bool may_follow(Chunks::const_iterator chunk) const;
   bool is_held_back(Chunks::const_iterator chunk) const;
   bool is_collecting() const;
+  void give_up(Chunk& chunk);
   void dispatch();
   void send(Chunks::iterator chunk);
   Wake stop_following(Chunk& chunk);

@@ -14,6 +14,7 @@
 #include "rpc/tls/options.h"
 #include "xlators/protocol/client/options.h"
 #include "xlators/protocol/client/remote_fd.h"
+#include "xlators/protocol/client/request_slots.h"
 
 namespace ashlar::client {
 
@@ -64,6 +65,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   // fops.cc
   template <class F>
   Result<Void> prepare(F& op) const;
+  /// Sends the request until the brick answers it or a resend is not safe.
+  /// is_in_doubt  is left set if a request that has failed may have taken effect
+  template <class F>
+  Result<typename F::Reply> deliver(Call& call, F& op, bool& is_in_doubt);
   template <class F>
   Result<typename F::Reply> exchange(const ConnectionPtr& connection, Call& call, F& op);
   template <class F>
@@ -82,6 +87,14 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::int64_t number(Fd& fd) override;
 
   // lost_reply.h
+  template <class F>
+  std::optional<Result<typename F::Reply>> resolve_lost_reply(const ConnectionPtr& connection,
+                                                              Call& call, F& op,
+                                                              const RequestSlots::Claim& claim);
+  Result<Dict> ask_request_log(const ConnectionPtr& connection, const Call& call,
+                               std::int64_t number);
+  Result<Write::Reply> rebuild_append_reply(const ConnectionPtr& connection, Call& call,
+                                            const Write& op, const Dict& entry);
   template <class F>
   std::optional<Result<typename F::Reply>> find_lost_outcome(const ConnectionPtr& connection,
                                                              Call& call, F& op);
@@ -159,6 +172,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   ConnectionPtr session_;
   std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
 
+  RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;
   std::string volume_id_;

@@ -280,6 +280,8 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
   dict.set_int(generation::accepts_notices, 1);
+  // A client that does not wait for a reconnect never asks what became of a request.
+  if (reconnect_wait() > Nanos(0)) dict.set_int(request_log::token, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
     dict.set_text(DictKey("volume-id"), volume_id_);
   return dict;
@@ -311,6 +313,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
+  request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
   checks_replace_ = dict.get_int(replace_condition::key) == 1;

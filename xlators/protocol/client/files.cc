@@ -177,8 +177,10 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
     request.xdata.set_int(keys::lock_reclaim, 1);
     if (fd.has_kept_locks) request.xdata.set_int(lock_keys::keep, 1);
     if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
+    if (lock.receipt) request.xdata.set_int(lock_keys::receipt, *lock.receipt);
     std::int64_t ignored = 0;
     auto taken = ask_brick(*connection, caller, request, number, ignored);
+    if (taken) fd.locks.renew(lock, taken->xdata.get_int(lock_keys::receipt));
     if (taken || !connection->is_open()) continue;
     log_.warning(
         "cannot reclaim a lock on gfid {} after a reconnect, its fd now fails with EBADFD: {}",

@@ -137,22 +137,35 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
+  bool is_in_doubt = false;
+  if constexpr (std::same_as<F, Write>) {
+    Result<Write::Reply> reply = deliver(call, op, is_in_doubt);
+    return append_keys::with_verdict(op, std::move(reply), is_in_doubt);
+  } else {
+    return deliver(call, op, is_in_doubt);
+  }
+}
+
+template <class F>
+Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in_doubt) {
   // A released lock must not be reclaimed, even if the brick never receives this request.
   const std::optional<Flock> released = range_released_by(op);
   if constexpr (AnyOf<F, Lk, Flush>)
     if (released) drop_locks(op.fd->gfid(), call.lk_owner, *released);
+  RequestSlots::Claim claim(request_slots_);
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     // While a new connection is still reopening files, it may have reclaimed the lock already.
     const bool follows_reclaim = released && session_ && session_->is_open();
     TRY(const ConnectionPtr connection, follows_reclaim ? session_ : usable(call));
     if (connected_at_ > call.locks_since)
       return raise(Errno::notconn, "the caller's locks were lost with an earlier connection");
-    if constexpr (VerifiedBeforeResend<F>) {
-      // Whether a resend is safe depends on the brick that answered the new handshake.
-      if (attempt > 0 && !may_replay(op)) return raise(Errno::notconn);
-      if (attempt > 0) {
-        if (auto outcome_found = find_lost_outcome(connection, call, op))
-          return *std::move(outcome_found);
+    if constexpr (VerifiedBeforeResend<F> || std::same_as<F, Write>) {
+      if (is_in_doubt && is_logged(op)) {
+        auto resolved = resolve_lost_reply(connection, call, op, claim);
+        if (resolved && *resolved) count_unsynced_change(op);
+        if (resolved && (*resolved || connection->is_open())) return *std::move(resolved);
+        if (!connection->is_open()) continue;
+        is_in_doubt = false;
       }
     }
     TRY_VOID(open_fds(op));
@@ -162,7 +175,12 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       if (auto reply = read_locally(call, op)) return *std::move(reply);
     [[maybe_unused]] std::uint64_t changes = 0;
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
+    const std::optional<std::int64_t> number = is_logged(op) ? claim.begin_attempt() : std::nullopt;
+    if (number) op.xdata.set_int(request_log::number, *number);
     Result<typename F::Reply> outcome = exchange(connection, call, op);
+    if (number) op.xdata.erase(request_log::number);
+    is_in_doubt =
+        !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
     // The file may have migrated to a brick that this graph does not have.
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
       if (is_outdated_) return outdated();
@@ -174,17 +192,42 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
         if (attempt > 0 && !outcome && outcome.error() == Errno::nodata) return typename F::Reply{};
       }
       if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>) {
-        // The first attempt was still in progress during the lookup above: check again.
-        if (attempt > 0 && !outcome && outcome.error() == Errno::exist) {
+        // Without a log, the lookup may have failed to show the first attempt: check again.
+        if (attempt > 0 && !number && !outcome && outcome.error() == Errno::exist) {
           if (auto outcome_found = find_lost_outcome(connection, call, op))
             return *std::move(outcome_found);
         }
       }
       return outcome;
     }
-    if (outcome.error() != Errno::notconn || !may_replay(op)) return outcome;
+    if (outcome.error() != Errno::notconn || !(number || may_replay(op))) return outcome;
   }
   return too_many_attempts(F::name, target_inode(op));
+}
+
+Result<Dict> ProtocolClient::ask_request_log(const ConnectionPtr& connection, const Call& call,
+                                             std::int64_t number) {
+  Call own{.deadline = call.deadline};
+  Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = std::string(request_log::outcome.text)};
+  ask.xdata.set_int(request_log::number, number);
+  TRY(Getxattr::Reply reply, exchange(connection, own, ask));
+  return std::move(reply.dict);
+}
+
+/// The sizes are those around the append, because distribute derives its offset from them.
+Result<Write::Reply> ProtocolClient::rebuild_append_reply(const ConnectionPtr& connection,
+                                                          Call& call, const Write& op,
+                                                          const Dict& entry) {
+  Fstat ask{.fd = op.fd};
+  TRY_VOID(open_fds(ask));
+  TRY(const Fstat::Reply now, exchange(connection, call, ask));
+  Write::Reply reply{
+      .written = static_cast<std::uint32_t>(entry.get_int(request_log::written).value_or(0)),
+      .prestat = now.stat,
+      .poststat = now.stat};
+  reply.prestat.size = static_cast<std::uint64_t>(entry.get_int(request_log::offset).value_or(0));
+  reply.poststat.size = reply.prestat.size + reply.written;
+  return reply;
 }
 
 /// Looks up the name, regardless of the inode that this client expects there.
@@ -299,8 +342,8 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     RemoteFd* known = remote(*op.fd);
     if (known && op.xdata.contains(lock_keys::keep)) known->has_kept_locks = true;
     if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
-      known->locks.record(call.lk_owner, call.pid, op.flock,
-                          op.xdata.get_int(keys::lock_mode) == 1);
+      known->locks.record(call.lk_owner, call.pid, op.flock, op.xdata.get_int(keys::lock_mode) == 1,
+                          reply.xdata.get_int(lock_keys::receipt));
   } else if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk>) {
     if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
       reply.xdata.set_int(atomic_put::key, 1);

@@ -1,7 +1,8 @@
-// Finds out whether an entry operation whose reply was lost has been carried out, with one lookup
-// for each name (docs/internals/reconnect.md).
+// Finds out whether an append or an entry operation whose reply was lost has been carried out, from
+// the brick's request log and from the names (docs/internals/reconnect.md).
 #pragma once
 
+#include "core/reached.h"
 #include "protocol/entry_keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
@@ -27,7 +28,8 @@ inline Gfid gfid_of(const Result<Lookup::Reply>& seen) {
   return seen ? seen->stat.gfid : Gfid::null();
 }
 
-/// Returns the outcome of the first attempt, or nothing if the request must be resent.
+/// Returns the outcome of the first attempt as the names show it, or nothing if they show no effect.
+/// That is right only if no other request has changed the names since.
 template <class F>
 std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     const ConnectionPtr& connection, Call& call, F& op) {
@@ -81,6 +83,53 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
     Reply reply{.stat = seen->stat};
     reply.prenewparent = reply.postnewparent = seen->postparent;
     return reply;
+  }
+}
+
+inline request_log::Outcome outcome_in(const Result<Dict>& entry) {
+  const std::optional<std::int64_t> value =
+      entry ? entry->get_int(request_log::outcome) : std::nullopt;
+  return value ? static_cast<request_log::Outcome>(*value) : request_log::Outcome::contested;
+}
+
+/// Returns the outcome of the last attempt, or nothing if the request must be resent.
+/// errors  notconn: the outcome is unknown
+template <class F>
+std::optional<Result<typename F::Reply>> ProtocolClient::resolve_lost_reply(
+    const ConnectionPtr& connection, Call& call, F& op, const RequestSlots::Claim& claim) {
+  using enum request_log::Outcome;
+  const auto unknown = [&] {
+    return raise(Errno::notconn, fmt::format("{}: connection lost, outcome unknown", F::name));
+  };
+  const std::optional<std::int64_t> number = claim.logged_as();
+  const Result<Dict> entry = number ? ask_request_log(connection, call, *number) : unknown();
+  const request_log::Outcome outcome = outcome_in(entry);
+  if (outcome == not_applied) {
+    reached("request log: a request that was not applied is resent");
+    return std::nullopt;
+  }
+  if (outcome == applied) reached("request log: a request that was applied is not resent");
+  if constexpr (std::same_as<F, Write>) {
+    if (outcome != applied) return unknown();
+    Result<Write::Reply> reply = rebuild_append_reply(connection, call, op, *entry);
+    // Any other error could make the caller repeat the append.
+    return reply ? std::move(reply) : unknown();
+  } else {
+    if constexpr (AnyOf<F, Unlink, Rmdir>)
+      if (outcome == applied) return typename F::Reply{};
+    // Whether the names may be consulted depends on the brick that answered the new handshake.
+    if (!may_replay(op)) return unknown();
+    auto found = find_lost_outcome(connection, call, op);
+    if (!number) return found;
+    // Only this request can have given its gfid to a new object.
+    if (found && *found && (outcome == applied || NewEntryOrPut<F>)) return found;
+    // Another request may have changed the names during the lookups.
+    if (outcome == interrupted &&
+        outcome_in(ask_request_log(connection, call, *number)) == interrupted) {
+      reached("request log: the names decide an interrupted request");
+      return found;
+    }
+    return unknown();
   }
 }
 

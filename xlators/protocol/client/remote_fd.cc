@@ -31,8 +31,8 @@ HeldLocks::Held with_range(HeldLocks::Held held, Range range) {
 
 }  // namespace
 
-void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock,
-                       bool is_mandatory) {
+void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock, bool is_mandatory,
+                       std::optional<std::int64_t> receipt) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
   std::vector<Held> kept;
@@ -46,9 +46,21 @@ void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock
     if (changed.last < old.last) kept.push_back(with_range(held, {changed.last + 1, old.last}));
   }
   if (lock.type != Flock::unlock)
-    kept.push_back(with_range(
-        {.owner = owner, .pid = pid, .range = lock, .is_mandatory = is_mandatory}, changed));
+    kept.push_back(with_range({.owner = owner,
+                               .pid = pid,
+                               .range = lock,
+                               .is_mandatory = is_mandatory,
+                               .receipt = receipt},
+                              changed));
   held_ = std::move(kept);
+}
+
+void HeldLocks::renew(const Held& reclaimed, std::optional<std::int64_t> receipt) {
+  const Range whole = range_of(reclaimed.range);
+  for (Held& held : held_)
+    if (const Range part = range_of(held.range);
+        held.owner == reclaimed.owner && whole.first <= part.first && part.last <= whole.last)
+      held.receipt = receipt;
 }
 
 }  // namespace ashlar::client

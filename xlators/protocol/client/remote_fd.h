@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "core/inode.h"
@@ -21,11 +22,14 @@ class HeldLocks {
     std::int32_t pid = 0;
     Flock range;  ///< Start and length as granted; `len` 0: to the end.
     bool is_mandatory = false;
+    std::optional<std::int64_t> receipt;  ///< See lock_keys::receipt.
   };
 
   /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
-  void record(const LkOwner& owner, std::int32_t pid, const Flock& range,
-              bool is_mandatory = false);
+  void record(const LkOwner& owner, std::int32_t pid, const Flock& range, bool is_mandatory = false,
+              std::optional<std::int64_t> receipt = {});
+  /// Gives a new receipt to what is left of a lock that has been reclaimed.
+  void renew(const Held& reclaimed, std::optional<std::int64_t> receipt);
   bool empty() const { return held_.empty(); }
   const std::vector<Held>& all() const { return held_; }
 

@@ -2,9 +2,8 @@
 // may not have carried out the first attempt (docs/internals/reconnect.md).
 #pragma once
 
-#include <fcntl.h>
-
 #include "core/fops.h"
+#include "protocol/append_keys.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/recycle.h"
 
@@ -26,11 +25,18 @@ concept SameWhenRepeated =
 template <class F>
 concept VerifiedBeforeResend = EntryWriteOrPut<F>;
 
+/// Whether the brick is asked to log the outcome, so that the request takes effect exactly once.
+template <class F>
+bool is_logged(const F& op) {
+  if constexpr (std::same_as<F, Write>) return append_keys::is_append(op);
+  return VerifiedBeforeResend<F>;
+}
+
 /// Exceptions within the kinds above.
 template <class F>
 bool is_repeatable(const F& op) {
   if constexpr (std::same_as<F, Write>)
-    return ((op.fd->flags() | static_cast<std::int32_t>(op.flag)) & O_APPEND) == 0;
+    return !append_keys::is_append(op);
   else if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
     return op.flags == 0;  // XATTR_CREATE and XATTR_REPLACE depend on the earlier state
   else if constexpr (std::same_as<F, CopyFileRange>)

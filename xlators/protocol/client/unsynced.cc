@@ -58,6 +58,7 @@ Result<Void> ProtocolClient::check_cache_epoch(const ConnectionPtr& connection, 
 }
 
 void ProtocolClient::record_lost_cache() {
+  request_slots_.distrust_log();  // what it lists as applied may be undone
   for (const auto& weak : remote_fds_) {
     const RemoteFdPtr fd = weak.lock();
     const InodePtr inode = fd ? inodes().find(fd->gfid) : InodePtr();

@@ -5,6 +5,7 @@
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/seal.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
@@ -140,6 +141,38 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
   return run_with_steps(*session.brick, call, op);
 }
 
+/// As run_in_session(), and records the outcome of an append or a change of names.
+template <class F>
+Result<typename F::Reply> run_logged(Server& server, Session& session, Call& call, F& op) {
+  std::optional<RequestLog::Request> request;
+  if constexpr (EntryWriteOrPut<F> || std::same_as<F, Write>) {
+    const std::optional<std::int64_t> number = op.xdata.get_int(request_log::number);
+    if (number) op.xdata.erase(request_log::number);
+    if (number || EntryWriteOrPut<F>)
+      request.emplace(server.request_log(), session.log_row, number, RequestLog::names_of(op));
+  }
+  Result<typename F::Reply> outcome = run_in_session(server, session, call, op);
+  if (!request) return outcome;
+  if (!outcome)
+    request->finish(outcome.error().code);
+  else if constexpr (std::same_as<F, Write>)
+    request->finish(Errno::ok, outcome->prestat.size, outcome->written);
+  else
+    request->finish(Errno::ok);
+  return outcome;
+}
+
+Result<Getxattr::Reply> report_outcome(Server& server, const Session& session, const Getxattr& op) {
+  const std::optional<std::int64_t> number = op.xdata.get_int(request_log::number);
+  if (!number || !session.log_row) return fail(Errno::nodata, "server");
+  const RequestLog::Entry entry = server.request_log().find(*session.log_row, *number);
+  Getxattr::Reply reply;
+  reply.dict.set_int(request_log::outcome, static_cast<std::int64_t>(entry.outcome));
+  reply.dict.set_int(request_log::offset, static_cast<std::int64_t>(entry.offset));
+  reply.dict.set_int(request_log::written, entry.written);
+  return reply;
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
@@ -152,6 +185,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (!session.is_trusted && op.name_.starts_with(clear_locks_prefix))
       return fail(Errno::perm, "server", "only root on a node of the pool may clear locks");
   }
+  if constexpr (std::same_as<F, Getxattr>)
+    if (op.name_ == request_log::outcome.text) return report_outcome(server, session, op);
   if constexpr (std::same_as<F, Ipc>) {
     if (!session.is_trusted && journal::is_request(op.op))
       return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
@@ -185,7 +220,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   bool asks_for_steps = false;
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Setattr, Fsetattr>)
     asks_for_steps = op.xdata.erase(compound_keys::has_steps);
-  Result<typename F::Reply> outcome = run_in_session(server, session, call, op);
+  Result<typename F::Reply> outcome = run_logged(server, session, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());
     return outcome;

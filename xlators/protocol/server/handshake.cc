@@ -152,6 +152,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
   describe_generation(answer);
+  if (dict.get_int(request_log::token) == 1) offer_request_log(*session, answer);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
   if (dict.get_int(handshake_keys::record_checksums) == 1 && connection.benefits_from_checksums())
     connection.start_checksums();
@@ -160,6 +161,19 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   connection.trust();
   connection.set_state(std::move(session));
   return Void{};
+}
+
+void Server::offer_request_log(Session& session, Dict& answer) {
+  if (session.identity.empty()) return;
+  const Result<std::size_t> row =
+      request_log_.attach(session.identity, static_cast<std::int64_t>(lane().random() >> 1));
+  if (!row) {
+    log_.warning("the requests of client {} are not logged: {}", session.client->uid(),
+                 describe(row.error()));
+    return;
+  }
+  session.log_row = *row;
+  answer.set_int(request_log::token, request_log_.token(*row));
 }
 
 /// A client that reconnects has lost its old connection, even if the brick has not noticed. This

@@ -39,6 +39,7 @@ struct Options {
   std::string qos_rules;
   std::string relay_peers;
   std::string generation;
+  std::string request_log;
 
   static constexpr auto keys = std::tuple{
       key("transport-type", &Options::transport_type, "tcp, rdma, tcp,rdma or unix"),
@@ -89,6 +90,8 @@ struct Options {
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
       key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
+      key("request-log", &Options::request_log,
+          "File that keeps the outcomes of recent requests across a restart"),
   };
 };
 

@@ -68,12 +68,23 @@ Result<Void> Server::listen(const Endpoint& wanted) {
   return Void{};
 }
 
+Result<Void> Server::open_request_log() {
+  const Result<Void> opened = request_log_.open(options_.request_log, boot_id_);
+  if (opened) return opened;
+  log_.warning(
+      "cannot use {}, so clients cannot learn the outcome of their last requests if this process "
+      "crashes: {}",
+      options_.request_log, describe(opened.error()));
+  return request_log_.open("", boot_id_);
+}
+
 Result<Void> Server::init() {
   if (children().empty()) return raise(Errno::inval, "protocol/server needs a subvolume");
   for (const XlatorSpec& one : graph().spec())
     if (one.name == name()) raw_options_ = one.options;
   volume_id_ = find_volume_id(graph().spec());
   boot_id_ = boot_id(lane());
+  TRY_VOID(open_request_log());
   overdue_generation_ = options_.generation;
   inodes().set_lru_max(options_.inode_lru_limit);
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
@@ -192,6 +203,9 @@ void Server::lost(Connection& connection) {
   auto* session = connection.state<Session>();
   if (!session) return;
   session->is_lost = true;
+  // Nobody awaits the replies, so a change that is still waiting for another client must not begin.
+  for (const CallInProgress* at = session->calls; at; at = at->next())
+    at->call().deadline = lane().now();
   throttle_.wake();
   const Nanos end = lane().now() + drain_timeout;
   for (Nanos pause = std::chrono::milliseconds(1);
@@ -219,6 +233,7 @@ void Server::ended(Connection& connection) {
   if (auto* session = connection.state<Session>()) {
     session->fds.take_all();
     graph().client_gone(*session->client);
+    if (session->log_row) request_log_.detach(*session->log_row);
     if (auto found = identities_.find(session->identity); --found->second == 0)
       identities_.erase(found);
     if (auto found = mount_epochs_.find(session->mount_epoch); --found->second == 0)

@@ -18,6 +18,7 @@
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/options.h"
 #include "xlators/protocol/server/relay/relay.h"
+#include "xlators/protocol/server/request_log.h"
 #include "xlators/protocol/server/seal.h"
 #include "xlators/protocol/server/session.h"
 #include "xlators/protocol/server/throttle.h"
@@ -86,6 +87,7 @@ class Server final : public Xlator, public ClientSource {
   void ended(Connection& connection);
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }
+  RequestLog& request_log() { return request_log_; }
   Relay& relay() { return relay_; }
   std::uint64_t new_call_id() { return ++last_call_id_; }
 
@@ -94,6 +96,8 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> listen(const Endpoint& wanted);
   Result<Void> greet(Connection& connection, const Dict& dict, Dict& answer);
   Result<Void> check_request(const Dict& dict, Xlator*& brick) const;
+  Result<Void> open_request_log();
+  void offer_request_log(Session& session, Dict& answer);
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
@@ -123,6 +127,7 @@ class Server final : public Xlator, public ClientSource {
   Throttle throttle_{*this};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
   Seal seal_;
+  RequestLog request_log_;
   std::string volume_id_;
   std::string boot_id_;
   std::string overdue_generation_;  ///< See generation::overdue.

@@ -42,7 +42,7 @@ std::vector<FdPtr> FdTable::take_all() {
   return open;
 }
 
-CallInProgress::CallInProgress(CallInProgress*& first, const Call& call, std::string_view fop)
+CallInProgress::CallInProgress(CallInProgress*& first, Call& call, std::string_view fop)
     : first_(first), next_(first), call_(call), fop_(fop) {
   if (next_) next_->before_ = this;
   first_ = this;

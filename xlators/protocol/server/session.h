@@ -43,12 +43,12 @@ class FdTable {
 /// Keeps a fop in its session's list of calls for as long as this object lives.
 class CallInProgress {
  public:
-  CallInProgress(CallInProgress*& first, const Call& call, std::string_view fop);
+  CallInProgress(CallInProgress*& first, Call& call, std::string_view fop);
   ~CallInProgress();
   CallInProgress(const CallInProgress&) = delete;
   CallInProgress& operator=(const CallInProgress&) = delete;
 
-  const Call& call() const { return call_; }
+  Call& call() const { return call_; }
   std::string_view fop() const { return fop_; }
   const CallInProgress* next() const { return next_; }
 
@@ -56,7 +56,7 @@ class CallInProgress {
   CallInProgress*& first_;
   CallInProgress* before_ = nullptr;
   CallInProgress* next_;
-  const Call& call_;
+  Call& call_;
   const std::string_view fop_;
 };
 
@@ -77,6 +77,7 @@ struct Session final : Slot {
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool accepts_generation = false;    ///< See generation::accepts_notices.
   bool is_lost = false;
+  std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;
   WriteOrder stream_writes;

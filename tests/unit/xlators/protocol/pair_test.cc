@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <map>
 
+#include "protocol/lock_keys.h"
+
 namespace ashlar {
 namespace {
 
@@ -220,14 +222,6 @@ TEST_P(OpenFileTest, SendsAWriteAgainThatTheBrickHadNotAnswered) {
   });
 }
 
-TEST_P(OpenFileTest, DoesNotSendAnAppendAgain) {
-  with_open_file(O_WRONLY | O_APPEND, [&](OneFile& one, FdPtr& fd) {
-    one.before_write_reply = [&] { network.cut("brick"); };
-    EXPECT_EQ(send(write_of(fd, 0, "abc")).error().code, Errno::notconn);
-    EXPECT_EQ(one.writes, 1);
-  });
-}
-
 TEST_P(OpenFileTest, WaitsForTheOldConnectionsCallsBeforeAWriteIsSentAgain) {
   with_open_file(O_RDWR, [&](OneFile& one, FdPtr& fd) {
     bool first_is_over = false;
@@ -264,6 +258,25 @@ TEST_P(PairTest, TakesLocksAgainAfterAReconnect) {
     restart_brick();
     EXPECT_TRUE(send(write_of(opened->fd, 0, "abc")));
     EXPECT_EQ(one.locks, 3);
+  });
+}
+
+TEST_P(OpenFileTest, ReclaimsALockWithItsLatestReceipt) {
+  with_open_file(O_RDWR, [&](OneFile&, FdPtr& fd) {
+    std::vector<std::int64_t> shown;
+    fake->on<Lk>([&](Call&, Lk& op) {
+      shown.push_back(op.xdata.get_int(lock_keys::receipt).value_or(0));
+      Lk::Reply reply{.flock = op.flock};
+      reply.xdata.set_int(lock_keys::receipt, static_cast<std::int64_t>(shown.size()));
+      return reply;
+    });
+    ASSERT_TRUE(send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}},
+                     {.lk_owner = LkOwner::from_number(5)}));
+    for (int i = 0; i < 2; ++i) {
+      network.cut("brick");
+      this_fiber::sleep_for(std::chrono::seconds(1));
+    }
+    EXPECT_EQ(shown, (std::vector<std::int64_t>{0, 1, 2}));
   });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/reply_attributes.h"
+#include "protocol/append_keys.h"
 #include "protocol/entry_keys.h"
 #include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
@@ -54,6 +55,8 @@ class Transaction {
   /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
+    if constexpr (std::same_as<F, Write>)
+      reply = append_keys::with_verdict(op_, std::move(reply), is_sent_ && !is_refused_by_all_);
     if constexpr (AnyOf<F, Write, Fsync>)
       if (is_synchronous()) TRY_VOID(report_sync_error(reply.has_value()));
     // Distribute searches other subvolumes only for an object that is certainly gone. A brick that
@@ -475,6 +478,7 @@ class Transaction {
       // A copy can fail in the middle of its range, and at another place on each child.
       const bool may_be_partial = std::same_as<F, CopyFileRange> && error != Errno::dquot &&
                                   error != Errno::rofs && error != Errno::perm;
+      is_refused_by_all_ = is_certain && error != Errno::io && succeeded(answers).empty();
       if (is_certain && !may_be_partial) return std::unexpected(error);
     }
     if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
@@ -737,7 +741,8 @@ class Transaction {
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;
   bool drops_condition_ = false;  ///< A stale replica could not evaluate that of the rename.
-  bool is_sent_ = false;          ///< Until the change itself is sent, it cannot have taken effect.
+  bool is_refused_by_all_ = false;
+  bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
 };
 
 }  // namespace ashlar::replicate

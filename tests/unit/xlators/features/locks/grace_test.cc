@@ -1,4 +1,5 @@
 // POSIX locks after a restart of the brick.
+#include "protocol/lock_keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 
 namespace ashlar {
@@ -15,13 +16,17 @@ class GraceTest : public LocksTest {
       child->on<Getxattr>([this](Call&, Getxattr& op) -> Result<Getxattr::Reply> {
         EXPECT_EQ(op.name_, mark);
         if (!marked) return fail(Errno::nodata);
-        return Getxattr::Reply{};
+        Getxattr::Reply reply;
+        reply.dict.set_bytes(DictKey(mark), value);
+        return reply;
       });
       child->on<Setxattr>([this](Call&, Setxattr& op) -> Result<Setxattr::Reply> {
         EXPECT_TRUE(op.dict.contains(mark));
         marked = true;
+        value = op.dict.get_bytes(mark).value_or("");
         return Setxattr::Reply{};
       });
+      child->on<Fsyncdir>([](Call&, Fsyncdir&) { return Fsyncdir::Reply{}; });
       child->on<Removexattr>([this](Call&, Removexattr& op) -> Result<Removexattr::Reply> {
         EXPECT_EQ(op.name_, mark);
         marked = false;
@@ -38,9 +43,16 @@ class GraceTest : public LocksTest {
   std::shared_ptr<Waiter> try_lock(const ClientPtr& client) {
     return start([=, this] { return code(lk(call_of(client), fd, Flock::write, {})); });
   }
-  Errno reclaim(const ClientPtr& client) {
+  /// Takes a lock and returns its receipt.
+  std::int64_t take(const ClientPtr& client, std::int64_t start) {
+    const Lk op{
+        .fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write, .start = start, .len = 1}};
+    return send(call_of(client), op).value().xdata.get_int(lock_keys::receipt).value();
+  }
+  Errno reclaim(const ClientPtr& client, std::optional<std::int64_t> receipt = {}) {
     Lk op{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
     op.xdata.set_int(keys::lock_reclaim, 1);
+    if (receipt) op.xdata.set_int(lock_keys::receipt, *receipt);
     return code(send(call_of(client), std::move(op)));
   }
   template <class F>
@@ -49,6 +61,7 @@ class GraceTest : public LocksTest {
   }
 
   bool marked = false;
+  std::string value = "1";  ///< As earlier releases wrote it.
   FdPtr fd;
 };
 
@@ -80,6 +93,33 @@ TEST_F(GraceTest, TheMarkGoesWhenNobodyComesBack) {
     EXPECT_EQ(bobs->outcome, Errno::ok);
     EXPECT_TRUE(marked);
   });
+}
+
+TEST_F(GraceTest, ARestartDoesNotHideThatAnotherOwnerHasHadALock) {
+  std::int64_t alices = 0, carols = 0;
+  with_brick(false, [&] {
+    alices = take(alice, 0);
+    carols = take(carol, 1);
+    graph->client_gone(*alice);
+    graph->client_gone(*carol);
+    take(bob, 0);
+  });
+  with_brick(true, [&] {
+    EXPECT_EQ(reclaim(alice, alices), Errno::again);
+    EXPECT_EQ(reclaim(carol, carols), Errno::ok);
+  });
+}
+
+TEST_F(GraceTest, AHolderThatMissedAWholeProcessWithNewLocksIsRefused) {
+  std::int64_t alices = 0, carols = 0;
+  with_brick(false, [&] {
+    alices = take(alice, 0);
+    carols = take(carol, 1);
+  });
+  with_brick(true, [&] { EXPECT_EQ(reclaim(carol, carols), Errno::ok); });
+  with_brick(true, [&] { EXPECT_EQ(reclaim(alice, alices), Errno::ok); });
+  with_brick(true, [&] { take(bob, 0); });
+  with_brick(true, [&] { EXPECT_EQ(reclaim(alice, alices), Errno::again); });
 }
 
 }  // namespace

@@ -248,6 +248,26 @@ TEST_F(WriteBehindTest, DirectWritesWaitWhenAskedTo) {
       {{"strict-O_DIRECT", "on"}});
 }
 
+TEST_F(WriteBehindTest, RetriesAnAppendOnlyIfItWasNotApplied) {
+  with_file([&] {
+    fd = FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND));
+    for (const bool is_applied : {false, true}) {
+      content.clear();
+      bool fails = true;
+      child->on<Write>([&](Call&, Write& op) -> Result<Write::Reply> {
+        if (is_applied || !fails) content += op.data.to_string();
+        if (!std::exchange(fails, false)) return Write::Reply{.written = 4};
+        return append_keys::with_verdict(op, fail(Errno::notconn), is_applied);
+      });
+      Call call;
+      ASSERT_TRUE(send(call, Write{.fd = fd, .data = Payload(IoBuf::copy_of("line"))}));
+      this_fiber::sleep_for(5s);
+      EXPECT_EQ(send(call, Flush{.fd = fd}).has_value(), !is_applied);
+      EXPECT_EQ(content, "line");
+    }
+  });
+}
+
 TEST_F(WriteBehindTest, AppendsStayInOrder) {
   with_file([&] {
     fd = FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND));
