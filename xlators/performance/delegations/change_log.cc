@@ -13,6 +13,8 @@ constexpr std::size_t running_max = 64;
 constexpr std::size_t records_max = 1024, bytes_max = 16 << 20;
 constexpr Nanos open_time = std::chrono::milliseconds(100);
 constexpr Nanos reconnect_timeout = std::chrono::seconds(60);
+constexpr Nanos retry_interval = std::chrono::milliseconds(500);
+constexpr int io_retries_max = 10;
 
 }  // namespace
 
@@ -82,9 +84,15 @@ void ChangeLog::start_ready() {
 }
 
 /// All records share one timeout, so that a volume that stays down does not cost it once for each.
+/// EIO can mean that heal has not yet caught up with a failure, so it is retried a few times too.
 Result<Void> ChangeLog::replay_until_connected(const Record& record) {
+  int io_retries = io_retries_max;
   for (bool is_repeated = false;; is_repeated = true) {
     Result<Void> outcome = replay(self_, record, is_repeated);
+    if (!outcome && outcome.error() == Errno::io && io_retries-- > 0) {
+      if (this_fiber::sleep_for(retry_interval) == Wake::canceled) return outcome;
+      continue;
+    }
     if (outcome || outcome.error() != Errno::notconn) {
       disconnected_at_ = never;
       return outcome;
@@ -92,7 +100,7 @@ Result<Void> ChangeLog::replay_until_connected(const Record& record) {
     const Nanos now = self_.lane().now();
     disconnected_at_ = std::min(disconnected_at_, now);
     if (now - disconnected_at_ >= reconnect_timeout ||
-        this_fiber::sleep_for(std::chrono::milliseconds(500)) == Wake::canceled)
+        this_fiber::sleep_for(retry_interval) == Wake::canceled)
       return outcome;
   }
 }

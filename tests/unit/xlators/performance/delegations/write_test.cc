@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "tapped_volume.h"
 #include "volume_test.h"
 
 namespace ashlar::delegation_test {
@@ -149,6 +150,42 @@ TEST_F(WriteDelegationTest, LateChangesSpareAnotherClientsFilesAndFailTheNextSyn
     EXPECT_TRUE(sync_all(writer));
     EXPECT_EQ(writer.read("d/0"), "other");
     EXPECT_EQ(writer.read("d/new"), "other");
+  });
+}
+
+TEST_F(WriteDelegationTest, ADeadClientsChangeThatWaitsForARecallIsDropped) {
+  share("1", [&](App&, App& other) {
+    App dying = mount("dying", "off");
+    cut_off("writer");
+    Nursery nursery;
+    nursery.spawn([&] {
+      const InodePtr parent = dying.graph().inodes().intern(directory->gfid(), S_IFDIR);
+      EXPECT_FALSE(dying.attempt(Unlink{.loc = Loc::of(parent, "0")}));
+    });
+    this_fiber::sleep_for(4 * round_trip);
+    network.refuse("b0@dying", true);
+    network.cut("b0@dying");
+    nursery.join();
+    EXPECT_EQ(other.read("d/0"), "old");
+    unmount(dying);
+  });
+}
+
+using LoggedChangeTest = TappedVolumeTest;
+
+TEST_F(LoggedChangeTest, IsRetriedAfterATransientError) {
+  run("1", [&] {
+    App app = mount("writer", "write");
+    InodePtr directory = fill(app, "d", 1);
+    ASSERT_TRUE(sync_all(app));
+    tap(app, 0).failing_fop = Unlink::name;
+    app.send(Unlink{.loc = Loc::of(directory, "f0")});
+    this_fiber::sleep_for(2s);
+    EXPECT_GT(tap(app, 0).requests.of(Unlink::name), 1U);
+    tap(app, 0).failing_fop = {};
+    EXPECT_TRUE(sync_all(app));
+    directory = {};
+    unmount(app);
   });
 }
 
