@@ -103,6 +103,17 @@ TEST_F(WriteDelegationTest, AnotherClientSeesWhatTheWriterHasSeen) {
   });
 }
 
+TEST_F(WriteDelegationTest, ARecallWaitsForTheWholeLog) {
+  share("1", [&](App& writer, App& other) {
+    constexpr std::size_t files = 800;
+    const auto create_all = [&] {
+      for (std::size_t i = 0; i < files; ++i) writer.create(in_d("f" + std::to_string(i)), "new");
+    };
+    EXPECT_LT(time_of(create_all), round_trip);
+    EXPECT_EQ(other.read("d/f" + std::to_string(files - 1)), "new");
+  });
+}
+
 TEST_F(WriteDelegationTest, WhatCannotBeLoggedFollowsTheLog) {
   share("replica3", [&](App& writer, App& other) {
     const FdPtr fd =
