@@ -38,6 +38,19 @@ Result<Mdata> first_mdata(const Node& node, std::uint32_t flags, const FileTime&
                .atime = flags & time_flags::atime ? time : backend.atime};
 }
 
+/// Whether the stamp is too old for a request that another one has overtaken. The client's clock has
+/// then been set back, or is slower than that of the previous writer.
+bool is_from_slow_clock(const FileTime& time, const FileTime& ctime) {
+  constexpr std::int64_t overtaken_max_s = 2;
+  return time.sec + overtaken_max_s < ctime.sec;
+}
+
+FileTime next_nanosecond(const FileTime& time) {
+  constexpr std::uint32_t nsec_max = 999'999'999;
+  return time.nsec >= nsec_max ? FileTime{.sec = time.sec + 1}
+                               : FileTime{.sec = time.sec, .nsec = time.nsec + 1};
+}
+
 }  // namespace
 
 std::string Mdata::encode() const {
@@ -63,6 +76,12 @@ std::optional<Mdata> Mdata::decode(std::string_view disk) {
 }
 
 void Mdata::advance(std::uint32_t flags, const FileTime& time) {
+  // Caches recognize unchanged content by its times, so new content needs new times in any case.
+  if ((flags & time_flags::mtime) && is_from_slow_clock(time, ctime)) {
+    const bool are_equal = mtime == ctime;
+    ctime = next_nanosecond(ctime);
+    if (are_equal) mtime = ctime;
+  }
   // Each change advances ctime. An mtime later than ctime was set explicitly to a future date, and
   // the next change replaces it. Any other mtime comes from a change that may have overtaken this
   // one on its way here, so it never moves back.
@@ -147,6 +166,7 @@ bool MdataCache::needs_announcement(const FileTime& time, bool grows) const {
   constexpr std::uint8_t announcements_max = 4;
   if (!value_) return false;  // clients see the times of the backend
   if (time.sec == announced_s_ && announcements_ == announcements_max) return false;
+  if (is_from_slow_clock(time, value_->ctime)) return !(dirty_ && is_announced_);
   if (time.sec < value_->mtime.sec && value_->mtime <= value_->ctime) return false;  // overtaken
   if (time.sec != (dirty_ ? stored_s_ : value_->mtime.sec)) return true;
   return !grows && !(dirty_ && is_announced_);

@@ -55,6 +55,24 @@ class PosixSameTimesTest : public PosixTest {
   }
 };
 
+TEST_F(PosixSameTimesTest, AWriteChangesTheTimesAlthoughTheClockWasSetBack) {
+  serve([&] {
+    stamp(time_flags::ctime | time_flags::mtime);
+    const Create::Reply made = must(Create{.loc = Loc::of(root(), "f"),
+                                           .flags = O_CREAT | O_RDWR,
+                                           .mode = 0644,
+                                           .xdata = with_gfid(fresh())});
+    --call.time.sec;
+    const Iatt overtaken = write(made.fd, "data").poststat;
+    EXPECT_EQ(overtaken.ctime, made.stat.ctime) << "replicas get such writes in any order";
+    call.time.sec -= 3600;
+    const Iatt first = write(made.fd, "DATA").poststat, second = write(made.fd, "more").poststat;
+    EXPECT_TRUE(overtaken.ctime < first.ctime && first.ctime < second.ctime);
+    EXPECT_TRUE(overtaken.mtime < first.mtime && first.mtime < second.mtime);
+    expect_everywhere("f", second);
+  });
+}
+
 TEST_F(PosixSameTimesTest, RepliesAgreeWithLookupsForAnObjectWithMdata) {
   serve([&] { check_replies(time_flags::ctime | time_flags::mtime | time_flags::atime); });
 }
