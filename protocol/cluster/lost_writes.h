@@ -22,6 +22,9 @@ inline constexpr KeyName repaired_key{"ashlar.lost-writes.repaired"};
 inline constexpr KeyName accepted_key{"ashlar.lost-writes.accepted"};
 /// In an error of FSYNC: the loss is final, so the success of other bricks must not hide it.
 inline constexpr KeyName final_key{"ashlar.lost-writes.final"};
+/// In an FSYNC: a number that the client keeps until it gets an error that has this key. While the
+/// number stays the same, the brick repeats its last error, because the reply was lost.
+inline constexpr KeyName receipt_key{"ashlar.lost-writes.receipt"};
 /// In the error of a query: this brick has lost the writes, but no client has used its copy in
 /// place of an intact one.
 inline constexpr KeyName local_key{"ashlar.lost-writes.local"};
@@ -32,7 +35,10 @@ inline constexpr KeyName local_key{"ashlar.lost-writes.local"};
 inline constexpr std::uint32_t query_ipc = 0x414c5701;
 /// Tells a brick that its loss is final. The copy stays damaged.
 inline constexpr std::uint32_t make_final_ipc = 0x414c5702;
-/// The gfid, in both requests.
+/// Asks protocol/client whether its brick has lost unsynced changes of this client in a crash. The
+/// request is not sent, and so works while the brick is down. It fails as the next sync would.
+inline constexpr std::uint32_t known_crash_ipc = 0x414c5703;
+/// The gfid, in all requests.
 inline constexpr KeyName file_key{"ashlar.lost-writes.file"};
 
 inline Ipc request(std::uint32_t code, const Gfid& file) {

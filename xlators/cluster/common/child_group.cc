@@ -152,4 +152,14 @@ bool is_disk_error(Errno code) {
   return is_damage(code) || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
 }
 
+std::optional<Error> ChildGroup::known_crash(ChildSet children, const Fd& fd) {
+  for (const std::size_t child : children) {
+    Call call;
+    Ipc ask = lost_writes::request(lost_writes::known_crash_ipc, fd.gfid());
+    if (const auto reply = wind_opened(child, call, ask); lost_writes::is_loss(reply))
+      return reply.error();
+  }
+  return std::nullopt;
+}
+
 }  // namespace ashlar::cluster

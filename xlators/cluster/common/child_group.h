@@ -77,8 +77,10 @@ class ChildGroup {
   /// Grows whenever a child connects or disconnects, which invalidates cached knowledge of
   /// replicas.
   std::uint32_t generation() const { return generation_; }
-  /// The UUID that names the directory of AnonymousInodes; empty if heal does not use one.
+  /// The UUID that names the directory of AnonymousInodes; empty if there can be none.
   virtual std::string_view anonymous_id() const { return {}; }
+  /// Whether heal keeps objects in that directory when they lose their name.
+  virtual bool keeps_anonymous_inodes() const { return !anonymous_id().empty(); }
   /// Whether a change is safe if only these children have it.
   virtual bool can_restore_from(ChildSet children) const { return children == all(); }
   /// The children whose acceptance of a change under a quota holds for all children.
@@ -266,10 +268,20 @@ class ChildGroup {
     if (call.pid == pids::self_heal) return answers;
     for (const std::size_t child : succeeded(answers))
       if ((*answers[child])->xdata.contains(recovery_keys::earlier_loss)) return answers;
-    if (record && can_restore_from(succeeded(answers) - before.sinks()))
-      record->clear_after_sync(before);
+    const ChildSet done = succeeded(answers);
+    if (!record || !can_restore_from(done - before.sinks())) return answers;
+    if (const auto crash =
+            can_restore_from(done - missed) ? std::nullopt : known_crash(all() - done, *keep)) {
+      // Translators sync directories through anonymous fds, only to order their own steps.
+      if (keep->is_anonymous() && keep->inode()->is_dir()) return answers;
+      for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
+    }
+    record->clear_after_sync(before);
     return answers;
   }
+  /// The error of a child that has lost unsynced changes to the object in a crash, and has not
+  /// reported that yet. The children may be down.
+  std::optional<Error> known_crash(ChildSet children, const Fd& fd);
 
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;

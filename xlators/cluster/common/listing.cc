@@ -52,6 +52,17 @@ Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const I
   return names;
 }
 
+Result<std::vector<std::string>> names_of_file_on(ChildGroup& group, Call& call,
+                                                  const InodePtr& directory, std::size_t child,
+                                                  const Gfid& file) {
+  TRY(std::vector<DirEntry> entries, read_all_entries<Readdirp>(group, call, directory, child, {}));
+  std::vector<std::string> names;
+  for (DirEntry& entry : entries)
+    if (entry.stat.gfid == file) names.push_back(std::move(entry.name));
+  std::ranges::sort(names);
+  return names;
+}
+
 bool have_same_digest(ChildGroup& group, Call& call, const InodePtr& directory, ChildSet children,
                       listing_keys::Digest digest) {
   if (children.size() < 2) return true;

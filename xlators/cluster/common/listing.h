@@ -17,6 +17,10 @@ Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const In
 /// As entries_on(), but returns only the names, sorted.
 Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                           std::size_t child);
+/// As names_on(), for the names that lead to the file.
+Result<std::vector<std::string>> names_of_file_on(ChildGroup& group, Call& call,
+                                                  const InodePtr& directory, std::size_t child,
+                                                  const Gfid& file);
 /// False if two of the children report different digests of the directory. A child that fails, or
 /// whose release has no digests, does not count.
 /// cost  1 round trip. Suspends.

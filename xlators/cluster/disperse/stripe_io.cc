@@ -86,6 +86,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
     }
   }
   if (last == Errno::io) reached("disperse: a read uses another fragment for an unreadable range");
+  check(good.size() == group_.needed(), "data is decoded from exactly as many fragments as needed");
   got.data = decode_payloads(group_.codec(), fragments, good, call.priority);
   return got;
 }
@@ -205,6 +206,10 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   }
   Call sender = call;
   if (ranges.size() > 1) {
+    check(ranges.size() <= write_ranges::count_max,
+          "a group has no more writes than a brick takes");
+    for (std::size_t i = 1; i < ranges.size(); ++i)
+      check(ranges[i - 1].end() <= ranges[i].offset, "the writes of a group share no stripe");
     op.xdata.set_bytes(write_ranges::list, write_ranges::encode(ranges));
     // A later connection may lead to a brick that ignores the list, so this is never sent again.
     sender.locks_since = std::min(call.locks_since, group_.lane().now());

@@ -25,8 +25,13 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
     if ((opened & good).empty()) return std::unexpected(shortfall(group_, answers));
     // If a good child lacks it, the object is being removed or replaced. Reads on a minority would
     // fail later; with this error the caller looks up the name again.
-    if (const ChildSet lacking = without_object(answers) & good; !lacking.empty())
-      return std::unexpected(answers[lacking.front()]->error());
+    ChildSet lacking = without_object(answers) & (good | group_.arbiters());
+    if (!lacking.empty() && (lacking & good).empty()) {
+      // The arbiter is never readable, so only the blame shows whether it has missed the object.
+      TRY(const ReplicaStates seen, replicas_.look(call, inode));
+      lacking -= accused(witnesses_of(seen), ChangeType::metadata);
+    }
+    if (!lacking.empty()) return std::unexpected(answers[lacking.front()]->error());
   }
   typename F::Reply reply = std::move(**answers[opened.front()]);
   std::array<FdPtr, children_max> fds;

@@ -188,7 +188,13 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
   }
   ReplicaStates seen(group_.size());
   for (const std::size_t child : succeeded(answers)) seen[child] = read(**answers[child]);
-  learn(*keep, seen, asked_at);
+  // The replicas that are left of a removed file must not be served from the cache later.
+  if (const ChildSet lacking = without_object(answers); !lacking.empty() &&
+                                                        group_.quorum().is_met(lacking) &&
+                                                        !group_.quorum().is_met(answered(seen)))
+    forget(*keep);
+  else
+    learn(*keep, seen, asked_at);
   return seen;
 }
 

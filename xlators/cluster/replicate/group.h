@@ -18,8 +18,9 @@ class Group : public ChildGroup {
   /// errors  inval, naming the option
   Result<Void> configure(const Options& options);
 
-  std::string_view anonymous_id() const override {
-    return options_.use_anonymous_inode ? std::string_view(options_.volume_id) : std::string_view();
+  std::string_view anonymous_id() const override { return options_.volume_id; }
+  bool keeps_anonymous_inodes() const override {
+    return options_.use_anonymous_inode && !options_.volume_id.empty();
   }
   bool can_restore_from(ChildSet children) const override {
     return !(children - arbiters_).empty();

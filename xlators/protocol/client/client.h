@@ -113,6 +113,12 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// Sets recovery_keys::earlier_loss in `reply_xdata` if a later sync has to report a loss.
   /// errors  io: the brick had lost earlier changes in a crash
   Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, Dict& reply_xdata);
+  /// These bracket an FSYNC, so that a write-back error is not lost with its reply.
+  void add_sync_receipt(const Call& call, Fsync& op);
+  void record_sync_error(const Fsync& op, Error& error);
+  /// Answers lost_writes::known_crash_ipc.
+  Result<Ipc::Reply> report_known_crash(const Ipc& op);
+  std::unexpected<Error> crash_error() const;
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   void record_lost_cache();

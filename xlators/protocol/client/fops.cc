@@ -5,6 +5,7 @@
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
@@ -126,6 +127,9 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   TRY_VOID(prepare(op));
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == locations::holders.text) return name_holder(call);
+  if constexpr (std::same_as<F, Ipc>)
+    if (op.op == lost_writes::known_crash_ipc) return report_known_crash(op);
+  if constexpr (std::same_as<F, Fsync>) add_sync_receipt(call, op);
   if constexpr (std::same_as<F, Lk>) {
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
     if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(lock_keys::keep)) {
@@ -168,6 +172,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       if (is_outdated_) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
       if (outcome) TRY_VOID(record_sync(call, *op.fd, changes, outcome->xdata));
+    if constexpr (std::same_as<F, Fsync>)
+      if (!outcome) record_sync_error(op, outcome.error());
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first attempt has removed the xattr.

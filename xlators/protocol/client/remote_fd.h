@@ -45,6 +45,7 @@ struct RemoteInode final : Slot {
   bool lost_unsynced = false;
   /// The same for the next sync by self-heal, which does not count as a report to the application.
   bool lost_unsynced_for_heal = false;
+  std::uint64_t sync_receipt = 0;  ///< See lost_writes::receipt_key; 0 if none is in use.
 };
 
 /// A file that the client has opened on the brick. It lives in the fd's slot, so a fiber that

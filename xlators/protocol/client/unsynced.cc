@@ -1,5 +1,6 @@
 // Tracks changes that the brick has acknowledged but not synced, so that fsync fails if the brick
 // has lost them (docs/internals/reconnect.md).
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
@@ -36,11 +37,33 @@ Result<Void> ProtocolClient::record_sync(const Call& call, Fd& fd, std::uint64_t
       "fsync of <gfid:{}> fails: the host or the file system of brick {} went down before earlier "
       "changes were on disk",
       fd.gfid().text(), options_.remote_subvolume);
+  return crash_error();
+}
+
+Result<Ipc::Reply> ProtocolClient::report_known_crash(const Ipc& op) {
+  const InodePtr inode = inodes().find(lost_writes::file_in(op));
+  if (inode && remote(*inode).lost_unsynced) return crash_error();
+  return Ipc::Reply{};
+}
+
+std::unexpected<Error> ProtocolClient::crash_error() const {
   auto lost = raise(
       Errno::io, "the brick's host or file system went down before earlier changes were on disk");
   // A brick without an epoch does not recover by itself either, so it must count as failed.
   if (!cache_epoch_.empty()) lost.error().xdata.set_int(recovery_keys::earlier_loss, 1);
   return lost;
+}
+
+/// A brick keeps the errors of heal apart from those of applications, and heal resends no sync.
+void ProtocolClient::add_sync_receipt(const Call& call, Fsync& op) {
+  if (call.pid == pids::self_heal || boot_id_.empty()) return;
+  std::uint64_t& receipt = remote(*op.fd->inode()).sync_receipt;
+  if (receipt == 0) receipt = (lane().random() >> 1U) | 1U;
+  op.xdata.set_uint(lost_writes::receipt_key, receipt);
+}
+
+void ProtocolClient::record_sync_error(const Fsync& op, Error& error) {
+  if (error.xdata.erase(lost_writes::receipt_key)) remote(*op.fd->inode()).sync_receipt = 0;
 }
 
 /// GlusterFS's bricks send no boot id and have no epoch. Older bricks of this project have only the

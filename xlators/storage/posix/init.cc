@@ -74,6 +74,9 @@ Result<Void> Posix::init() {
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);
+  if (const Result<Void> loaded = load_losses(); !loaded)
+    return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",
+                                                  brick_->path(), describe(loaded.error())));
   fds_.fit_to_limit();
   scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
                     [this](const Gfid& gfid) { sync_suspect_file(gfid); });

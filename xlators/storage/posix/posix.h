@@ -327,6 +327,10 @@ class Posix final : public EveryFopXlator<Posix> {
   // copy_range.cc
   Result<CopyFileRange::Reply> serve(Call& call, CopyFileRange& op);
   Ipc::Reply report_clone_support(const Call& call, const Ipc& op);
+  // loss_records.cc
+  void save_losses(const Gfid& gfid);
+  Result<Void> load_losses();
+
   // sync.cc
   Result<Fsync::Reply> serve(Call& call, Fsync& op);
   Result<Fsyncdir::Reply> serve(Call& call, Fsyncdir& op);
@@ -338,6 +342,8 @@ class Posix final : public EveryFopXlator<Posix> {
   std::uint64_t* failures_seen_by(Fd& fd) const;
   void mark_damaged_fragment(const WritebackErrors::Sync& sync);
   Result<Void> apply_repair(const Fsync& op);
+  Result<Fsync::Reply> add_earlier_errors(const Call& call, const Fsync& op,
+                                          Result<Fsync::Reply> reply);
   void sync_for_migrator(const Call& call, const FdPtr& fd);
   Result<Ipc::Reply> serve_lost_writes(const Call& call, const Ipc& op);
   // space.cc
@@ -476,6 +482,7 @@ class Posix final : public EveryFopXlator<Posix> {
   RemovalLog removal_log_{lane().now()};
   std::shared_ptr<Capture> capture_;  ///< The latest one.
   WritebackErrors writeback_errors_;
+  Mutex saving_losses_;
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;

@@ -152,7 +152,7 @@ Result<Void> AnonymousInodes::replace(Call& call, std::size_t child, const Loc& 
   const InodePtr file = group_.inodes().intern(old);
   return with_names_lock(call, ChildSet::of(child), file, [&]() -> Result<Void> {
     TRY(const Lookup::Reply here, group_.wind(child, call, Lookup{.loc = place}));
-    if (must_keep(call, child, here.stat))
+    if (are_used() && must_keep(call, child, here.stat))
       TRY_VOID(group_.wind(child, call,
                            Link{.from = Loc::of(file), .to = Loc::of(home, old.gfid.text())}));
     TRY_VOID(group_.wind(child, call, Rename{.from = temporary, .to = place}));
@@ -263,7 +263,7 @@ Result<Void> AnonymousInodes::drop(Call& call, std::size_t child, const Gfid& gf
 
 Result<std::size_t> AnonymousInodes::clean(Call& call) {
   std::size_t removed = 0;
-  if (!are_used() || group_.up() != group_.all()) return removed;
+  if (!can_replace() || group_.up() != group_.all()) return removed;
   std::vector<InodePtr> homes(group_.size());
   for (const std::size_t child : group_.all()) {
     TRY(homes[child], find(call, child));

@@ -23,7 +23,9 @@ class AnonymousInodes {
   explicit AnonymousInodes(ChildGroup& group) : group_(group) {}
 
   /// If this is false, heal removes objects instead of keeping them.
-  bool are_used() const { return !group_.anonymous_id().empty(); }
+  bool are_used() const { return group_.keeps_anonymous_inodes(); }
+  /// Whether replace() is possible. It needs the hidden directory only for a moment.
+  bool can_replace() const { return !group_.anonymous_id().empty(); }
   /// Removes the name on the child. An object without another name stays as an anonymous inode,
   /// unless no other child has it. A directory that is not kept moves to the brick's landfill with
   /// its contents.
@@ -32,7 +34,7 @@ class AnonymousInodes {
   Result<Void> remove(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   /// Makes the name lead to the file `gfid` instead of the file `old` in one step, so that no
   /// failure leaves the name missing. `make` creates the new file under the temporary name that it
-  /// is given. The old file is kept as by remove(). Requires are_used().
+  /// is given. The old file is kept as by remove(). Requires can_replace().
   /// cost  that of `make`, and 7 to 9 round trips. Suspends.
   /// errors  the children's · those of `make`
   Result<Void> replace(Call& call, std::size_t child, const Loc& place, const Iatt& old,

@@ -1,6 +1,7 @@
 // Rebuilds the fragments of a file, one window at a time.
 #include <fcntl.h>
 
+#include "core/check.h"
 #include "core/reached.h"
 #include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
@@ -116,6 +117,8 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
   if (plan.sinks.empty())
     return group_.raise(Errno::again,
                         "all bricks that were being healed have disconnected or failed");
+  check(begin == group_.align_down(begin) && end == group_.align_down(end),
+        "heal rebuilds whole stripes");
   TRY(const StripeIo::ReadResult got, io_.read(call, held, fd, begin, end));
   const std::uint64_t offset = group_.in_fragment(begin);
   const std::vector<FragmentRun> runs = fragment_runs(group_, got.data);

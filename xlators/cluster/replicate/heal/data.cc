@@ -1,6 +1,7 @@
 // Heals the data of a file, block by block.
 #include <fcntl.h>
 
+#include "core/check.h"
 #include "core/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -122,6 +123,7 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
   plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
   const ChildSet unhealed = plan->sinks - plan->healed;
+  check(plan->sinks.contains(plan->healed), "only a sink counts as healed");
   const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
   unlock_all(lock, present);
   if (!undone) return std::unexpected(undone.error());
@@ -254,6 +256,10 @@ Result<Ftruncate::Reply> Healer::truncate_sink(Call& call, const FdPtr& fd, Data
 
 /// cost  as truncate_sink. Suspends.
 Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan) {
+  check(plan.sources.contains(plan.source) && (plan.sources & plan.sinks).empty(),
+        "data heal copies from a source, and overwrites no source");
+  check(!group_.arbiters().contains(plan.source) || plan.all_empty(),
+        "the arbiter is never a source of data");
   const auto answers = group_.ask_all<Ftruncate>(
       plan.sinks, [&](std::size_t sink) { return truncate_sink(call, fd, plan, sink); });
   plan.healed &= succeeded(answers);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <span>
 
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
@@ -118,6 +119,7 @@ class Healer final : public HealWork {
   struct RenamedFile {
     InodePtr file;
     std::size_t keeper = 0;
+    ChildSet in_doubt = {};  ///< The children on which the directory of that name is dirty.
   };
   /// Receives the file whose other names must be healed first. If null, the heal does not wait.
   using Awaited = std::optional<RenamedFile>*;
@@ -214,6 +216,8 @@ class Healer final : public HealWork {
   Result<std::vector<std::string>> paths_on(const Call& caller, const InodePtr& object,
                                             std::size_t child);
   Result<Void> heal_names_of(const Call& caller, const RenamedFile& renamed);
+  Result<Void> heal_names_in_dirty_directories(const Call& caller, const RenamedFile& renamed);
+  Result<std::set<Gfid>> dirty_directories(Call& call, ChildSet children);
 
   // in_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
@@ -225,8 +229,8 @@ class Healer final : public HealWork {
                                     const Inspection& directory, ChildSet sources);
   bool may_have_missed(std::size_t child, const Inspection& found, const Inspection& directory,
                        ChildSet having) const;
-  ChildSet without_file_of_arbiter(Call& call, const Inspection& found, const Inspection& directory,
-                                   ChildSet sources);
+  bool is_file_of_arbiter_void(Call& call, const Inspection& found, const Inspection& directory,
+                               ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
@@ -252,7 +256,8 @@ class Healer final : public HealWork {
                                            ChildSet authorities, ChildSet rivals,
                                            const HealRequest& request);
   Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
-                                  std::size_t source, ChildSet present, ChildSet without_gfid);
+                                  const Inspection& directory, std::size_t source,
+                                  ChildSet without_gfid);
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);

@@ -126,22 +126,29 @@ bool Healer::may_have_missed(std::size_t child, const Inspection& found,
   return accused(directory.witnesses, whole).contains(child);
 }
 
-/// Returns the children that lack a file of which only the arbiter has a complete replica, if one
-/// of them would have it unless its creation or removal was interrupted. Otherwise the data may
-/// have been lost with a disk, and the name stays so that the loss is reported.
+/// Whether the name must be removed because only the arbiter has a complete replica of its file.
+/// That is so if a child that lacks the file would have it unless its creation or removal was
+/// interrupted. Otherwise the data may have been lost with a disk, and the name stays so that the
+/// loss is reported.
 /// cost  0, or 1 round trip. Suspends.
-ChildSet Healer::without_file_of_arbiter(Call& call, const Inspection& found,
-                                         const Inspection& directory, ChildSet sources) {
-  const ChildSet having = succeeded(found.answers), others = group_.all() - having;
+bool Healer::is_file_of_arbiter_void(Call& call, const Inspection& found,
+                                     const Inspection& directory, ChildSet sources) {
+  ChildSet having = succeeded(found.answers);
   const ChildSet arbiter = having & group_.arbiters();
-  if (directory.present != group_.all() || arbiter.empty() || others.empty()) return {};
+  if (directory.present != group_.all() || arbiter.empty()) return false;
   const Iatt& stat = found.seen[arbiter.front()]->stat;
-  if (!stat.is_regular() || stat.gfid.is_null()) return {};
+  if (!stat.is_regular() || stat.gfid.is_null()) return false;
+  // A child that has missed changes of the directory may still have an earlier object of the name.
+  if (sources.contains(arbiter))
+    for (const std::size_t child : having - sources - contesting(directory.witnesses, sources))
+      if (found.seen[child]->stat.gfid != stat.gfid) having.remove(child);
+  const ChildSet others = group_.all() - having;
+  if (others.empty()) return false;
   // While the other brick was down, heal may have created an empty replica from the arbiter's name.
   const ChildSet unfinished = self_accused(found.witnesses, ChangeType::data);
   for (const std::size_t child : having - arbiter) {
     const Iatt& copy = found.seen[child]->stat;
-    if (!unfinished.contains(child) || copy.gfid != stat.gfid || copy.size > 0) return {};
+    if (!unfinished.contains(child) || copy.gfid != stat.gfid || copy.size > 0) return false;
   }
   const ChildSet blamed = accused(directory.witnesses, ChangeType::entry);
   bool is_interrupted = (having == arbiter && sources.contains(others)) || !blamed.contains(others);
@@ -152,15 +159,15 @@ ChildSet Healer::without_file_of_arbiter(Call& call, const Inspection& found,
       is_interrupted = is_interrupted || !may_have_missed(child, found, directory, having);
   if (!is_interrupted) {
     reached("replicate heal: a file that only the arbiter has keeps its name");
-    return {};
+    return false;
   }
   const Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
-  if (without_object(group_.wind_all(others, call, look)) != others) return {};
+  if (without_object(group_.wind_all(others, call, look)) != others) return false;
   if (blamed.contains(others))
     reached("replicate heal: an arbiter's file is removed although the other bricks are blamed");
   else
     reached("replicate heal: an arbiter's file that an unblamed brick lacks is removed");
-  return others;
+  return true;
 }
 
 /// Returns children that agree and that every quorum needs, such as the first of two. If no child

@@ -1,4 +1,5 @@
 // Heals one name of a directory by creating, removing or replacing it.
+#include "core/check.h"
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -96,9 +97,10 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
     authorities = keepers;
   }
-  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources) |
-                            without_file_of_arbiter(call, found, directory, direction->sources);
+  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources);
   if (!removers.empty()) authorities = removers;
+  const bool is_void = is_file_of_arbiter_void(call, found, directory, direction->sources);
+  if (is_void) authorities = present - having;
   ChildSet rivals;
   if (authorities == direction->sources && present == group_.all())
     rivals = with_unique_object(call, place, found, directory, authorities);
@@ -148,7 +150,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet keepers =
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
   if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
-  return propagate_object(call, place, found, *source, present, without_gfid);
+  return propagate_object(call, place, found, directory, *source, without_gfid);
 }
 
 /// Removes the name on the children that have it. The two directories of an interrupted rename have
@@ -182,7 +184,7 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
       if (names > (having.contains(child) ? 1U : 0U)) return remove();
     }
     reached("replicate heal: the last name of a file stays after a minority's rename");
-    return propagate_object(call, place, found, having.front(), all, {});
+    return propagate_object(call, place, found, directory, having.front(), {});
   }();
   unlock_all(lock, all);
   return outcome;
@@ -209,13 +211,20 @@ std::optional<std::size_t> Healer::decide_object(Call& call, const Inspection& f
   return source;
 }
 
-/// Makes the name lead to the object of `source` on all of `present`. `without_gfid` had an object
-/// without a gfid under this name, which is already removed. Suspends.
+/// Makes the name lead to the object of `source` on all present children. `without_gfid` had an
+/// object without a gfid under this name, which is already removed. Suspends.
 /// errors  a child's
 Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Inspection& found,
-                                        std::size_t source, ChildSet present,
+                                        const Inspection& directory, std::size_t source,
                                         ChildSet without_gfid) {
-  const ChildSet having = succeeded(found.answers);
+  const ChildSet present = directory.present, having = succeeded(found.answers);
+  check(having.contains(source), "the source of a name has an object under it");
+  // A child that could become a source must not lack the name even for a moment.
+  const ChildSet in_one_step =
+      anonymous_.are_used() ? present
+      : anonymous_.can_replace()
+          ? readable_by_mistake(present, directory.witnesses, ChangeType::entry)
+          : ChildSet();
   const Iatt stat = found.seen[source]->stat;
   ChildSet with_object;
   for (const std::size_t child : having) {
@@ -232,7 +241,7 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
     };
     if ((having - without_gfid).contains(child) && found.seen[child]->stat.gfid != stat.gfid) {
       const Iatt& old = found.seen[child]->stat;
-      if (anonymous_.are_used() && !old.is_dir() && !stat.is_dir() && !old.gfid.is_null()) {
+      if (in_one_step.contains(child) && !old.is_dir() && !stat.is_dir() && !old.gfid.is_null()) {
         TRY_VOID(anonymous_.replace(call, child, place, old, stat.gfid, make_at));
         TRY_VOID(advance_ctime_of_removed(call, child, old));
         continue;
@@ -427,7 +436,10 @@ bool Healer::must_wait(Call& call, const Inspection& found, const Inspection& di
     if (!found.seen[child]->stat.is_dir()) losers.add(child);
   losers = readable_by_mistake(losers, directory.witnesses, ChangeType::entry);
   *awaited = find_renamed(call, found, losers, keepers);
-  return awaited->has_value();
+  if (!*awaited) return false;
+  for (const std::size_t child : directory.present)
+    if (directory.witnesses[child]->dirty[ChangeType::entry] != 0) (*awaited)->in_doubt.add(child);
+  return true;
 }
 
 /// Copies the name into every present brick's index of changed names, on behalf of children that
@@ -476,6 +488,8 @@ std::optional<std::size_t> Healer::choose_object(const Inspection& found, ChildS
 ///       Suspends.
 Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
                               const Inspection& found, ChildSet having) {
+  check(having.contains(source) && !having.contains(child),
+        "heal creates a name where it is missing, from a child that has it");
   const Iatt& stat = found.seen[source]->stat;
   const InodePtr inode = group_.inodes().intern(stat);
   Result<Lookup::Reply> there = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
@@ -487,7 +501,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
       return group_.raise(Errno::io, "a brick uses the gfid for an object of another type");
   }
   const bool is_there = there.has_value();
-  if (is_there && anonymous_.are_used()) {
+  if (is_there && (stat.is_dir() ? anonymous_.are_used() : anonymous_.can_replace())) {
     TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
     if (is_moved) return advance_ctime(call, child, **found.answers[source]);
   }

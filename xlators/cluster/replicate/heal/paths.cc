@@ -1,4 +1,8 @@
 // Heals the paths to an object that the caller knows only by its gfid.
+#include <dirent.h>
+
+#include "core/reached.h"
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
@@ -32,17 +36,60 @@ Result<std::vector<std::string>> Healer::paths_on(const Call& caller, const Inod
   return std::vector<std::string>(paths.begin(), paths.end());
 }
 
-/// Heals the names that the keeper has for the file, as far as its brick records them. Suspends.
+/// Heals the names that the keeper has for the file. Suspends.
 /// errors  a child's
 Result<Void> Healer::heal_names_of(const Call& caller, const RenamedFile& renamed) {
   const auto paths = paths_on(caller, renamed.file, renamed.keeper);
   if (!paths && paths.error() == Errno::notconn) return std::unexpected(paths.error());
-  if (!paths) return Void{};
+  if (!paths || paths->front().empty()) return heal_names_in_dirty_directories(caller, renamed);
   for (const std::string& path : *paths) {
     const Result<bool> healed = heal_path(caller, renamed.keeper, path, {.is_prerequisite = true});
     if (!healed && healed.error() != Errno::noent) return std::unexpected(healed.error());
   }
   return Void{};
+}
+
+/// For a keeper that has no back references. An interrupted rename leaves both of its directories
+/// dirty, so the other name is in one of the few that are.
+/// cost  0 unless the rename is in doubt; then a listing of each dirty directory. Suspends.
+/// errors  a child's
+Result<Void> Healer::heal_names_in_dirty_directories(const Call& caller,
+                                                     const RenamedFile& renamed) {
+  Call call = own_call(caller);
+  TRY(const std::set<Gfid> directories, dirty_directories(call, renamed.in_doubt));
+  for (const Gfid& gfid : directories) {
+    const InodePtr directory = group_.inodes().intern(gfid, S_IFDIR);
+    const auto names =
+        names_of_file_on(group_, call, directory, renamed.keeper, renamed.file->gfid());
+    if (!names && (names.error() == Errno::noent || names.error() == Errno::stale)) continue;
+    if (!names) return std::unexpected(names.error());
+    for (const std::string& name : *names) {
+      reached("replicate heal: a renamed file's other name is found without back references");
+      TRY_VOID(heal_name(caller, directory, name, {.is_prerequisite = true}));
+    }
+  }
+  return Void{};
+}
+
+/// cost  3 round trips for each child. Suspends.
+/// errors  a child's
+Result<std::set<Gfid>> Healer::dirty_directories(Call& call, ChildSet children) {
+  const Getxattr ask{.loc = Loc::of(group_.inodes().root()),
+                     .name_ = std::string(index_keys::dirty_list.text)};
+  Dict with_types;
+  with_types.set_int(keys::get_gfid_type, 1);
+  std::set<Gfid> directories;
+  for (const std::size_t child : children) {
+    TRY(const Getxattr::Reply found, group_.wind(child, call, ask));
+    const std::optional<Gfid> index = found.dict.get_gfid(index_keys::dirty_list);
+    if (!index || index->is_null()) return group_.raise(Errno::io, "the brick has no dirty index");
+    TRY(const std::vector<DirEntry> entries,
+        entries_on(group_, call, group_.inodes().intern(*index, S_IFDIR), child, with_types));
+    for (const DirEntry& entry : entries)
+      if (const auto gfid = Gfid::parse(entry.name); gfid && entry.d_type == DT_DIR)
+        directories.insert(*gfid);
+  }
+  return directories;
 }
 
 std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std::size_t having) {

@@ -33,6 +33,7 @@ void Posix::run_sync(WritebackErrors::Sync& sync, Priority priority,
   sync.end();
   if (sync.error() == Errno::ok) return;
   if (sync.has_damaged_fragment()) mark_damaged_fragment(sync);
+  save_losses(sync.gfid());
   if (nursery_.is_closing()) return;
   // The brick gives no new permission for a damaged copy, so it only has to outlast the old ones.
   nursery_.spawn(
@@ -110,8 +111,22 @@ Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
     writeback_errors_.record_repair(gfid);
   }
   if (reply) TRY_VOID(apply_repair(op));
+  reply = add_earlier_errors(call, op, std::move(reply));
+  save_losses(gfid);
+  return reply;
+}
+
+/// Turns the outcome of the sync into an error if a write-back of the caller's writes has failed.
+Result<Fsync::Reply> Posix::add_earlier_errors(const Call& call, const Fsync& op,
+                                               Result<Fsync::Reply> reply) {
+  const Gfid gfid = op.fd->gfid();
+  const Writer writer = writer_of(call);
+  const auto receipt =
+      static_cast<std::uint64_t>(op.xdata.get_int(lost_writes::receipt_key).value_or(0));
+  writeback_errors_.record_receipt(gfid, writer, receipt);
   WritebackErrors::Report lost =
-      writeback_errors_.report_to(gfid, writer_of(call), failures_seen_by(*op.fd));
+      writeback_errors_.report_to(gfid, writer, failures_seen_by(*op.fd));
+  if (!reply) lost.current = reply.error().code;
   if (call.client && call.pid == pids::self_heal)
     lost.current = std::max(lost.current, writeback_errors_.report_current_to(gfid, any_healer));
   constexpr const char* cause = "the write-back of earlier writes failed";
@@ -121,6 +136,10 @@ Result<Fsync::Reply> Posix::serve(Call& call, Fsync& op) {
     reply.error().xdata.set_int(recovery_keys::earlier_loss, 1);
   }
   if (lost.is_final) reply.error().xdata.set_int(lost_writes::final_key, 1);
+  if (!reply && receipt != 0) {
+    writeback_errors_.record_sent(gfid, writer, receipt, lost);
+    reply.error().xdata.set_int(lost_writes::receipt_key, 1);
+  }
   return reply;
 }
 
@@ -159,10 +178,12 @@ Result<Ipc::Reply> Posix::serve_lost_writes(const Call& call, const Ipc& op) {
   const Gfid gfid = lost_writes::file_in(op);
   if (op.op == lost_writes::make_final_ipc) {
     writeback_errors_.make_final(gfid);
+    save_losses(gfid);
     return Ipc::Reply{};
   }
   const WritebackErrors::Report lost = writeback_errors_.report_to(gfid, writer_of(call));
-  if (lost.current == Errno::ok && lost.earlier == Errno::ok) return Ipc::Reply{};
+  if (!lost.is_error()) return Ipc::Reply{};
+  save_losses(gfid);
   auto failure = raise(Errno::io, "the write-back of earlier writes failed");
   if (!lost.is_final) failure.error().xdata.set_int(lost_writes::local_key, 1);
   return failure;

@@ -102,10 +102,15 @@ WritebackErrors::File* WritebackErrors::find(const Gfid& gfid) {
 }
 
 /// The id is random, so that a healer cannot confuse it with one from before a restart.
+WritebackErrors::LossId WritebackErrors::new_loss_id() {
+  return (Lane::current().random() >> 1U) | 1U;
+}
+
 void WritebackErrors::record_failure(File& file, Sync& sync) {
   sync.is_failure_recorded_ = true;
   in_doubt_until_ = Lane::current().now() + std::chrono::minutes(1);
-  file.last_failure = (Lane::current().random() >> 1U) | 1U;
+  file.last_failure = new_loss_id();
+  file.failed_at_s = Lane::current().wall_time().sec;
   file.failed_at = ++failures_;
   file.error = sync.error();
   file.ino = sync.ino();
@@ -148,14 +153,39 @@ bool WritebackErrors::has_unsynced_writes(const Gfid& gfid) {
 
 // --- Writers ------------------------------------------------------------------------------------
 
+WritebackErrors::WriterState& WritebackErrors::state_of(File& file, Writer writer) {
+  const auto one = std::ranges::find(file.writers, writer, &WriterState::writer);
+  return one != file.writers.end() ? *one : *file.writers.insert(one, {.writer = writer});
+}
+
 void WritebackErrors::record_write(const Gfid& gfid, Writer writer, LossId failure_before) {
   File* const known = find(gfid);
   File& file = known != nullptr ? *known : files_[gfid];
   file.is_cached = true;
-  auto one = std::ranges::find(file.writers, writer, &WriterState::writer);
-  if (one == file.writers.end()) one = file.writers.insert(one, {.writer = writer});
-  one->written_at = ++writes_;
-  if (file.last_failure != failure_before) one->report.current = file.error;
+  WriterState& one = state_of(file, writer);
+  one.written_at = ++writes_;
+  if (file.last_failure != failure_before) one.report.current = file.error;
+}
+
+void WritebackErrors::record_receipt(const Gfid& gfid, Writer writer, std::uint64_t receipt) {
+  File* file = find(gfid);
+  if (file == nullptr || file->last_failure == 0) return;
+  WriterState& one = state_of(*file, writer);
+  const Report sent = std::exchange(one.sent, {});
+  if (one.receipt != receipt || !sent.is_error()) return;
+  reached("posix: a write-back error is repeated because its reply was lost");
+  one.report = {.current = std::max(one.report.current, sent.current),
+                .earlier = std::max(one.report.earlier, sent.earlier),
+                .is_final = one.report.is_final || sent.is_final};
+}
+
+void WritebackErrors::record_sent(const Gfid& gfid, Writer writer, std::uint64_t receipt,
+                                  const Report& report) {
+  File* file = find(gfid);
+  if (file == nullptr || file->last_failure == 0) return;
+  WriterState& one = state_of(*file, writer);
+  one.sent = report;
+  one.receipt = receipt;
 }
 
 WritebackErrors::Report WritebackErrors::report_to(const Gfid& gfid, Writer writer,
@@ -201,8 +231,8 @@ void WritebackErrors::erase_if_unused(const Gfid& gfid) {
   File& file = found->second;
   if (!file.syncs.empty()) return;
   std::erase_if(file.writers, [&](const WriterState& one) {
-    return (one.written_at == 0 || !file.is_cached) && one.report.current == Errno::ok &&
-           one.report.earlier == Errno::ok;
+    return (one.written_at == 0 || !file.is_cached) && !one.report.is_error() &&
+           !one.sent.is_error();
   });
   if (file.writers.empty() && file.last_failure == 0) files_.erase(found);
 }
@@ -215,14 +245,15 @@ void WritebackErrors::make_final(const Gfid& gfid) {
   reached("posix: a write-back loss becomes final");
   file->final_at = file->failed_at;
   for (WriterState& one : file->writers)
-    if (one.report.current != Errno::ok && one.writer != any_healer)
-      one.report = {.earlier = one.report.current, .is_final = true};
+    for (Report* report : {&one.report, &one.sent})
+      if (report->current != Errno::ok && one.writer != any_healer)
+        *report = {.earlier = report->current, .is_final = true};
 }
 
 void WritebackErrors::record_repair(const Gfid& gfid) {
   File* file = find(gfid);
   if (file == nullptr) return;
-  for (WriterState& one : file->writers) one.report.current = Errno::ok;
+  for (WriterState& one : file->writers) one.report.current = one.sent.current = Errno::ok;
   end_damage(gfid, *file);
 }
 
@@ -233,10 +264,11 @@ void WritebackErrors::record_rebuilt_fragment(const Gfid& gfid) {
 void WritebackErrors::record_removal(const Gfid& gfid) {
   File* file = find(gfid);
   if (file == nullptr) return;
-  for (WriterState& one : file->writers) {
-    const Errno error = std::exchange(one.report.current, Errno::ok);
-    if (error != Errno::ok && one.writer != any_healer) one.report.earlier = error;
-  }
+  for (WriterState& one : file->writers)
+    for (Report* report : {&one.report, &one.sent}) {
+      const Errno error = std::exchange(report->current, Errno::ok);
+      if (error != Errno::ok && one.writer != any_healer) report->earlier = error;
+    }
   end_damage(gfid, *file);
 }
 

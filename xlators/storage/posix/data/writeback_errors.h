@@ -4,6 +4,8 @@
 
 #include <atomic>
 #include <deque>
+#include <optional>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -83,6 +85,8 @@ class WritebackErrors {
     Errno current = Errno::ok;  ///< The copy lacks its writes, and heal may restore them.
     Errno earlier = Errno::ok;  ///< A copy that has been accepted or removed since lacked them.
     bool is_final = false;      ///< No brick has the writes of `earlier`.
+
+    bool is_error() const { return current != Errno::ok || earlier != Errno::ok; }
   };
 
   /// The last failure of the file, even if it has been repaired.
@@ -104,6 +108,10 @@ class WritebackErrors {
   /// each fd that was open at a failure reports it too, because a client has many applications.
   /// seen  failures() when the fd was opened or last reported, which is updated; null without an fd
   Report report_to(const Gfid& gfid, Writer writer, std::uint64_t* seen = nullptr);
+  /// Precedes report_to() in an FSYNC. The errors that were sent for the same `receipt` have not
+  /// arrived, and are due again. See lost_writes::receipt_key.
+  void record_receipt(const Gfid& gfid, Writer writer, std::uint64_t receipt);
+  void record_sent(const Gfid& gfid, Writer writer, std::uint64_t receipt, const Report& report);
   /// As report_to(), for Report::current only.
   Errno report_current_to(const Gfid& gfid, Writer writer, std::uint64_t* seen = nullptr);
 
@@ -120,11 +128,21 @@ class WritebackErrors {
   /// The inode has left the brick's cache.
   void forget_writers(const Gfid& gfid);
 
+  // loss_records.cc
+  /// The state of the file as text, unless that is already stored. Empty if nothing is left to keep.
+  std::optional<std::string> changed_record(const Gfid& gfid);
+  void record_stored(const Gfid& gfid, std::string text);
+  /// Takes over the state from an earlier process. Returns false if it is incomplete or obsolete.
+  /// ino  of the brick's present copy, or 0
+  bool restore(const Gfid& gfid, const std::string& text, ino_t ino);
+
  private:
   struct WriterState {
     Writer writer = 0;
     std::uint64_t written_at = 0;  ///< The value of `writes_`; 0 if all its writes are synced.
     Report report = {};
+    Report sent = {};  ///< The last reply to a request with `receipt`, which may have been lost.
+    std::uint64_t receipt = 0;
   };
   struct File {
     std::vector<WriterState> writers;
@@ -134,6 +152,8 @@ class WritebackErrors {
     std::uint64_t failed_at = 0, final_at = 0;
     Errno error = Errno::ok;  ///< Of the last failure.
     ino_t ino = 0;            ///< Of the copy that had the last failure.
+    std::int64_t failed_at_s = 0;
+    std::string stored;  ///< The record on the disk.
     bool is_damaged = false, is_damaged_fragment = false;
     bool is_turn_taken = false;
     bool is_cached = true;
@@ -141,6 +161,8 @@ class WritebackErrors {
 
   /// Also records the failures of syncs that have not returned to the lane yet.
   File* find(const Gfid& gfid);
+  static LossId new_loss_id();
+  static WriterState& state_of(File& file, Writer writer);
   void record_failure(File& file, Sync& sync);
   void end_damage(const Gfid& gfid, File& file);
   void erase_if_unused(const Gfid& gfid);

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -19,6 +20,8 @@ namespace {
 std::map<ino_t, std::string> failing_files;
 /// The descriptors that were open at a failure. As in Linux, each of them reports it once.
 std::set<int> unreported;
+/// Is called once, at the next failure.
+std::function<void()> on_failure;
 
 ino_t inode_number(int fd) {
   struct stat st{};
@@ -33,6 +36,7 @@ int sync_or_fail(int fd) {
     for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))
       if (const int other = std::stoi(entry.path().filename()); inode_number(other) == file.key())
         unreported.insert(other);
+    if (on_failure) std::exchange(on_failure, {})();
   }
   if (unreported.erase(fd) == 0) return 0;
   errno = EIO;
@@ -81,12 +85,27 @@ class WriteBackScene {
     EXPECT_TRUE(writer.write(fd, 0, content));
     EXPECT_EQ(other.read(other_fd, 0, size), content);
   }
-  /// Fails a sync that only this brick sees, as when a client dies before it can blame the brick.
-  void lose_writes_on(std::size_t brick) const {
+  void fail_next_sync_on(std::size_t brick) const {
     const std::string path = group.path(brick) + "/f";
     struct stat st{};
     ASSERT_EQ(::stat(path.c_str(), &st), 0);
     failing_files[st.st_ino] = path;
+  }
+  void restart(std::size_t brick) const {
+    group.stop(brick);
+    group.start(brick);
+    GroupTest::settle();
+  }
+  /// The writer's sync of one brick, as on a volume without redundancy.
+  bool syncs_on(std::size_t brick) const {
+    Call call;
+    Fsync sync{.fd = Fd::anonymous(fd->inode(), O_RDWR)};
+    Xlator& gate = SimGroup::gate(*writer_graph, brick);
+    return gate.fop(call, sync).has_value();
+  }
+  /// Fails a sync that only this brick sees, as when a client dies before it can blame the brick.
+  void lose_writes_on(std::size_t brick) const {
+    fail_next_sync_on(brick);
     Call call;
     Fsync sync{.fd = Fd::anonymous(other_fd->inode(), O_RDWR)};
     Xlator& gate = SimGroup::gate(*other_graph, brick);
@@ -187,6 +206,71 @@ TEST_F(WriteBackTest, AReplicaThatWasHealedFromADamagedOneDoesNotHideTheLoss) {
     EXPECT_FALSE(scene.syncs());
     EXPECT_TRUE(scene.syncs());
   });
+}
+
+TEST_F(WriteBackTest, AnErrorWhoseReplyIsLostIsRepeated) {
+  for (const bool restarts : {false, true})
+    with({.bricks = 2}, [restarts](WriteBackScene& scene) {
+      scene.append();
+      scene.fail_next_sync_on(0);
+      on_failure = [&] { scene.group.network.cut(SimGroup::host(0)); };
+      EXPECT_FALSE(scene.syncs_on(0));
+      ASSERT_FALSE(on_failure);
+      if (restarts) scene.restart(0);
+      settle();
+      EXPECT_FALSE(scene.syncs_on(0)) << "restarts: " << restarts;
+      EXPECT_TRUE(scene.syncs_on(0));
+      scene.restart(0);
+      EXPECT_TRUE(scene.syncs_on(0)) << "the error has arrived";
+    });
+}
+
+TEST_F(WriteBackTest, ACopyStaysDamagedWhenItsBrickRestarts) {
+  for (const std::size_t brick : {0U, 1U})
+    with_each_form([brick](WriteBackScene& scene) {
+      const std::string records = scene.group.path(brick) + "/.glusterfs/lost-writes";
+      scene.append();
+      scene.lose_writes_on(brick);
+      scene.restart(brick);
+      EXPECT_TRUE(scene.is_read_right()) << "brick " << brick;
+      EXPECT_TRUE(scene.syncs());
+      scene.heal();
+      scene.group.stop(1 - brick);
+      settle();
+      EXPECT_TRUE(scene.is_read_right()) << "from the healed brick " << brick;
+      EXPECT_TRUE(std::filesystem::exists(records) && std::filesystem::is_empty(records));
+    });
+}
+
+TEST_F(WriteBackTest, AWriterLearnsOfALossAfterTheBricksHaveRestarted) {
+  for (const bool is_healed_first : {false, true})
+    with_each_form([is_healed_first](WriteBackScene& scene) {
+      scene.append();
+      for (std::size_t brick = 0; brick < scene.group.size(); ++brick)
+        if (scene.group.has_data(brick)) scene.lose_writes_on(brick);
+      if (is_healed_first) {
+        EXPECT_FALSE(scene.other.send(Fsync{.fd = scene.other_fd}));
+        scene.heal();
+      }
+      for (std::size_t brick = 0; brick < scene.group.size(); ++brick) scene.restart(brick);
+      EXPECT_FALSE(scene.syncs());
+      scene.heal();
+      EXPECT_TRUE(scene.syncs());
+    });
+}
+
+TEST_F(WriteBackTest, AfterAMigrationABrickThatMissedTheWritesDoesNotCountAsIntact) {
+  for (const SimGroup::Plan& plan :
+       {SimGroup::Plan{.bricks = 2}, {.has_arbiter = true}, {.redundancy = 1}})
+    with(plan, [](WriteBackScene& scene) {
+      scene.group.stop(1);
+      settle();
+      scene.append();
+      scene.lose_writes_on(0);
+      scene.group.start(1);
+      settle();
+      EXPECT_TRUE(scene.reports_loss_after_migration());
+    });
 }
 
 TEST_F(WriteBackTest, AfterAMigrationTheLossOfARedundantCopyIsNoError) {

@@ -102,7 +102,7 @@ class IncompleteReplicaTest : public GroupTest {
     return reply ? Errno::ok : reply.error().code;
   }
   /// Brick 0 is down, and the request does not reach brick 1.
-  void create_only_on_arbiter(GroupClient& client) const {
+  void create_only_on_arbiter(GroupClient& client, bool has_earlier_file = false) const {
     without(0, [&] {
       SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
         return fop == Create::name ? Errno::notconn : Errno::ok;
@@ -113,7 +113,8 @@ class IncompleteReplicaTest : public GroupTest {
       SimGroup::gate(*graph, 1).before = SimGroup::gate(*graph, 2).after = nullptr;
     });
     ASSERT_TRUE(has_file(2));
-    ASSERT_FALSE(has_file(0) || has_file(1));
+    ASSERT_FALSE(has_file(1));
+    ASSERT_EQ(has_file(0), has_earlier_file);
   }
   bool has_file(std::size_t brick) const {
     return std::filesystem::exists(group->path(brick) + "/f");
@@ -151,6 +152,54 @@ TEST_F(IncompleteReplicaTest, FsyncReportsWritesThatOnlySinksHaveKept) {
         EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::io) << is_healed_first;
         EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok) << "the loss is reported once";
       });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncReportsALossAlthoughTheBrickIsDownAgain) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.has_arbiter = true}})
+    for (const bool loses_power : {false, true})
+      with(plan, [&](GroupClient& client) {
+        make_sinks();
+        const FdPtr fd = append(client);
+        if (loses_power) lose_append(0);
+        run_daemon();
+        ASSERT_EQ(std::filesystem::file_size(group->path(1) + "/f"), loses_power ? 3U : 6U);
+        without(0, [&] {
+          EXPECT_EQ(outcome(client, Fsync{.fd = fd}), loses_power ? Errno::io : Errno::ok);
+          EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok) << "the loss is reported once";
+        });
+        EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok);
+      });
+}
+
+TEST_F(IncompleteReplicaTest, FsyncdirReportsALossAlthoughTheBrickIsDownAgain) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    const FdPtr root = open_root(client);
+    without(1, [&] { make_file(client, "f", ""); });
+    lose_power(0);
+    run_daemon();
+    group->stop(0);
+    settle();
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = Fd::anonymous(client.root(), O_RDONLY)}), Errno::ok);
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::io);
+    EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::ok);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, AnEarlierPowerLossFailsNoChangeOfADispersedFile) {
+  with({.redundancy = 1}, [&](GroupClient& client) {
+    const FdPtr fd = client.create("f").value().fd;
+    ASSERT_TRUE(client.write(fd, 0, std::string(4096, 'x')));
+    settle();
+    lose_power(0);
+    run_daemon();
+    group->stop(1);
+    settle();
+    EXPECT_EQ(outcome(client, Ftruncate{.fd = fd, .offset = 1500}), Errno::ok);
+    EXPECT_TRUE(client.write(fd, 0, "y"));
+    EXPECT_EQ(client.content("f").value_or("error"), "y" + std::string(1499, 'x'));
+    EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::io) << "the client cannot rule out a loss";
+    EXPECT_EQ(outcome(client, Fsync{.fd = fd}), Errno::ok);
+  });
 }
 
 TEST_F(IncompleteReplicaTest, FsyncDoesNotRelyOnAReplicaThatWasBlamedAfterTheWrite) {
@@ -300,6 +349,20 @@ TEST_F(IncompleteReplicaTest, HealRemovesSuchAFileAfterTheOtherDataBrickWasDownT
     });
 }
 
+TEST_F(IncompleteReplicaTest, HealRemovesSuchAFileIfAStaleBrickHasAnEarlierOneOfThatName) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    make_file(client, "f", "earlier");
+    settle();
+    group->stop(0);
+    settle();
+    ASSERT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
+    create_only_on_arbiter(client, true);
+    heal_all(*group);
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(client.root(), "f")}), Errno::noent);
+    expect_equal_and_clean(*group);
+  });
+}
+
 TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) {
   for (const bool are_both_replaced : {false, true})
     with({.has_arbiter = true}, [&](GroupClient& client) {
@@ -422,6 +485,34 @@ TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHasJustBecomeAnAno
 }
 
 // --- Descriptors --------------------------------------------------------------------------------
+
+/// Shard removes the other blocks of such a file, which would then read as zeros.
+TEST_F(IncompleteReplicaTest, ARemovedFileThatOnlyAMinorityKeepsOpenStaysStale) {
+  for (const std::size_t bricks : {2U, 3U})
+    with({.bricks = bricks, .options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
+      make_file(client, "f", "content");
+      const FdPtr fd = open_file(client, "f");
+      ASSERT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
+      for (std::size_t brick = 0; brick + 1 < bricks; ++brick) without(brick, [] {});
+      for (int read = 0; read < 2; ++read)
+        EXPECT_EQ(outcome(client, Read{.fd = fd, .size = 1}), Errno::stale) << read;
+    });
+}
+
+TEST_F(IncompleteReplicaTest, AnOpenFailsIfTheArbiterHasJustRemovedTheFileAndABrickIsDown) {
+  for (const bool has_missed_creation : {false, true})
+    with({.has_arbiter = true}, [&](GroupClient& client) {
+      const auto create = [&] { make_file(client, "f", "content"); };
+      has_missed_creation ? without(2, create) : create();
+      const Loc file = Loc::of(named(client, "f").inode);
+      group->stop(1);
+      settle();
+      SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+        return fop == Open::name ? Errno::stale : Errno::ok;
+      };
+      EXPECT_EQ(outcome(client, Open{.loc = file}), has_missed_creation ? Errno::ok : Errno::stale);
+    });
+}
 
 TEST_F(IncompleteReplicaTest, AnOpenFileIsNotStaleBecauseAMinorityLacksIt) {
   for (const bool is_quorum_up : {false, true})

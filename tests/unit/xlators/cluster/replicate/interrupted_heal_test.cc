@@ -2,6 +2,7 @@
 #include <sys/xattr.h>
 
 #include <chrono>
+#include <cstring>
 #include <filesystem>
 #include <string>
 
@@ -85,12 +86,27 @@ class InterruptedHealTest : public GroupTest {
     graph->stop();
   }
 
-  void interrupt_at_each_step(const SimGroup::Plan& plan, const std::string& place) {
+  /// Leaves the files as a volume with storage.gfid2path off has them.
+  static void remove_back_references(const SimGroup& group) {
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      for (const auto& entry : std::filesystem::recursive_directory_iterator(group.path(brick))) {
+        std::string names(4096, '\0');
+        const ssize_t size = ::llistxattr(entry.path().c_str(), names.data(), names.size());
+        for (const char* name = names.data(); name < names.data() + size;
+             name += std::strlen(name) + 1)
+          if (std::string_view(name).starts_with("trusted.gfid2path."))
+            ::lremovexattr(entry.path().c_str(), name);
+      }
+  }
+
+  void interrupt_at_each_step(const SimGroup::Plan& plan, const std::string& place,
+                              bool has_back_references = true) {
     int changes = 0;
     for (bool is_interrupted = true; is_interrupted; ++changes) {
       SCOPED_TRACE("after " + std::to_string(changes) + " changes");
       REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
         fail_rename(group, place);
+        if (!has_back_references) remove_back_references(group);
         is_interrupted = interrupt_heal(group, place, changes);
         group.stop(2);
         auto daemon = start_daemon(group);
@@ -112,6 +128,18 @@ class InterruptedHealTest : public GroupTest {
 TEST_F(InterruptedHealTest, ReplicasKeepBothFiles) {
   interrupt_at_each_step({}, "a");
   interrupt_at_each_step({}, "b");
+}
+
+TEST_F(InterruptedHealTest, ReplicasKeepBothFilesWithoutAnonymousInodesOrBackReferences) {
+  for (const std::string place : {"a", "b"})
+    for (const std::string are_anonymous : {"yes", "no"})
+      for (const bool has_back_references : {false, true}) {
+        if (are_anonymous == "yes" && has_back_references) continue;
+        SCOPED_TRACE(fmt::format("to {}, anonymous inodes: {}, back references: {}", place,
+                                 are_anonymous, has_back_references));
+        interrupt_at_each_step({.options = {{"use-anonymous-inode", are_anonymous}}}, place,
+                               has_back_references);
+      }
 }
 
 TEST_F(InterruptedHealTest, FragmentsKeepBothFiles) {
