@@ -241,6 +241,12 @@ void Cluster::connect(Tap& tap) {
   tap.on_change = [this, &process, brick = tap.brick] {
     if (on_change) on_change(process, brick);
   };
+  tap.before_name_change = [this](const NameChange& change) {
+    if (const auto hook = before_name_change) hook(change);
+  };
+  tap.after_removal = [this](const NameChange& change) {
+    if (after_removal) after_removal(change);
+  };
 }
 
 std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume::User user) {

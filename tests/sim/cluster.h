@@ -25,6 +25,8 @@
 
 namespace ashlar::sim {
 
+struct NameChange;
+
 class Tap;
 
 /// The bricks of a volume, its clients, its self-heal daemon and the processes that migrate its
@@ -109,6 +111,12 @@ class Cluster {
   LockModel lock_model;
   /// Is called before a process sends a change to a brick. It must not suspend.
   std::function<void(Process&, std::size_t brick)> on_change;
+  /// Is called before a process sends a MKDIR or a RENAME, and may hold the request back.
+  std::function<void(const NameChange&)> before_name_change;
+  /// Is called when a brick has carried out an UNLINK or a RENAME. It must not suspend.
+  std::function<void(const NameChange&)> after_removal;
+  /// A process has lost its locks, and pauses before it copies this directory to a brick.
+  std::optional<Gfid> paused_directory;
   /// A fault has occurred since heal last finished, so a brick may lack a change.
   bool may_be_behind = false;
   std::size_t fault_phases = 0;  ///< That have begun.
@@ -117,6 +125,8 @@ class Cluster {
   bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;
+  /// One of those disks is the first of two replicas, without which no write succeeds.
+  bool may_refuse_writes = false;
   /// How many entries the recycle bin must have, by the end of their names.
   std::map<std::string, std::size_t> deletions;
   /// Files with a change of data that has failed.

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/reached.h"
+#include "tests/sim/tap.h"
 
 namespace ashlar::sim {
 
@@ -14,6 +15,7 @@ void Faults::begin(std::size_t count, std::uint64_t spacing) {
   cluster_.lock_model.expect_losses();
   aim_odds_ = std::array{12, 24, 48}[aim_.below(3)] * cluster_.shape().replica;
   cluster_.on_change = [this](Process& process, std::size_t brick) { aim(process, brick); };
+  cluster_.before_name_change = [this](const NameChange& change) { aim_at_name(change); };
   left_ = count;
   plan(spacing);
 }
@@ -64,6 +66,7 @@ void Faults::run(const std::string& name, RandomStream& random, const Target& ta
 void Faults::end() {
   is_over_ = true;
   cluster_.on_change = {};
+  cluster_.before_name_change = {};
   changed_.notify_all();
   changed_.wait_until([&] { return under_way_ == 0; });
   cluster_.network.faults = {};
@@ -175,6 +178,67 @@ void Faults::break_often(RandomStream& random, const Target&) {
   wait(random);
   say("connections break no more");
   cluster_.network.faults.cut_one_in = 0;
+}
+
+// --- Renames, and the heal of names -------------------------------------------------------------
+
+void Faults::aim_at_name(const NameChange& change) {
+  constexpr std::size_t aimed_max = 4;
+  const std::size_t replica = cluster_.shape().replica;
+  const bool splits = change.replaces_file && change.pid >= 0 && reached_by_renames_ &&
+                      change.brick % replica != reached_by_renames_;
+  // Replicate and disperse take a lock of their own for the request, after any pause.
+  const bool pauses = change.fop == Mkdir::name && change.pid == pids::rebalance && replica == 1 &&
+                      !cluster_.paused_directory && !disks_;
+  if ((!splits && !pauses) || aimed_at_names_ == aimed_max || (pauses && aim_.one_in(3)) ||
+      !cluster_.selection().admits(fmt::format("name{}.{}", phase_, ++aimed_at_names_)))
+    return;
+  ++under_way_;
+  if (pauses) {
+    pause_without_locks(change);
+  } else {
+    reached("a rename that replaces a file is kept from a brick");
+    cut_link(aim_, {.process = change.process->shared_from_this(), .brick = change.brick});
+  }
+  --under_way_;
+  changed_.notify_all();
+}
+
+/// As when the host of a process is suspended. Workers prefer to rename the directory meanwhile.
+void Faults::pause_without_locks(const NameChange& change) {
+  reached("a process pauses before it copies a directory, and loses its locks");
+  say("{} pauses, and its connections break", change.process->name);
+  for (const std::size_t brick : cluster_.volume().bricks())
+    cluster_.network.cut(Cluster::link(*change.process, brick));
+  cluster_.paused_directory = change.new_directory;
+  changed_.wait_until([&] { return is_over_; }, cluster_.lane().now() + 1s);
+  cluster_.paused_directory.reset();
+}
+
+void Faults::interrupt_heal(const Bricks& returned) {
+  std::optional<Target> healer;
+  cluster_.after_removal = [&](const NameChange& change) {
+    if (healer || change.pid != pids::self_heal || std::ranges::count(returned, change.brick) > 0 ||
+        aim_.one_in(4))
+      return;
+    healer = Target{.process = change.process->shared_from_this(), .brick = change.brick};
+    changed_.notify_all();
+  };
+  changed_.wait_until([&] { return healer.has_value(); }, cluster_.lane().now() + 10s);
+  cluster_.after_removal = {};
+  if (!healer || !cluster_.selection().admits(fmt::format("heal{}", cluster_.fault_phases))) return;
+  reached("a healer dies between two changes of a brick that was not away");
+  const std::size_t replica = cluster_.shape().replica;
+  std::size_t third = healer->brick / replica * replica;
+  while (third == healer->brick || std::ranges::count(returned, third) > 0) ++third;
+  Nursery at_once;
+  at_once.spawn([&] { kill_process(aim_, *healer); });
+  say("brick {} is killed", third);
+  cluster_.kill_brick(third);
+  at_once.join();
+  this_fiber::sleep_for(20s);
+  say("brick {} comes again", third);
+  cluster_.start_brick(third);
 }
 
 // --- Power loss and I/O errors ------------------------------------------------------------------

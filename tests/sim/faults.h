@@ -40,6 +40,12 @@ class Faults {
   void end();
   /// The brick is away, and others see to its return: it is neither killed nor started here.
   void leave_alone(std::size_t brick) { left_alone_.insert(brick); }
+  /// Some renames that replace a file reach only this member of each group.
+  void split_renames(std::size_t member) { reached_by_renames_ = member; }
+  /// For the time after the `returned` bricks were away. If heal removes a name on another brick,
+  /// which may be a source, this kills the healer and keeps a third brick of that group down for a
+  /// while. Use it instead of begin(). Suspends.
+  void interrupt_heal(const std::vector<std::size_t>& returned);
 
  private:
   using Bricks = std::vector<std::size_t>;
@@ -61,6 +67,8 @@ class Faults {
   // Each fault has its own random stream, because faults overlap.
   void plan(std::uint64_t spacing);
   void aim(Process& process, std::size_t brick);
+  void aim_at_name(const NameChange& change);
+  void pause_without_locks(const NameChange& change);
   void run(const std::string& name, RandomStream& random, const Target& target);
   void strike(RandomStream& random, const Target& target);
   /// A while between a millisecond and a quarter of a minute, short ones as likely as long ones.
@@ -92,6 +100,8 @@ class Faults {
   std::size_t phase_ = 0, aimed_ = 0;
   std::uint64_t aim_odds_ = 0;  ///< One of so many changes of clients meets a fault.
   std::set<std::size_t> left_alone_;
+  std::optional<std::size_t> reached_by_renames_;
+  std::size_t aimed_at_names_ = 0;
   std::size_t left_ = 0;
   std::size_t under_way_ = 0;
   bool is_over_ = false;

@@ -239,6 +239,10 @@ void Domain::flushed(const void* file, bool has_succeeded) {
   if (had_writes && !has_succeeded) reached("a change is in doubt");
 }
 
+bool Domain::may_have_buffered(const void* file) const {
+  return is_raced_ || std::ranges::count(records_, file, &Record::file) > 0;
+}
+
 void Domain::checkpoint() {
   checkpoint_ = states_;
   records_.clear();

@@ -97,6 +97,8 @@ class Domain {
   bool is_raced() const { return is_raced_; }
   bool may(const std::function<bool(const State&)>& fits) const;
   void drop_nameless();
+  /// Whether a write through `file` has not been flushed. A raced domain does not know.
+  bool may_have_buffered(const void* file) const;
   /// Too much is uncertain to go on here.
   bool is_vague() const { return states_.size() > states_max; }
   const std::set<State>& states() const { return states_; }

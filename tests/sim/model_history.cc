@@ -125,6 +125,7 @@ class ModelHistory {
     for (std::size_t i = 0; i < std::max<std::size_t>(shape_.redundancy, 1); ++i)
       disks.pattern[draw(shape_.replica)] = true;
     cluster_.must_serve_reads = !disks.lose_power && !shape_.has_network_faults;
+    cluster_.may_refuse_writes = shape_.replica == 2 && disks.includes(0);
     Faults faults(cluster_, std::move(disks));
     faults.begin(2 + draw(3), fault_spacing);
     work(bursts_of_each);
@@ -154,9 +155,11 @@ class ModelHistory {
   void take_turns() {
     for (std::uint64_t turns = 2 + draw(2); turns > 0; --turns) {
       const std::vector<std::size_t> away = kill_one_of_each_group();
-      disturb(few_bursts, away);
+      const bool aims_at_heal = draw(2) == 0;
+      disturb(few_bursts, away, aims_at_heal);
       this_fiber::sleep_for(std::chrono::seconds(draw(30)));
       bring_back(away);
+      if (aims_at_heal) Faults(cluster_).interrupt_heal(away);
       this_fiber::sleep_for(std::chrono::seconds(draw(2) * draw(10)));
     }
   }
@@ -216,8 +219,11 @@ class ModelHistory {
   }
 
   /// `away`: bricks that are neither there nor to return yet.
-  void disturb(int bursts_of_each, const std::vector<std::size_t>& away) {
+  void disturb(int bursts_of_each, const std::vector<std::size_t>& away,
+               bool splits_renames = false) {
     Faults faults(cluster_);
+    if (splits_renames)
+      faults.split_renames((away.front() + 1 + draw(shape_.replica - 1)) % shape_.replica);
     for (const std::size_t brick : away) faults.leave_alone(brick);
     faults.begin(1 + draw(4), fault_spacing);
     work(bursts_of_each);

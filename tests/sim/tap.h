@@ -12,6 +12,16 @@
 
 namespace ashlar::sim {
 
+/// A request that creates, removes or renames a name.
+struct NameChange {
+  Process* process = nullptr;
+  std::size_t brick = 0;
+  std::string_view fop;
+  std::int32_t pid = 0;
+  Gfid new_directory = {};     ///< Of a MKDIR.
+  bool replaces_file = false;  ///< Of a RENAME.
+};
+
 /// Between a process and a brick: the process's last act is whatever passed here before it was
 /// killed. It has the name and the options remote-host and remote-subvolume of its protocol/client.
 class Tap final : public EveryFopXlator<Tap> {
@@ -29,6 +39,7 @@ class Tap final : public EveryFopXlator<Tap> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (AnyOf<F, Mkdir, Rename>) before_name_change(name_change(call, op));
     if (process->is_killed) return raise(Errno::notconn, "the process was killed");
     if constexpr (EntryWrite<F> || InodeWrite<F> || AnyOf<F, Put, Fsync>) on_change();
     ++*requests;
@@ -38,16 +49,31 @@ class Tap final : public EveryFopXlator<Tap> {
     if (reply && std::same_as<F, CopyFileRange>) reached("a brick copies a range");
     if (trace->is_detailed())
       note(F::name, subject(op), reply ? seen(*reply) : " -> " + describe(reply.error()));
+    // The entries of a brick's indices are removed with UNLINK too, and have no attributes.
+    if constexpr (std::same_as<F, Unlink>)
+      if (reply && reply->postparent.is_valid()) after_removal(name_change(call, op));
+    if constexpr (std::same_as<F, Rename>)
+      if (reply) after_removal(name_change(call, op));
     return reply;
   }
 
-  const Process* process = nullptr;
+  Process* process = nullptr;
   std::size_t brick = 0;
   Trace* trace = nullptr;
   std::size_t* requests = nullptr;
   std::function<void()> on_change;  ///< Is called before a request that changes something.
+  std::function<void(const NameChange&)> before_name_change, after_removal;  ///< See Cluster.
 
  private:
+  template <class F>
+  NameChange name_change(const Call& call, const F& op) const {
+    NameChange change{.process = process, .brick = brick, .fop = F::name, .pid = call.pid};
+    if constexpr (std::same_as<F, Mkdir>)
+      change.new_directory = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
+    if constexpr (std::same_as<F, Rename>)
+      change.replaces_file = op.to.inode && !op.to.inode->is_dir();
+    return change;
+  }
   void note(std::string_view fop, const std::string& what, const std::string& outcome) const {
     trace->add(Trace::message, "{}>b{} {} {}{}", process->name, brick, fop, what, outcome);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/recovery_keys.h"
 
 namespace ashlar::sim {
 
@@ -156,7 +157,7 @@ void Worker::act() {
                                                             {&Worker::make_special, 2},
                                                             {&Worker::unlink, 3},
                                                             {&Worker::rmdir, 2},
-                                                            {&Worker::rename, 7},
+                                                            {&Worker::rename_any, 7},
                                                             {&Worker::link, 2},
                                                             {&Worker::truncate, 2},
                                                             {&Worker::set_mode, 2},
@@ -164,6 +165,9 @@ void Worker::act() {
                                                             {&Worker::look, 2},
                                                             {&Worker::list, 2},
                                                             {&Worker::open, 5}}};
+  if (cluster_.paused_directory && draw(2) == 0)
+    for (const auto& [name, gfid] : domain_->states().begin()->names)
+      if (gfid == cluster_.paused_directory) return rename(std::string(name), free_path());
   if (cluster_.shape().has_clones && !domain_->is_raced() && draw(4) == 0) return clone();
   if (!opened_.empty() && draw(5) < 2) return use(opened_[draw(opened_.size())]);
   std::vector<void (Worker::*)()> choices = {&Worker::open};
@@ -206,7 +210,12 @@ void Worker::said(const std::string& what, const Error* error) {
   // The first sync after a migration reports an earlier outage (docs/reference/durability.md).
   const bool reports_outage = error && cluster_.fault_phases > 0 &&
                               error->detail.starts_with("its subvolume went down with unsynced");
-  if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage)
+  // So does the first sync after a power loss, if the bricks that kept the changes are down.
+  const bool reports_crash = error && cluster_.shape().has_disk_faults() &&
+                             what.starts_with("fsync") &&
+                             error->xdata.contains(recovery_keys::earlier_loss) &&
+                             error->detail.starts_with("the brick's host or file system went down");
+  if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage && !reports_crash)
     cluster_.trace().wrong("{} {}: {}, though nothing fails", user_, what, describe(*error));
 }
 
@@ -315,8 +324,12 @@ void Worker::rmdir() {
   note(session_->send(Rmdir{.loc = place->loc}), step, "rmdir " + path);
 }
 
-void Worker::rename() {
+void Worker::rename_any() {
   const std::string from = path_there(), to = draw(2) == 0 ? path() : free_path();
+  rename(from, to);
+}
+
+void Worker::rename(const std::string& from, const std::string& to) {
   if (from == to || from.starts_with(to + "/") || to.starts_with(from + "/")) return;
   const std::string what = fmt::format("rename {} {}", from, to);
   const Step step = steps::rename(from, to), half = steps::rename_half(from, to);

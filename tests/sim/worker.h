@@ -58,7 +58,8 @@ class Worker {
   void make_special();
   void unlink();
   void rmdir();
-  void rename();
+  void rename_any();
+  void rename(const std::string& from, const std::string& to);
   void link();
   void look();
   void list();

@@ -210,7 +210,14 @@ void Worker::read(const Opened& file) {
   const auto found = session_->read(file.fd());
   said("read " + file.what, found ? nullptr : &found.error());
   if (!found) {
-    const bool may_fail = is_uncertain(found.error().code) && !cluster_.must_serve_reads;
+    // A read waits for the client's buffered writes, and fails with them.
+    const auto is_unwritten = [&](const Opened& one) {
+      return one.gfid == file.gfid && domain_->may_have_buffered(one.open.get());
+    };
+    const bool follows_failed_write = cluster_.may_refuse_writes && cluster_.shape().has_caches &&
+                                      std::ranges::any_of(opened_, is_unwritten);
+    const bool may_fail =
+        is_uncertain(found.error().code) && (!cluster_.must_serve_reads || follows_failed_write);
     if (!may_fail && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, found.error().code))
       wrong("{} cannot read {}: {}", user_, file.what, describe(found.error()));
     return;
