@@ -125,6 +125,8 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
 
 Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {
   TRY(Fsync::Reply reply, sync(call, fd));
+  // A brick that has marked its own fragment as failed has not listed the file for heal.
+  if (!damaged_.empty()) request_heal(ChangeType::data);
   if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
   return reply;
 }

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/disperse_keys.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
@@ -364,6 +365,45 @@ TEST_F(DurabilityTest, VerificationFindsAWrongFragmentByTheCode) {
       verify_and_heal(group);
       EXPECT_TRUE(Image::of(scene.path(1)).data == scene.synced[1].data);
     }));
+}
+
+// Each holder of the lock syncs the undo logs that a writer has left, and ignores the outcome.
+TEST_F(DurabilityTest, VerificationSurvivesTheLossOfAllBricksAtEachSync) {
+  constexpr int syncs = 7;
+  int cuts = 0;
+  for (int failing_syncs = 0; failing_syncs < syncs; ++failing_syncs)
+    REQUIRE_BRICKS(simulate(3, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      const std::string content = scene.write(100, 10);
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        SimGroup::gate(*scene.graph, brick).before = [](std::string_view) {
+          return Errno::notconn;
+        };
+      scene.stop_client();
+      group.cut_power(2);
+      group.start(2);
+      auto daemon = start_daemon(group);
+      SimGroup::gate(*daemon, 0).on_xdata = [](Dict& xdata) {
+        EXPECT_FALSE(xdata.contains(disperse_keys::mark_unreadable)) << "no read has failed";
+      };
+      int left = failing_syncs;
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        SimGroup::gate(*daemon, brick).before = [&, brick](std::string_view fop) {
+          if (fop != Fsync::name || left < 0) return Errno::ok;
+          if (brick == 0 && left-- == 0) {
+            ++cuts;
+            for (std::size_t one = 0; one < group.size(); ++one)
+              group.network.cut(SimGroup::host(one));
+            settle();
+          }
+          return Errno::notconn;
+        };
+      this_fiber::sleep_for(60s);
+      daemon->stop();
+      verify_and_heal(group);
+      expect_on_all_bricks(group, content);
+    }));
+  EXPECT_EQ(cuts, syncs);
 }
 
 TEST_F(DurabilityTest, ADirectoryWhoseVersionHalfOfTheBricksLostStaysUsable) {
