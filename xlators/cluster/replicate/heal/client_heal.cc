@@ -34,7 +34,7 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
 /// cost  as heal_metadata. Suspends.
 /// errors  notconn: heal waits for a brick
 Result<Void> Replicate::make_equal(const Call& call, const InodePtr& inode) {
-  TRY(const Healed healed, healer_.heal_metadata(call, inode));
+  TRY(const Healed healed, healer_.heal_metadata(call, inode, {.is_awaited = true}));
   if (healed == Healed::clean || healed == Healed::healed) return Void{};
   return raise(Errno::notconn,
                "a change of attributes was interrupted, and its heal needs a brick that is down");

@@ -30,7 +30,7 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
   locks_.close(*inode, ChangeType::metadata);
   Call call = own_call(caller);
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
-  if (!lock_all(lock, present, true)) return Healed::incomplete;
+  if (!lock_all(lock, present, !request.is_awaited)) return Healed::incomplete;
   Healed outcome = Healed::incomplete;
   Inspection found = look(call, Loc::of(inode), request_attributes(), present);
   std::optional<Plan> plan = plan_metadata(call, inode, found, request, outcome);

@@ -16,6 +16,8 @@ struct HealRequest {
   std::optional<Gfid> gfid = {};
   /// The heal of another name waits for this one, which therefore must not wait for a third.
   bool is_prerequisite = false;
+  /// A change needs this heal of metadata, which therefore waits for another holder of the lock.
+  bool is_awaited = false;
 
   /// Decodes a request's xdata.
   static HealRequest read(const Group& group, const Dict& xdata);

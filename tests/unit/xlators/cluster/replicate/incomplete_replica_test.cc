@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "protocol/inode_keys.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
@@ -398,6 +399,32 @@ TEST_F(IncompleteReplicaTest, HealFindsANewFileWhoseFirstWriteIsInDoubt) {
     ASSERT_NE(picture_of(group->path(0)), picture_of(group->path(2)));
     heal_all(*group);
     expect_equal_and_clean(*group);
+  });
+}
+
+// --- Counters -----------------------------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, TheHealOfACounterWaitsForAnotherHolderOfTheLock) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "");
+    const FdPtr fd = open_file(client, "f");
+    settle();
+    for (std::size_t brick = 0; brick < group->size(); ++brick)
+      set_xattr(group->path(brick) + "/f", "trusted.afr.dirty", {"\0\0\0\0\0\0\0\1\0\0\0\0", 12});
+    // The change locks through its descriptor, and heal by gfid.
+    int refusals = 0;
+    for (std::size_t brick = 0; brick < group->size(); ++brick)
+      SimGroup::gate(*graph, brick).before = [&, is_held = true](std::string_view fop) mutable {
+        if (fop != Inodelk::name || !std::exchange(is_held, false)) return Errno::ok;
+        ++refusals;
+        return Errno::again;
+      };
+    Fxattrop add{.fd = fd, .flags = XattropFlags::add64};
+    add.dict.set_bytes(DictKey("trusted.counter"), std::string(8, '\0'));
+    add.xdata.set_int(counter_keys::was_read, 1);
+    EXPECT_EQ(outcome(client, add), Errno::again);
+    EXPECT_EQ(refusals, 3);
+    EXPECT_EQ(outcome(client, add), Errno::ok);
   });
 }
 
