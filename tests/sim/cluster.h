@@ -115,6 +115,7 @@ class Cluster {
   std::function<void(const NameChange&)> before_name_change;
   /// Is called when a brick has carried out an UNLINK or a RENAME. It must not suspend.
   std::function<void(const NameChange&)> after_removal;
+  bool are_renames_split = false;  ///< See Faults::split_renames().
   /// A process has lost its locks, and pauses before it copies this directory to a brick.
   std::optional<Gfid> paused_directory;
   /// A fault has occurred since heal last finished, so a brick may lack a change.

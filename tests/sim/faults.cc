@@ -16,6 +16,7 @@ void Faults::begin(std::size_t count, std::uint64_t spacing) {
   aim_odds_ = std::array{12, 24, 48}[aim_.below(3)] * cluster_.shape().replica;
   cluster_.on_change = [this](Process& process, std::size_t brick) { aim(process, brick); };
   cluster_.before_name_change = [this](const NameChange& change) { aim_at_name(change); };
+  cluster_.are_renames_split = reached_by_renames_.has_value();
   left_ = count;
   plan(spacing);
 }
@@ -67,6 +68,7 @@ void Faults::end() {
   is_over_ = true;
   cluster_.on_change = {};
   cluster_.before_name_change = {};
+  cluster_.are_renames_split = false;
   changed_.notify_all();
   changed_.wait_until([&] { return under_way_ == 0; });
   cluster_.network.faults = {};

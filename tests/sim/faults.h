@@ -40,7 +40,8 @@ class Faults {
   void end();
   /// The brick is away, and others see to its return: it is neither killed nor started here.
   void leave_alone(std::size_t brick) { left_alone_.insert(brick); }
-  /// Some renames that replace a file reach only this member of each group.
+  /// Some renames that replace a file reach only this member of each group, and workers make more
+  /// such renames. Call this before begin().
   void split_renames(std::size_t member) { reached_by_renames_ = member; }
   /// For the time after the `returned` bricks were away. If heal removes a name on another brick,
   /// which may be a source, this kills the healer and keeps a third brick of that group down for a

@@ -165,6 +165,10 @@ void Worker::act() {
                                                             {&Worker::look, 2},
                                                             {&Worker::list, 2},
                                                             {&Worker::open, 5}}};
+  if (cluster_.are_renames_split && draw(6) == 0) {
+    const std::string from = file_path();
+    return rename(from, file_path());
+  }
   if (cluster_.paused_directory && draw(2) == 0)
     for (const auto& [name, gfid] : domain_->states().begin()->names)
       if (gfid == cluster_.paused_directory) return rename(std::string(name), free_path());
