@@ -7,8 +7,8 @@
 namespace ashlar::cluster {
 
 /// The migrator has copied from intact children, so a local loss counts only if too few of them are
-/// left. A child that has missed the writes or awaits heal is not intact. Bricks of earlier releases
-/// let the migrator read a damaged copy, and call no loss local.
+/// left. A child that has missed the writes or awaits heal is not intact. Bricks of earlier
+/// releases let the migrator read a damaged copy, and call no loss local.
 /// is_known  the translator itself has an error that no fsync has reported
 /// cost  1 round trip. Suspends.
 inline Result<Ipc::Reply> report_lost_writes(ChildGroup& group, Call& call, const Ipc& query,

@@ -93,8 +93,8 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   Fsync op{.fd = fd};
   if (has_atomic_writes_ && !is_synced_) attach_mark(op.xdata, current_point());
   Answers<Fsync> answers = group_.wind_all(targets, call, op);
-  // These bricks have synced their fragments. They report a loss from before this lock, whose holder
-  // has already judged the fragments, so only the application has yet to learn of it.
+  // These bricks have synced their fragments. They report a loss from before this lock. The
+  // fragments have been judged since, so only the application has yet to learn of it.
   if (const ChildSet lost = with_earlier_loss(answers); !lost.empty()) {
     sync_error_ = answers[lost.front()]->error();
     Answers<Fsync> repeated = group_.wind_all(lost, call, op);

@@ -129,7 +129,7 @@ class WritebackErrors {
   void forget_writers(const Gfid& gfid);
 
   // loss_records.cc
-  /// The state of the file as text, unless that is already stored. Empty if nothing is left to keep.
+  /// The state of the file as text, unless that is already stored. Empty if nothing is left.
   std::optional<std::string> changed_record(const Gfid& gfid);
   void record_stored(const Gfid& gfid, std::string text);
   /// Takes over the state from an earlier process. Returns false if it is incomplete or obsolete.
