@@ -106,7 +106,9 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   }
   const ChildSet old_data = accused(witnesses, ChangeType::data);
   const ChildSet old_attributes = accused(witnesses, ChangeType::metadata);
-  if (!((old_data | old_attributes) & removers).empty()) return {};
+  // A child that has missed the creation of a regular file is blamed for its data too.
+  const bool is_regular = found.seen[keepers.front()]->stat.is_regular();
+  if (!((is_regular ? old_data : old_data | old_attributes) & removers).empty()) return {};
   const bool has_no_good_data = !old_data.empty() && old_data.contains(keepers - group_.arbiters());
   if (!has_no_good_data && !old_attributes.contains(keepers)) return {};
   const Lookup look{.loc = Loc::of(group_.inodes().intern(found.seen[keepers.front()]->stat))};

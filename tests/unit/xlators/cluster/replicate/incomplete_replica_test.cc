@@ -364,6 +364,29 @@ TEST_F(IncompleteReplicaTest, HealRemovesSuchAFileIfAStaleBrickHasAnEarlierOneOf
   });
 }
 
+/// A heal of the attributes blames the first brick if that is down at the time.
+TEST_F(IncompleteReplicaTest, HealCompletesAnUnlinkAlthoughItsBrickIsBlamedForTheAttributes) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    settle();
+    without(2, [&] {
+      SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+        return fop == Unlink::name ? Errno::notconn : Errno::ok;
+      };
+      EXPECT_FALSE(client.send(Unlink{.loc = named(client, "f")}));
+    });
+    ASSERT_TRUE(!has_file(0) && has_file(1));
+    set_xattr(group->path(2) + "/f", "trusted.afr." + SimGroup::child(1),
+              {"\0\0\0\1\0\0\0\0\0\0\0\0", 12});
+    for (const std::size_t brick : {1U, 2U})
+      set_xattr(group->path(brick) + "/f", "trusted.afr." + SimGroup::child(0),
+                {"\0\0\0\0\0\0\0\1\0\0\0\0", 12});
+    heal_all(*group);
+    EXPECT_FALSE(has_file(0) || has_file(1) || has_file(2));
+    expect_equal_and_clean(*group);
+  });
+}
+
 TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) {
   for (const bool are_both_replaced : {false, true})
     with({.has_arbiter = true}, [&](GroupClient& client) {
