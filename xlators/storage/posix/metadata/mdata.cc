@@ -76,12 +76,9 @@ std::optional<Mdata> Mdata::decode(std::string_view disk) {
 }
 
 void Mdata::advance(std::uint32_t flags, const FileTime& time) {
-  // Caches recognize unchanged content by its times, so new content needs new times in any case.
-  if ((flags & time_flags::mtime) && is_from_slow_clock(time, ctime)) {
-    const bool are_equal = mtime == ctime;
+  // Caches recognize unchanged content by its times, so new content needs a new ctime in any case.
+  if ((flags & time_flags::mtime) && is_from_slow_clock(time, ctime))
     ctime = next_nanosecond(ctime);
-    if (are_equal) mtime = ctime;
-  }
   // Each change advances ctime. An mtime later than ctime was set explicitly to a future date, and
   // the next change replaces it. Any other mtime comes from a change that may have overtaken this
   // one on its way here, so it never moves back.

@@ -55,7 +55,7 @@ class PosixSameTimesTest : public PosixTest {
   }
 };
 
-TEST_F(PosixSameTimesTest, AWriteChangesTheTimesAlthoughTheClockWasSetBack) {
+TEST_F(PosixSameTimesTest, AWriteChangesTheCtimeAlthoughTheClockWasSetBack) {
   serve([&] {
     stamp(time_flags::ctime | time_flags::mtime);
     const Create::Reply made = must(Create{.loc = Loc::of(root(), "f"),
@@ -68,7 +68,7 @@ TEST_F(PosixSameTimesTest, AWriteChangesTheTimesAlthoughTheClockWasSetBack) {
     call.time.sec -= 3600;
     const Iatt first = write(made.fd, "DATA").poststat, second = write(made.fd, "more").poststat;
     EXPECT_TRUE(overtaken.ctime < first.ctime && first.ctime < second.ctime);
-    EXPECT_TRUE(overtaken.mtime < first.mtime && first.mtime < second.mtime);
+    EXPECT_EQ(second.mtime, overtaken.mtime);
     expect_everywhere("f", second);
   });
 }
