@@ -35,6 +35,7 @@ ChildSet Healer::present(const HealRequest& request) const {
 /// cost  as wait_lock. Suspends.
 bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
   Shield shield;
+  const Sessions sessions = group_.sessions();
   LockOutcome outcome = try_lock(group_, lock, present);
   const std::size_t twice = outcome.granted.size() * 2;
   const bool is_winner = twice > present.size() ||
@@ -43,7 +44,8 @@ bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
     unlock(group_, lock, outcome.granted);
     outcome = wait_lock(group_, lock, present);
   }
-  if (outcome.granted == present) return true;
+  // A child that reconnects while heal waits for another one has dropped the lock again.
+  if (group_.same_session(outcome.granted, sessions) == present) return true;
   unlock(group_, lock, outcome.granted);
   return false;
 }

@@ -425,6 +425,37 @@ TEST_F(IncompleteReplicaTest, HealFindsANewFileWhoseFirstWriteIsInDoubt) {
   });
 }
 
+// --- Locks --------------------------------------------------------------------------------------
+
+TEST_F(IncompleteReplicaTest, HealDoesNotRelyOnALockThatABrickLostWhileAnotherOneWasAwaited) {
+  for (int late_request = 1; late_request <= 10; ++late_request)
+    with({.bricks = 2, .options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      settle();
+      without(1, [&] {
+        EXPECT_TRUE(client.write(open_file(client, "f"), 3, std::string(200'000, 'x')));
+      });
+      const auto daemon = start_daemon(*group);
+      int requests = 0, writes = 0;
+      SimGroup::gate(*daemon, 1).before = [&](std::string_view fop) {
+        if (fop == Inodelk::name && ++requests == late_request) {
+          this_fiber::sleep_for(std::chrono::milliseconds(10));
+          group->stop(0);
+          group->start(0);
+          settle();
+        }
+        if (fop == Write::name || fop == Ftruncate::name) {
+          ++writes;
+          EXPECT_GT(group->locks(0), 0U) << late_request;
+        }
+        return Errno::ok;
+      };
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      daemon->stop();
+      EXPECT_GT(writes, 0);
+    });
+}
+
 // --- Counters -----------------------------------------------------------------------------------
 
 TEST_F(IncompleteReplicaTest, TheHealOfACounterWaitsForAnotherHolderOfTheLock) {
