@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <optional>
@@ -78,10 +79,15 @@ class Check {
   void pieces(std::size_t brick) {
     for (const auto& [path, copy] : bricks_[brick - brick % shape_.replica]) {
       const bool has_pieces = copy.is_dir || copy.looks.find("stripe-size") != std::string::npos;
+      if (!has_pieces || !copy.linkto.empty()) continue;
+      const auto is_piece = [&](const auto& other) { return other.second.gfid == copy.gfid; };
       const auto piece = bricks_[brick].find(path);
-      if (has_pieces && copy.linkto.empty() &&
-          (piece == bricks_[brick].end() || piece->second.gfid != copy.gfid))
-        wrong("{} is not on brick {}", path, brick);
+      if (piece != bricks_[brick].end() && is_piece(*piece)) continue;
+      // The next use of a name repairs it, and no client has used the names in the recycle bin. The repair
+      // creates a missing directory, and finds the piece of a file under any name.
+      const bool is_repairable = path.starts_with(recycle::root_name) &&
+                                 (copy.is_dir || std::ranges::any_of(bricks_[brick], is_piece));
+      if (!is_repairable) wrong("{} is not on brick {}", path, brick);
     }
   }
   /// Whatever fragments a file is made of, it must be the same.

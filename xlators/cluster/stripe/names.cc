@@ -153,11 +153,14 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
     Result<typename F::Reply> made = group_.wind(child, own, request(child));
     if (made || made.error() != Errno::exist) return made;
     Call root = as_root(call);
-    TRY(const Lookup::Reply there, group_.wind(child, root, Lookup{.loc = name}));
-    if (there.stat.gfid != gfid) {
-      TRY_VOID(remove_stray(call, name, there.stat, child));
+    const Result<Lookup::Reply> there = group_.wind(child, root, Lookup{.loc = name});
+    if (!there) {
+      // A repair of its correct name may just have taken a directory away.
+      if (!is_absent(there.error().code)) return std::unexpected(there.error());
+    } else if (there->stat.gfid != gfid) {
+      TRY_VOID(remove_stray(call, name, there->stat, child));
     } else if constexpr (std::same_as<F, Mkdir>) {
-      return Mkdir::Reply{.stat = there.stat};
+      return Mkdir::Reply{.stat = there->stat};
     } else {
       // Left over from an earlier migration.
       TRY_VOID(group_.wind(child, root, Unlink{.loc = name}));

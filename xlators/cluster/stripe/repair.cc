@@ -58,8 +58,14 @@ Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Repl
   if (!elsewhere && !is_absent(elsewhere.error().code)) return std::unexpected(elsewhere.error());
   log_.info("{}: repairing the entry on {}", describe(loc), group_[child].xlator->name());
   if (elsewhere && stat.is_dir()) {
-    TRY(const Loc old, cluster::location_of_directory(group_, call, child, inode));
-    TRY_VOID(group_.wind(child, call, Rename{.from = old, .to = loc}));
+    const auto move_here = [&]() -> Result<Rename::Reply> {
+      TRY(const Loc old, cluster::location_of_directory(group_, call, child, inode));
+      return group_.wind(child, call, Rename{.from = old, .to = loc});
+    };
+    Result<Rename::Reply> moved = move_here();
+    // Its other name is not locked, and a repair of that name may just have parked it.
+    if (!moved && is_absent(moved.error().code)) moved = move_here();
+    TRY_VOID(std::move(moved));
     return Void{};
   }
   if (elsewhere) {
@@ -100,7 +106,10 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
             group_[child].xlator->name(), lives ? "parked in the root" : "removed");
   if (stat.is_dir() && !lives) return remove_directory(call, loc, child);
   if (stat.is_dir()) {
-    TRY_VOID(group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)}));
+    // A repair of the directory's correct name may just have taken it away.
+    const auto parked =
+        group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)});
+    if (!parked && !is_absent(parked.error().code)) return std::unexpected(parked.error());
     return Void{};
   }
   if (lives)

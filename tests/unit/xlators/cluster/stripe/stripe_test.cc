@@ -524,6 +524,34 @@ TEST_F(StripeLostLocks, ADelayedUnlinkRemovesNoPieceOfTheNextFile) {
     });
 }
 
+/// The two names of an interrupted rename have different locks, so both can be repaired at once.
+TEST_F(StripeLostLocks, TheRepairsOfBothNamesOfADirectoryDoNotFailEachOther) {
+  for (const bool is_mkdir_delayed : {true, false})
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const auto mkdir = [&](SimClient& maker) {
+        Mkdir make{.loc = Loc::of(maker.root(), "old"), .mode = 0755};
+        make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+        return maker.send(make).has_value();
+      };
+      ASSERT_TRUE(mkdir(other));
+      ASSERT_EQ(::rename(on(0, "old").c_str(), on(0, "new").c_str()), 0);
+      bool has_raced = false;
+      gate(1).before = [&](std::string_view fop) {
+        if (fop == Rename::name && !std::exchange(has_raced, true)) {
+          EXPECT_TRUE(is_mkdir_delayed ? other.lookup("new").has_value() : mkdir(other));
+        }
+        return Errno::ok;
+      };
+      EXPECT_TRUE(is_mkdir_delayed ? mkdir(user) : user.lookup("new").has_value());
+      EXPECT_TRUE(has_raced);
+      for (const char* name : {"old", "new"}) {
+        EXPECT_TRUE(other.lookup(name));
+        EXPECT_EQ(xattr_of(on(1, name), "trusted.gfid"), xattr_of(on(0, name), "trusted.gfid"));
+      }
+    });
+}
+
 /// Bricks whose disks fail, and the order of syncs.
 class StripeDisks : public StripeTest {
  public:
