@@ -211,8 +211,16 @@ Result<DirectoryView> DirectoryHeal::heal_locked(Call& call, const Loc& loc, con
     return raise(Errno::notconn,
                  fmt::format("{}: a subvolume is down or has another object under this name",
                              describe(loc)));
+  if (view.layout.anomalies().missing > 0) {
+    TRY_VOID(make_missing(call, loc, view, view.model()));
+    // The MDS may be a copy that has only now got this name.
+    if (!view.mds) {
+      view = directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
+      if (view.layout.anomalies().forbids_heal() || view.layout.anomalies().missing > 0)
+        return raise(Errno::notconn, describe(loc) + ": a subvolume failed during the heal");
+    }
+  }
   const Child source = view.model();
-  if (view.layout.anomalies().missing > 0) TRY_VOID(make_missing(call, loc, view, source));
   const InodePtr inode = inodes().intern(gfid, S_IFDIR);
   // While a change is in progress, a copy that looks right may be right on only some of its bricks.
   if (view.attributes_differ || (view.mds && view.mds_value != 0))

@@ -251,21 +251,21 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
   });
   for (DirEntry& entry : entries) {
     xattrs_.drop_from(entry.dict);
-    if (!entry.stat.is_valid() || is_dot(entry.name)) continue;
-    if (entry.stat.is_dir()) {
+    if (is_dot(entry.name)) continue;
+    if (entry.d_type == DT_DIR || entry.stat.is_dir()) {
       // One copy does not have the directory's times. The caller must look the directory up, which
       // also heals it.
       entry.stat = {};
       continue;
     }
-    cache_location(entry.stat, child);
+    if (entry.stat.is_valid()) cache_location(entry.stat, child);
     hide_migration(entry.stat);
     // A file off its hashed subvolume has a linkto file, unless a client died before creating it.
     // With the hint `linked`, the next lookup asks all subvolumes and creates it. The hint also
     // stays if the hashed subvolume has a file, so that a name on two subvolumes is repaired.
     const Loc loc = Loc::of(directory, entry.name);
     const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
-    if (!is_home || hints_.find(loc) != NameHints::Kind::linked)
+    if (!is_home || (entry.stat.is_valid() && hints_.find(loc) != NameHints::Kind::linked))
       hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
   }
 }

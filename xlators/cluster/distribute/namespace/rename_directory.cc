@@ -17,6 +17,7 @@
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
@@ -92,8 +93,9 @@ Result<std::optional<DirectoryView>> RenameFops::locked_directory(Call& call, co
   TRY(const Answers<Lookup> answers, heal_.ask_all_locked(call, loc, home, {}));
   Gfid gfid;
   for (const auto& answer : answers) {
-    if (answer && !answer->stat.is_dir()) return raise(Errno::notdir);
-    if (answer) gfid = answer->stat.gfid;
+    if (!answer || (is_linkto(answer) && !may_be_last_copy(answer))) continue;
+    if (!answer->stat.is_dir()) return raise(Errno::notdir);
+    gfid = answer->stat.gfid;
   }
   DirectoryView view = directories_.merge(gfid, answers);
   if (view.layout.anomalies().forbids_heal())
@@ -101,6 +103,9 @@ Result<std::optional<DirectoryView>> RenameFops::locked_directory(Call& call, co
         Errno::notconn,
         fmt::format("{}: renaming a directory needs all subvolumes, but one is down or fails",
                     describe(loc)));
+  // No subvolume has the data of a linkto file here. A lookup leaves such a file while it is open.
+  for (const Child child : all_)
+    if (is_linkto(answers[child])) TRY_VOID(linkto_.remove_linkto(call, loc, child, true));
   if (gfid.is_null()) return std::nullopt;
   if (view.layout.anomalies().missing > 0)
     return raise(Errno::again, fmt::format("{} is missing on a subvolume; look it up and try again",

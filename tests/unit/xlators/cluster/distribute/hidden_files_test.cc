@@ -129,5 +129,53 @@ TEST_F(HiddenFiles, TheLinktoFileOfAnEarlierFileGoesAfterAListing) {
   });
 }
 
+TEST_F(HiddenFiles, ALeftoverLinktoFileDoesNotStopTheRenameOfADirectory) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const std::string name = name_on(1, "", "name");
+    const Gfid gfid = lane->new_gfid();
+    put_on(0, user, name, gfid, S_ISVTX);
+    // No lookup removes it while it is open.
+    const InodePtr inode = user.inode({.gfid = gfid, .mode = S_IFREG});
+    const auto opened = send_to_brick(0, Open{.loc = Loc::of(inode), .flags = O_RDONLY});
+    ASSERT_TRUE(opened);
+    ASSERT_TRUE(user.mkdir("d"));
+    EXPECT_TRUE(user.rename("d", name));
+    EXPECT_TRUE(std::filesystem::is_directory(on_brick(0, name)));
+  });
+}
+
+/// The copy that the heal gives its name back is the MDS.
+TEST_F(HiddenFiles, ADirectoryKeepsOneMdsAfterAnUnrecordedRename) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string first = name_on(1, "", "first"), name = name_on(0, "", "name");
+    ASSERT_TRUE(user.mkdir(first) && user.rename(first, name));
+    ASSERT_TRUE(client({1}).rename(name, name_on(0, "", "other")));
+    ASSERT_TRUE(user.stat(name));
+    EXPECT_NE(xattr_on(1, name, "trusted.glusterfs.dht.mds"), "");
+    EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.mds"), "");
+  });
+}
+
+/// Disperse lists files without their attributes.
+TEST_F(HiddenFiles, AListedFileWithoutALinktoFileIsFoundOnDispersedSubvolumes) {
+  with(6, [&] {
+    replicas = 3;
+    group_type = "cluster/disperse";
+    group_options = {{"redundancy", "1"}};
+    PathClient user = client();
+    ASSERT_TRUE(user.mkdir("d"));
+    const std::string first = "d/" + name_on(0, "d", "first"), name = name_on(3, "d", "name");
+    ASSERT_TRUE(user.make_file(first, "x") && user.rename(first, "d/" + name));
+    this_fiber::sleep_for(3s);
+    for (const std::size_t brick : {3U, 4U, 5U})
+      std::filesystem::remove(on_brick(brick, "d/" + name));
+    PathClient other = client();
+    EXPECT_EQ(other.list("d"), std::vector{name});
+    EXPECT_TRUE(other.stat("d/" + name));
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
