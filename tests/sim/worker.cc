@@ -327,7 +327,10 @@ void Worker::rename() {
   const bool is_dir = old_place->stat->is_dir();
   if (new_place->stat && new_place->stat->is_dir() != is_dir)
     return refused(step, is_dir ? Errno::notdir : Errno::isdir, what);
-  note(session_->send(Rename{.from = old_place->loc, .to = new_place->loc}), step, what, &half);
+  // Without a quorum, heal merges the directories of two replicas (docs/guide/volume-types.md).
+  const bool may_keep_both = cluster_.shape().has_redundancy() && cluster_.shape().replica == 2;
+  note(session_->send(Rename{.from = old_place->loc, .to = new_place->loc}), step, what,
+       may_keep_both ? &half : nullptr);
 }
 
 void Worker::link() {

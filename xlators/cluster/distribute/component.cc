@@ -4,6 +4,13 @@
 #include <algorithm>
 
 namespace ashlar::distribute {
+namespace {
+
+/// In the error of Component::unresolved: the record, and the pid of the caller that found it.
+constexpr KeyName found_record_key{"ashlar.found-rename"};
+constexpr KeyName finder_key{"ashlar.found-rename-pid"};
+
+}  // namespace
 
 Dict Component::with_own_keys(const Dict& xdata, bool is_root) const {
   Dict keyed = xdata;
@@ -12,6 +19,7 @@ Dict Component::with_own_keys(const Dict& xdata, bool is_root) const {
   keyed.set_int(DictKey(xattrs_.mds), static_cast<std::int64_t>(4));
   keyed.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
   keyed.set_int(DictKey(xattrs_.move), static_cast<std::int64_t>(64));
+  xattrs_.ask_for_rename(keyed);
   if (is_root) keyed.set_int(DictKey(xattrs_.commit), static_cast<std::int64_t>(4));
   return keyed;
 }
@@ -23,6 +31,48 @@ Result<Void> Component::check_locks(const Call& call) const {
   Error lost = raise(Errno::notconn, "a lock was lost with the connection to its brick").error();
   lost.xdata.set_int(lost_locks_key, 1);
   return std::unexpected(std::move(lost));
+}
+
+std::optional<RenameRecord> Component::rename_in(const Dict& xattrs) const {
+  const std::optional<std::string_view> text = xattrs.get_bytes(xattrs_.rename);
+  return text ? RenameRecord::decode(*text) : std::nullopt;
+}
+
+std::unexpected<Error> Component::unresolved(const Call& call, const RenameRecord& record) const {
+  Error error =
+      raise(Errno::notconn, "the rename of " + record.from.name + " to " + record.to.name +
+                                " was interrupted; check that all bricks are up")
+          .error();
+  error.xdata.set_int(lost_locks_key, 1);
+  error.xdata.set_bytes(found_record_key, record.encode());
+  error.xdata.set_int(finder_key, call.pid);
+  return std::unexpected(std::move(error));
+}
+
+Result<Void> Component::check_no_rename(const Call& call, const Loc& loc,
+                                        const Answers<Lookup>& answers) const {
+  for (const Result<Lookup::Reply>& answer : answers) {
+    const std::optional<RenameRecord> record = rename_at(answer);
+    if (record && record->has_name(loc) &&
+        !context_.renames_being_resolved.contains(record->encode()))
+      return unresolved(call, *record);
+  }
+  return Void{};
+}
+
+std::optional<RenameRecord> Component::rename_at(const Result<Lookup::Reply>& answer) const {
+  if (!answer || is_linkto(answer)) return std::nullopt;
+  std::optional<RenameRecord> record = rename_in(answer->xdata);
+  // A tool that copies xattrs may have put it on another object.
+  return record && record->gfid == answer->stat.gfid ? record : std::nullopt;
+}
+
+Result<bool> Component::resolve_rename_of(const Error& error) {
+  const auto record = RenameRecord::decode(error.xdata.get_bytes(found_record_key).value_or(""));
+  if (!record) return false;
+  const auto pid = static_cast<std::int32_t>(error.xdata.get_int(finder_key).value_or(0));
+  TRY_VOID(context_.resolve_rename({.pid = pid}, *record));
+  return true;
 }
 
 Answers<Lookup> Component::ask_all(Call& call, const Loc& loc, const Dict& xdata) {

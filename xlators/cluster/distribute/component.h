@@ -17,6 +17,7 @@
 #include "xlators/cluster/distribute/migration/state.h"
 #include "xlators/cluster/distribute/namespace/local_names.h"
 #include "xlators/cluster/distribute/namespace/name_hints.h"
+#include "xlators/cluster/distribute/namespace/rename_record.h"
 #include "xlators/cluster/distribute/options.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 #include "xlators/cluster/distribute/state.h"
@@ -60,8 +61,10 @@ struct Context {
   std::uint32_t commit_hash = 0;
   NameHints hints;
   LocalNames names_in_use;
-  /// The names (parent, name) under which a rename by this client has left a link to be removed.
-  std::multiset<std::pair<Gfid, std::string>> pending_links;
+  /// RenameRecovery::resolve, which every component can need and which needs most of them.
+  std::function<Result<Void>(const Call&, const RenameRecord&)> resolve_rename;
+  /// The encoded records of the renames that RenameRecovery is working on under their locks.
+  std::multiset<std::string, std::less<>> renames_being_resolved;
 };
 
 /// The caller's context for a request that distribute makes on its own behalf.
@@ -106,8 +109,22 @@ class Component {
   }
   /// errors  notconn: the call is guarded, and one of its locks is lost. Does not suspend
   Result<Void> check_locks(const Call& call) const;
-  /// Runs `work`, which takes locks, and starts it again if it fails because they were lost. So
-  /// `work` must use no guarded call after a change that it cannot repeat. Suspends
+  /// The record in a reply or a directory entry. The request must have asked for it.
+  std::optional<RenameRecord> rename_in(const Dict& xattrs) const;
+  /// The record of the object that a lookup has found.
+  std::optional<RenameRecord> rename_at(const Result<Lookup::Reply>& answer) const;
+  /// The error of work under namespace locks that has found the record of a rename. The rename can
+  /// be resolved only after these locks are released, which `restart_if_locks_lost` does.
+  std::unexpected<Error> unresolved(const Call& call, const RenameRecord& record) const;
+  /// errors  unresolved: the answers for a locked name show a rename from or to that name
+  Result<Void> check_no_rename(const Call& call, const Loc& loc,
+                               const Answers<Lookup>& answers) const;
+  /// Resolves the rename if the error is that of `unresolved`, and returns whether it was.
+  /// The caller must hold no namespace lock. Suspends
+  Result<bool> resolve_rename_of(const Error& error);
+  /// Runs `work`, which takes locks, and starts it again if it fails because they were lost or
+  /// because it has found an interrupted rename. So `work` must use no guarded call after a change
+  /// that it cannot repeat. Suspends
   template <class Work>
   auto restart_if_locks_lost(Work work) -> decltype(work()) {
     for (int attempt = 1;; ++attempt) {
@@ -115,7 +132,9 @@ class Component {
       if (outcome || !outcome.error().xdata.erase(lost_locks_key) ||
           attempt == retry_limits::lost_locks)
         return outcome;
-      reached("distribute: an operation starts over because its locks were lost");
+      TRY(const bool has_resolved, resolve_rename_of(outcome.error()));
+      if (!has_resolved)
+        reached("distribute: an operation starts over because its locks were lost");
     }
   }
   /// Sends `make_op(child)` to each of the subvolumes in parallel. Suspends

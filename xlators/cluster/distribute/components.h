@@ -18,6 +18,7 @@
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
 #include "xlators/cluster/distribute/namespace/rename.h"
+#include "xlators/cluster/distribute/namespace/rename_recovery.h"
 #include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 #include "xlators/cluster/distribute/single_subvolume.h"
 #include "xlators/cluster/distribute/virtual_xattrs.h"
@@ -39,6 +40,7 @@ struct Components {
   NameLookup lookup{context, evaluator, directories, linkto};
   LinktoRepair linkto{context, durability, evaluator, directories, heal, name_locks, lookup, steps};
   MigrationSteps steps{context, durability};
+  RenameRecovery recovery{context, durability, directories, heal, name_locks, linkto, steps};
   UnsyncedWrites unsynced{context};
   TrashDirectories trash{context, directories};
 
@@ -48,8 +50,8 @@ struct Components {
                     name_locks, lookup,    linkto,     migration};
   RemoveFops remove{context,    durability, evaluator, directories, heal,
                     name_locks, lookup,     linkto,    steps};
-  RenameFops rename{context, durability, directories, heal,  name_locks,
-                    lookup,  linkto,     steps,       remove};
+  RenameFops rename{context, durability, directories, heal,    name_locks,
+                    lookup,  linkto,     remove,      recovery};
   DirectoryFops directory_fops{context, directories};
   ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};
   VirtualXattrs virtual_xattrs{context, placement, directories, lookup};

@@ -24,8 +24,8 @@ inline constexpr int link = 4;
 /// Unlink and rmdir.
 inline constexpr int remove = 8;
 inline constexpr int rename = 8;
-/// How long a rename waits for a subvolume to remove an obsolete name.
-inline constexpr std::chrono::seconds rename_cleanup_timeout{10};
+/// A lookup that finds the record of one rename after another.
+inline constexpr int rename_records = 8;
 /// Copying a directory's xattrs from its MDS while clients change them.
 inline constexpr int directory_xattrs = 8;
 /// The longest of the doubling pauses in which a client waits for another client's mkdir.

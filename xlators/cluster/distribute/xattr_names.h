@@ -43,6 +43,8 @@ struct XattrNames {
   std::string move;
   /// Ashlar only: the file shares extents with another, and a rebalance leaves it (clones.h).
   std::string clone;
+  /// Ashlar only: a rename of the object has begun and not ended (namespace/rename_record.h).
+  std::string rename;
 
   explicit XattrNames(const std::string& base)
       : layout(base),
@@ -50,11 +52,14 @@ struct XattrNames {
         mds(base + ".mds"),
         commit(base + ".commithash"),
         move(base + ".move"),
-        clone(base + ".clone") {}
+        clone(base + ".clone"),
+        rename(base + ".rename") {}
   /// Applications can neither read nor change these xattrs.
   bool is_own(std::string_view name) const { return name.starts_with(layout); }
+  /// Makes a lookup or a listing return the record of a rename.
+  void ask_for_rename(Dict& xdata) const { xdata.set_int(DictKey(rename), std::int64_t{1024}); }
   void drop_from(Dict& dict) const {
-    for (const std::string* name : {&layout, &linkto, &mds, &commit, &move, &clone})
+    for (const std::string* name : {&layout, &linkto, &mds, &commit, &move, &clone, &rename})
       dict.erase(*name);
   }
 };

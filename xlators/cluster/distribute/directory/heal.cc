@@ -70,6 +70,12 @@ Result<Child> DirectoryHeal::any_copy(Call& call, const InodePtr& inode) {
 }
 
 Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {
+  const Result<Void> healed = heal_current_path(call, inode);
+  // The heal may have undone an interrupted rename, which changes the path.
+  return !healed && healed.error() == Errno::noent ? heal_current_path(call, inode) : healed;
+}
+
+Result<Void> DirectoryHeal::heal_current_path(Call& call, const InodePtr& inode) {
   TRY(const Child child, any_copy(call, inode));
   TRY(const std::vector<std::string> steps, path_on(call, child, inode));
   InodePtr parent = inodes().root();
@@ -98,7 +104,9 @@ Result<DirectoryView> DirectoryHeal::lock_and_heal(Call& caller, const Loc& loc,
     TRY(NamespaceLock lock, name_locks_.lock_names(call, {Loc::of(loc.parent, loc.name)}));
     std::optional<Loc> renamed;
     if (!is_renamed) {
-      TRY(renamed, name_after(call, loc, inode, lock.hashed[0]));
+      const Answers<Lookup> answers = ask_all(call, loc, with_own_keys({}));
+      TRY_VOID(check_no_rename(call, loc, answers));
+      TRY(renamed, name_after(call, inode, lock.hashed[0], answers));
     }
     if (renamed) {
       lock.locks.release();
@@ -121,19 +129,18 @@ Result<DirectoryView> DirectoryHeal::lock_and_heal(Call& caller, const Loc& loc,
   return view;
 }
 
-/// The directory's new name, if a rename from `loc` has completed. The hashed subvolume is the last
+/// The directory's new name, if a rename without a record has completed. `answers` are for the old name. The hashed subvolume is the last
 /// to lose a name. A client that does not know of a new brick yet leaves the old name on that
 /// brick.
-/// Suspends; cost 1 round trip, 3 or more when that subvolume lacks the name
-Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const Loc& loc,
-                                                     const InodePtr& inode, Child hashed) {
+/// Suspends; cost 0, or 2 round trips and more when that subvolume lacks the name
+Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const InodePtr& inode,
+                                                     Child hashed, const Answers<Lookup>& answers) {
   const auto has = [&](Child child, const Loc& name) -> Result<bool> {
     Lookup look{.loc = Loc::of(name.parent, name.name)};
     const Result<Lookup::Reply> found = at(child, call, look);
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
     return found && found->stat.gfid == inode->gfid();
   };
-  const Answers<Lookup> answers = ask_all(call, loc, {});
   if (!answers[hashed] && !is_absent(answers[hashed].error().code))
     return std::unexpected(answers[hashed].error());
   const bool is_still_there = answers[hashed] && answers[hashed]->stat.gfid == inode->gfid();
@@ -514,8 +521,10 @@ Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op,
   const Result<Lookup::Reply> present = at(child, root, look);
   if (!present && !is_absent(present.error().code)) return std::unexpected(present.error());
   if (!present) return made;
+  const bool is_own = present->stat.gfid == op.xdata.get_gfid(keys::gfid_req);
+  if (!is_own) TRY_VOID(check_no_rename(caller, name, {present}));
   if (present->stat.is_dir()) {
-    if (present->stat.gfid == op.xdata.get_gfid(keys::gfid_req)) return made;
+    if (is_own) return made;
     Rmdir left{.loc = name};
     if (const Result<Rmdir::Reply> removed = at(child, root, left); !removed) return made;
     return at(child, call, op);

@@ -57,6 +57,7 @@ class DirectoryHeal : Component {
   /// Creates a further copy of a directory that its hashed subvolume has. Anything else under the
   /// name is a leftover and is removed: a linkto file, an extra link from an interrupted rename, or
   /// an empty directory from an interrupted rmdir.
+  /// errors  as check_no_rename · those of the subvolume
   /// Suspends; cost 1 round trip, 3 more with a leftover
   Result<Mkdir::Reply> make_next_copy(const Call& caller, Mkdir op, Child child);
   /// Gives the root of each new brick, which has no range, the owner, mode, xattrs and ACLs of the
@@ -75,8 +76,8 @@ class DirectoryHeal : Component {
   /// all copies are spare.
   std::vector<Child> suspected_orphans(Child hashed, const Answers<Lookup>& answers) const;
   /// Looks up a locked name on all subvolumes, after removing orphaned directory copies.
-  /// errors  notconn: a copy may be an orphan, and a subvolume that could decide it is down · those
-  ///         of subvolumes
+  /// errors  notconn: a copy may be an orphan, and a subvolume that could decide it is down · as
+  ///         check_no_rename · those of subvolumes
   /// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
   Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                          const Dict& xdata);
@@ -113,9 +114,10 @@ class DirectoryHeal : Component {
  private:
   Result<DirectoryView> lock_and_heal(Call& caller, const Loc& loc, const Gfid& gfid,
                                       bool is_renamed);
+  Result<Void> heal_current_path(Call& call, const InodePtr& inode);
   Result<Void> lock_and_heal_ranges(const Call& caller, const InodePtr& inode);
-  Result<std::optional<Loc>> name_after(Call& call, const Loc& loc, const InodePtr& inode,
-                                        Child hashed);
+  Result<std::optional<Loc>> name_after(Call& call, const InodePtr& inode, Child hashed,
+                                        const Answers<Lookup>& answers);
   Result<Void> make_missing(Call& call, const Loc& loc, const DirectoryView& view, Child source);
   Result<Void> heal_attributes(Call& call, const DirectoryView& view, std::vector<Child> copies);
   Result<Void> leave_names_in_place(Call& call, const InodePtr& inode, Layout& layout);

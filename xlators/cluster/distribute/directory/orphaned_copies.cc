@@ -36,6 +36,7 @@ std::vector<Child> DirectoryHeal::suspected_orphans(Child hashed,
 Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                                       const Dict& xdata) {
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY_VOID(check_no_rename(call, loc, answers));
   const std::vector<Child> suspects = suspected_orphans(hashed, answers);
   if (suspects.empty()) return answers;
   Call root = as_root(call);

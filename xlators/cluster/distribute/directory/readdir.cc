@@ -195,6 +195,7 @@ Result<Readdirp::Reply> ReaddirFops::send(Call& call, Readdirp op, Child child,
   Readdirp one = directory_fops_.on_child(child, op);
   one.offset = offset;
   one.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+  xattrs_.ask_for_rename(one.xdata);
   if (auto request = attached::Request::take_from(one.xdata); request && offset == 0) {
     if (!request->lookup.empty()) request->lookup = with_own_keys(request->lookup);
     request->add_to(one.xdata);
@@ -229,6 +230,12 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
   const std::vector<bool> is_up = is_known ? state.was_up : is_up_;
   const LayoutPtr layout = is_known ? state.listed_by : state_of(*directory).layout;
   std::erase_if(entries, [&](DirEntry& entry) {
+    const Result<bool> is_left = is_left_after_rename(call, directory, child, entry);
+    if (!is_left) state.missed = is_left.error();
+    if (!is_left.value_or(false)) {
+      state.shown.suspect(entry.name);
+      return true;
+    }
     const Result<bool> is_linkto = is_listed_linkto(call, directory, child, entry);
     if (!is_linkto) state.missed = is_linkto.error();
     if (is_linkto.value_or(false)) {
@@ -238,9 +245,9 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
         hints_.record(Loc::of(directory, entry.name), NameHints::Kind::linked);
     }
     if (!is_linkto || *is_linkto) return true;
-    const Result<bool> is_left = is_pending_link(call, directory, child, entry);
-    if (!is_left) state.missed = is_left.error();
-    if (!is_left || *is_left) return true;
+    // A rename may have replaced this file by one on a subvolume that is read later.
+    if (entry.dict.contains(xattrs_.linkto) && phase_of(entry.stat) == Phase::normal)
+      entry.stat = {};
     if (entry.d_type == DT_DIR || entry.stat.is_dir())
       return !record_directory(state.shown, entry,
                                shows_directory(is_up, layout, entry.name, child));
@@ -306,16 +313,27 @@ Result<bool> ReaddirFops::is_listed_linkto(const Call& call, const InodePtr& dir
   return !is_recovered;
 }
 
-/// Whether a rename by this client left the entry here while the name leads elsewhere. Suspends;
-/// cost 0, or that of finding the name
-Result<bool> ReaddirFops::is_pending_link(const Call& call, const InodePtr& directory, Child child,
-                                          const DirEntry& entry) {
-  if (context_.pending_links.empty() ||
-      !context_.pending_links.contains({directory->gfid(), entry.name}))
-    return false;
+/// If the entry has the record of a rename, waits for that rename or resolves it, and replaces the
+/// entry by what the subvolume has then. Returns false if that is nothing.
+/// errors  notconn, io: the rename cannot be resolved now
+/// Suspends; cost 0, or 1 round trip more than RenameRecovery::resolve
+Result<bool> ReaddirFops::is_left_after_rename(const Call& call, const InodePtr& directory,
+                                               Child child, DirEntry& entry) {
+  const std::optional<RenameRecord> record = rename_in(entry.dict);
+  if (!record || is_dot(entry.name)) return true;
   Call own = caller_flags::for_housekeeping({.pid = call.pid});
-  TRY(const Place place, lookup_.find(own, Loc::of(directory, entry.name), {}));
-  return place.is_dir() ? entry.d_type != DT_DIR : place.cached != child;
+  Lookup look{.loc = Loc::of(directory, entry.name), .xdata = with_own_keys({})};
+  if (const Result<Void> resolved = context_.resolve_rename(own, *record);
+      !resolved && is_transient(resolved.error().code) && record->has_name(look.loc))
+    return std::unexpected(resolved.error());
+  const Result<Lookup::Reply> found = at(child, own, look);
+  if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+  if (!found || is_linkto(found)) return false;
+  entry.d_ino = found->stat.ino;
+  entry.d_type = IFTODT(found->stat.mode);
+  entry.stat = {};
+  entry.dict.clear();
+  return true;
 }
 
 /// Whether `child` lists this subdirectory. The hashed subvolume lists it or, if that is down, the

@@ -53,8 +53,8 @@ class ReaddirFops : Component {
   Result<Readdirp::Reply> send(Call& call, Readdirp op, Child child, std::uint64_t offset);
   Result<bool> is_listed_linkto(const Call& call, const InodePtr& directory, Child child,
                                 DirEntry& entry);
-  Result<bool> is_pending_link(const Call& call, const InodePtr& directory, Child child,
-                               const DirEntry& entry);
+  Result<bool> is_left_after_rename(const Call& call, const InodePtr& directory, Child child,
+                                    DirEntry& entry);
   void add_attributes(const Inode& directory, std::map<Child, Lookup::Reply> copies, Dict& xdata);
   void filter(const Call& call, const FdPtr& fd, Child child, std::vector<DirEntry>& entries);
   void filter_names(const FdPtr& fd, Child child, std::vector<DirEntry>& entries);

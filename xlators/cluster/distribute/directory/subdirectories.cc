@@ -84,7 +84,7 @@ Result<std::optional<Iatt>> DirectoryHeal::find_without_heal(Call& call, const L
     TRY(const bool is_used, is_in_use(call, child, copy));
     if (!is_used) continue;
     const Result<std::optional<Loc>> renamed =
-        name_after(call, loc, inodes().intern(copy->stat), hashed);
+        name_after(call, inodes().intern(copy->stat), hashed, answers);
     if (!renamed && !is_absent(renamed.error().code)) return std::unexpected(renamed.error());
     if (renamed && !*renamed) return copy->stat;
   }

@@ -97,6 +97,8 @@ Result<Migrator::Outcome> Migrator::migrate_from(const Loc& name, Child source, 
   job.stat = stat;
   Result<Outcome> outcome = lock_and_migrate(job);
   call_ = any_time;
+  TRY(const bool has_resolved, outcome ? false : resolve_rename_of(outcome.error()));
+  if (has_resolved) return raise(Errno::again, "an interrupted rename had to be resolved first");
   return outcome;
 }
 

@@ -255,6 +255,13 @@ Result<Void> LinktoRepair::update_flag(Call& call, const Loc& loc, Place& place,
   return Void{};
 }
 
+Dict LinktoRepair::rival_flag(Child other, const Gfid& successor) const {
+  Dict flag;
+  flag.set_text(DictKey(xattrs_.linkto), child_name(other));
+  flag.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  return flag;
+}
+
 /// A file with the mode of a linkto file or of a migration is not flagged, because the xattrs would
 /// mean something else there. Xattrs that a migration has set stay.
 Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Child other,
@@ -264,8 +271,7 @@ Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Chi
   Setxattr set{.loc = Loc::of(inodes().intern(file.stat))};
   if (migration_state(file.stat, file.xdata).role != MigrationState::Role::replaced)
     set.flags = XATTR_CREATE;
-  set.dict.set_text(DictKey(xattrs_.linkto), child_name(other));
-  set.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  set.dict = rival_flag(other, successor);
   const Result<Setxattr::Reply> flagged = at(*file.cached, call, set);
   if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
   return Void{};
@@ -341,23 +347,6 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
   log_.warning("{}: cannot remove its linkto file: {}; the next lookup removes it", describe(loc),
                describe(removed.error()));
   return Void{};
-}
-
-void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
-  const Result<Void> removed = remove_linkto(call, loc, child, true);
-  if (removed) return;
-  log_.warning("{}: cannot remove the linkto file on {}: {}; retrying in the background",
-               describe(loc), child_name(child), describe(removed.error()));
-  retry_in_background(call, {child},
-                      [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
-                        return drop_linkto_unless_needed(own, name, child);
-                      });
-}
-
-Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
-  TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-  if (lock.hashed[0] == child) return Void{};  // the next lookup checks it
-  return remove_linkto(lock.call, loc, child);
 }
 
 Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {

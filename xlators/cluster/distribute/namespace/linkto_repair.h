@@ -35,7 +35,8 @@ class LinktoRepair : Component {
   Result<Place> repair(Call& call, const Loc& loc, const Dict& xdata);
   /// For a caller that holds the namespace lock. Asks all subvolumes, removes stale linkto files
   /// and creates a missing one. A directory is returned unhealed.
-  /// errors  as check_locks: without the lock, a file may have migrated between the replies.
+  /// errors  as check_locks: without the lock, a file may have migrated between the replies ·
+  ///         as check_no_rename
   /// Suspends
   Result<Place> repair_locked(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
   /// Checks that `repair_locked` removed all leftovers under the name.
@@ -47,6 +48,8 @@ class LinktoRepair : Component {
   /// Suspends; cost 1 round trip
   Result<Void> flag_rival(const Call& caller, const Place& file, Child other,
                           const Gfid& successor);
+  /// The xattrs that `flag_rival` sets.
+  Dict rival_flag(Child other, const Gfid& successor) const;
   /// Removes the xattrs that `flag_rival` has set without a successor. A failure is logged, and
   /// returns false.
   /// Suspends; cost 1 round trip
@@ -68,11 +71,6 @@ class LinktoRepair : Component {
   /// replace.
   /// errors  io: the name may come back for that reason. Suspends; cost 1 round trip
   Result<Void> remove_final_linkto(Call& call, const Loc& loc, Child hashed);
-  /// Removes a linkto file from a subvolume other than the hashed one, and retries in the
-  /// background on failure. No lookup would find it there, and a later create would leave two
-  /// objects with the name. The caller holds the namespace lock.
-  /// Suspends; cost 1 round trip
-  void drop_linkto(Call& call, const Loc& loc, Child child);
   /// Called after creating a name off its hashed subvolume. If the lock was lost meanwhile, a
   /// rebalance may have written a layout under which the name has no linkto file, so the name is
   /// repaired.
@@ -105,7 +103,6 @@ class LinktoRepair : Component {
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Void> update_flag(Call& call, const Loc& loc, Place& place,
                            const Answers<Lookup>& answers);
-  Result<Void> drop_linkto_unless_needed(Call& call, const Loc& loc, Child child);
 
   Durability& durability_;
   ReplyEvaluator& evaluator_;

@@ -53,13 +53,14 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
   if (!target || *target == hashed) return inconsistent;
   Lookup data{.loc = Loc::of(loc.parent, loc.name), .xdata = xdata};
   data.xdata.erase(keys::gfid_req);
+  xattrs_.ask_for_rename(data.xdata);
   Result<Lookup::Reply> found = at(*target, call, data);
   if (!found) {
     if (is_absent(found.error().code)) return inconsistent;
     return std::unexpected(found.error());
   }
   if (found->stat.gfid != link->stat.gfid || found->stat.is_dir() ||
-      phase_of(found->stat) == Phase::linkto)
+      phase_of(found->stat) == Phase::linkto || rename_at(found))
     return inconsistent;
   return Place{.hashed = hashed,
                .cached = *target,
@@ -92,6 +93,7 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
   } else if (hint != NameHints::Kind::directory) {
     Lookup op{.loc = Loc::of(loc.parent, loc.name), .xdata = xdata};
     op.xdata.erase(keys::gfid_req);
+    xattrs_.ask_for_rename(op.xdata);
     if (range) op.xdata.set_bytes(keys::preop_parent_key, xattrs_.layout + '\0' + range->bytes());
     Result<Lookup::Reply> answer = at(hashed, call, op);
     if (!answer) {
@@ -105,7 +107,8 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
     } else if (phase_of(answer->stat) == Phase::linkto) {
       TRY(Place place, follow(call, loc, hashed, xdata));
       if (place.is_consistent) return place;
-    } else if (!answer->stat.is_dir() && phase_of(answer->stat) != Phase::migrating) {
+    } else if (!answer->stat.is_dir() && phase_of(answer->stat) != Phase::migrating &&
+               !rename_at(answer)) {
       return Place{.hashed = hashed,
                    .cached = hashed,
                    .stat = answer->stat,
@@ -114,11 +117,38 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
     }
   }
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY_VOID(resolve_renames(call, loc, hashed, xdata, answers));
   TRY_VOID(adopt(call, loc, xdata, answers));
   if (evaluator_.is_mixed(answers)) return Place{.hashed = hashed, .is_consistent = false};
   TRY(Place place, evaluator_.evaluate(loc, hashed, answers));
   if (place.is_dir()) return directories_.directory(call, loc, hashed, answers);
   return place;
+}
+
+/// Waits for the renames whose records the answers show, or resolves them, and asks again.
+/// errors  notconn, io: one cannot be resolved now, and the answer depends on it
+/// Suspends; cost 0, or that of RenameRecovery::resolve
+Result<Void> NameLookup::resolve_renames(Call& call, const Loc& loc, std::optional<Child> hashed,
+                                         const Dict& xdata, Answers<Lookup>& answers) {
+  for (int attempt = 0; attempt < retry_limits::rename_records; ++attempt) {
+    const auto with_record = std::ranges::find_if(
+        answers, [&](const auto& answer) { return rename_at(answer).has_value(); });
+    if (with_record == answers.end()) break;
+    const RenameRecord record = *rename_at(*with_record);
+    if (Result<Void> resolved = context_.resolve_rename(call, record); !resolved) {
+      // Other errors last, as in a snapshot. The name is then looked up as if it had no record.
+      if (is_transient(resolved.error().code) &&
+          evaluator_.depends_on(record, loc, hashed, answers)) {
+        reached("distribute: a lookup fails because an interrupted rename cannot be resolved");
+        return resolved;
+      }
+      log_.debug("{}: cannot resolve an interrupted rename: {}", describe(loc),
+                 describe(resolved.error()));
+      break;
+    }
+    answers = ask_all(call, loc, with_own_keys(xdata));
+  }
+  return Void{};
 }
 
 /// As `look`, after reading the parent's layout again. Suspends; cost 2 round trips
@@ -182,16 +212,7 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
   const std::optional<Child> hashed = layout->child_at(rules_.hash(loc.name));
   Result<Place> place = raise(Errno::io);
-  if (hashed && !context_.pending_links.empty() &&
-      context_.pending_links.contains({loc.pargfid(), loc.name})) {
-    // If the name were created beside that link, two files would have it.
-    place = look(call, loc, *hashed, std::nullopt, xdata);
-    if (place && place->is_partial)
-      return raise(Errno::notconn,
-                   fmt::format("{}: a rename to this name was interrupted, and a subvolume is down",
-                               describe(loc)));
-    if (place && !place->exists()) place->is_consistent = false;
-  } else if (hashed) {
+  if (hashed) {
     std::optional<Range> range;
     if (!must_look_everywhere(*layout) && !state_of(*loc.parent).is_in_trash)
       range = (*layout)[*hashed].range;
@@ -209,7 +230,8 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   } else {
     // The hashed subvolume is unknown because part of the layout is unreachable. Others may have
     // the name.
-    const Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+    Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
+    TRY_VOID(resolve_renames(call, loc, std::nullopt, xdata, answers));
     place = evaluator_.evaluate(loc, std::nullopt, answers);
     if (place && place->is_dir()) return directories_.directory(call, loc, place->hashed, answers);
     if (place && !place->exists()) return raise(Errno::notconn);

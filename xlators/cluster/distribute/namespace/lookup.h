@@ -50,6 +50,8 @@ class NameLookup : Component {
   Result<Place> look_with_fresh_layout(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> confirm_miss(Call& call, const Loc& loc, Place place, const Dict& xdata);
   Result<Place> follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
+  Result<Void> resolve_renames(Call& call, const Loc& loc, std::optional<Child> hashed,
+                               const Dict& xdata, Answers<Lookup>& answers);
   Result<Void> adopt(Call& call, const Loc& loc, const Dict& xdata, Answers<Lookup>& answers);
 
   ReplyEvaluator& evaluator_;

@@ -261,7 +261,9 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
                                               bool& is_lost) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
-  const DirectoryView view = directories_.merge(gfid, ask_all(call, loc, with_own_keys({})));
+  const Answers<Lookup> copies = ask_all(call, loc, with_own_keys({}));
+  TRY_VOID(check_no_rename(call, loc, copies));
+  const DirectoryView view = directories_.merge(gfid, copies);
   TRY_VOID(directories_.check_there(view));
   if (view.layout.anomalies().forbids_heal())
     return raise(
@@ -355,6 +357,7 @@ Result<Void> RemoveFops::check_entries(
     for (bool at_end = false; !at_end;) {
       Readdirp read{.fd = opened->fd, .offset = offset, .size = 128 * 1024};
       read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+      xattrs_.ask_for_rename(read.xdata);
       const Result<Readdirp::Reply> batch = at(child, own, read);
       if (!batch && is_absent(batch.error().code))
         return Void{};  // heal finished an interrupted removal
@@ -374,6 +377,11 @@ Result<Void> RemoveFops::check_entries(
 Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child child,
                                      const DirEntry& entry) {
   const Loc loc = Loc::of(inode, entry.name);
+  if (rename_in(entry.dict)) {
+    TRY(const Place place, linkto_.repair(call, loc, {}));
+    if (place.exists()) return raise(Errno::notempty);
+    return Void{};
+  }
   // Stripe and disperse list names without attributes.
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   const bool may_be_linkto = !entry.stat.is_valid() || listed.phase == Phase::linkto;

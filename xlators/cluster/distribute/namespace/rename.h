@@ -11,10 +11,10 @@ class Directories;
 class DirectoryHeal;
 class Durability;
 class LinktoRepair;
-class MigrationSteps;
 class NameLocks;
 class NameLookup;
 class RemoveFops;
+class RenameRecovery;
 struct NamespaceLock;
 
 /// Renames without moving data. rename.cc and rename_directory.cc describe the steps.
@@ -22,7 +22,7 @@ class RenameFops : Component {
  public:
   RenameFops(Context& context, Durability& durability, Directories& directories,
              DirectoryHeal& heal, NameLocks& name_locks, NameLookup& lookup, LinktoRepair& linkto,
-             MigrationSteps& steps, RemoveFops& remove)
+             RemoveFops& remove, RenameRecovery& recovery)
       : Component(context),
         durability_(durability),
         directories_(directories),
@@ -30,8 +30,8 @@ class RenameFops : Component {
         name_locks_(name_locks),
         lookup_(lookup),
         linkto_(linkto),
-        steps_(steps),
-        remove_(remove) {}
+        remove_(remove),
+        recovery_(recovery) {}
 
   /// errors  as rename(2) · notconn: a subvolume that takes part is down
   /// cost  about 9 round trips if everything is on one subvolume, else about 15
@@ -39,27 +39,35 @@ class RenameFops : Component {
 
  private:
   struct FileRename;
-  Result<Rename::Reply> rename_file(Call& call, Rename& op, const Place& from, const Place& to,
-                                    bool& must_restart);
-  Result<Rename::Reply> commit_rename(Call& call, const FileRename& job);
-  Result<Rename::Reply> rename_and_sync(Call& call, const FileRename& job, Rename& op, Child child);
+  /// What an attempt leaves for its caller to do once the locks are released.
+  struct Attempt {
+    bool must_restart = false;   ///< The names have changed, or a subvolume lacks a parent.
+    bool is_committing = false;  ///< The request of the commit point may have been sent.
+    bool is_committed = false;
+    std::optional<RenameRecord> unfinished;  ///< The record, while it may be on a brick.
+  };
+
+  Result<Rename::Reply> rename_once(Call& call, Rename& op, Attempt& attempt);
+  Result<Rename::Reply> conclude(Call& call, const Rename& op, Attempt& attempt,
+                                 Result<Rename::Reply> reply);
+  Result<Rename::Reply> rename_file(Call& call, const Rename& op, const Place& from,
+                                    const Place& to, Attempt& attempt);
+  Result<Rename::Reply> rename_locked(Call& call, const Rename& op, NamespaceLock& lock,
+                                      const Place& from, const Place& to, Attempt& attempt);
+  Result<Void> record_rename(Call& call, const FileRename& job, Attempt& attempt);
   Result<Void> prepare_names(Call& call, const FileRename& job);
-  void unflag_renamed(Call& call, const FileRename& job);
-  Result<Rename::Reply> rename_across(Call& call, const FileRename& job);
-  Result<Void> drop_name(Call& call, const FileRename& job, const Loc& name, Child child,
-                         const Gfid& gfid);
-  void drop_later(const Call& caller, const FileRename& job, Child child, const Gfid& gfid);
-  Result<Void> drop_link(Call& caller, const Loc& name, Child child, const Gfid& gfid);
-  Result<Void> drop_old_link(Call& caller, const Loc& name, Child child, const Gfid& gfid);
-  Result<Void> clean_up(Call& call, const FileRename& job);
-  Result<Rename::Reply> rename_directory(Call& call, Rename& op);
+  Result<Void> link_new_name(Call& call, const FileRename& job);
+  Result<Rename::Reply> commit_rename(Call& call, const FileRename& job);
+  Result<Rename::Reply> rename_and_sync(Call& call, const FileRename& job, Rename op, Child child);
+  Result<Void> drop_name(Call& call, const Loc& name, Child child);
+  Result<Void> clean_up(Call& call, const FileRename& job, Attempt& attempt);
+  Result<Rename::Reply> rename_directory(Call& call, const Rename& op, const Place& target,
+                                         Attempt& attempt);
   Result<std::optional<DirectoryView>> locked_directory(Call& call, const Loc& loc, Child home);
-  Result<Rename::Reply> rename_copies(Call& call, const Rename& op, const NamespaceLock& lock,
+  Result<Rename::Reply> rename_copies(const Rename& op, NamespaceLock& lock,
                                       const DirectoryView& source,
                                       const std::optional<DirectoryView>& victim,
                                       std::vector<Child>& moved);
-  bool rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
-                   const std::optional<DirectoryView>& victim, const Dict& victim_xattrs);
 
   Durability& durability_;
   Directories& directories_;
@@ -67,8 +75,8 @@ class RenameFops : Component {
   NameLocks& name_locks_;
   NameLookup& lookup_;
   LinktoRepair& linkto_;
-  MigrationSteps& steps_;
   RemoveFops& remove_;
+  RenameRecovery& recovery_;
 };
 
 }  // namespace ashlar::distribute

@@ -5,79 +5,74 @@
 // comes late: until then its brick decides whether the name is free. The hashed subvolume of the
 // old name comes last: until then no other client can take the old name.
 //
-// If a copy cannot be renamed, for example because a client has put something into the directory
-// that it would replace, the renamed copies are renamed back. If the last subvolume does not
-// answer, it may have renamed its copy, and heal decides when it is up again.
-//
-// A client that dies leaves copies under both names. The next lookup of either name finishes the
-// rename towards that name (DirectoryHeal::make_copy), unless its hashed subvolume has the other
-// name or is the only one with this name (DirectoryHeal::name_after).
+// That last rename is the commit point. All copies have the record of the rename before the first
+// is renamed, and lose it after the last. If a copy cannot be renamed, for example because a client
+// has put something into the directory that it would replace, the renamed copies are renamed back.
+// After a lost connection or the client's death, the record decides (rename_recovery.cc).
 #include <fmt/format.h>
+
+#include <array>
 
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
-#include "xlators/cluster/distribute/namespace/lookup.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
 #include "xlators/cluster/distribute/namespace/rename.h"
+#include "xlators/cluster/distribute/namespace/rename_recovery.h"
 
 namespace ashlar::distribute {
 
-/// errors  notconn: a subvolume is down · notempty. cost  about 10 round trips
-Result<Rename::Reply> RenameFops::rename_directory(Call& call, Rename& op) {
+/// target  what the new name led to before it was locked
+/// errors  notconn: a subvolume is down · notempty. cost  about 11 round trips
+Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
+                                                   const Place& target, Attempt& attempt) {
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  TRY(const Place target, lookup_.find(call, new_name, {}));
   if (target.is_dir()) TRY_VOID(remove_.check_empty(call, inodes().intern(target.stat)));
   TRY(NamespaceLock lock, name_locks_.lock_names(call, {old_name, new_name}));
-  TRY(const std::optional<DirectoryView> source,
-      locked_directory(lock.call, old_name, lock.hashed[0]));
-  TRY(const std::optional<DirectoryView> victim,
-      locked_directory(lock.call, new_name, lock.hashed[1]));
+  auto views = parallel(std::array{0, 1}, [&](int i) {
+    Call own = lock.call;
+    return locked_directory(own, i == 0 ? old_name : new_name, lock.hashed[i]);
+  });
+  for (const auto& view : views) {
+    // A brick that has just come back lacks a copy; the next lookup creates it.
+    attempt.must_restart = !view && view.error() == Errno::again;
+    if (!view) return std::unexpected(view.error());
+  }
+  const std::optional<DirectoryView>&source = *views[0], &victim = *views[1];
   if (!source) return raise(Errno::noent);
-  if (victim && victim->stat.gfid == source->stat.gfid) return raise(Errno::again);
+  attempt.must_restart = victim && victim->stat.gfid == source->stat.gfid;
+  if (attempt.must_restart) return raise(Errno::again);
   Dict victim_xattrs;
   if (victim) {
     Call root = as_root(call);
     TRY(victim_xattrs, heal_.user_xattrs(root, inodes().intern(victim->stat), victim->model()));
   }
-  // Stopping halfway could leave two directories with one name, so the renames are not guarded.
   TRY_VOID(check_locks(lock.call));
-  std::vector<Child> moved;
-  Result<Rename::Reply> reply = rename_copies(call, op, lock, *source, victim, moved);
   hints_.forget(old_name);
   hints_.forget(new_name);
-  if (!reply) {
-    const bool is_unsure = may_have_happened(reply.error());
-    bool is_undone = true;
-    const bool goes_on = is_unsure && moved.size() + 1 == all_.size();
-    if (!goes_on) is_undone = rename_back(call, op, moved, victim, victim_xattrs);
-    if (is_unsure || !is_undone)
-      retry_in_background(
-          call, all_, [=, this, gfid = source->stat.gfid](Call& own) -> Result<Void> {
-            // Clients may be using the new name by now. If another object has it, the old name
-            // counts.
-            if (goes_on && !victim)
-              if (const Result<Void> finished = heal_.heal_if_there(own, new_name, gfid); !finished)
-                log_.info("{}: cannot finish an interrupted rename: {}", describe(new_name),
-                          describe(finished.error()));
-            TRY_VOID(heal_.heal_if_there(own, old_name, gfid));
-            return victim ? heal_.heal_if_there(own, new_name, victim->stat.gfid) : Void{};
-          });
-    return reply;
-  }
-  if (lock.locks.is_lost()) {
-    // The next holder of the lock assumed that this client had died, and may have renamed copies
-    // back.
-    lock.locks.release();
-    if (const auto healed = heal_.heal_one(call, new_name, source->stat.gfid, true); !healed)
-      return raise(
-          Errno::notconn,
-          fmt::format("rename to {}: a connection was lost, and the rename may be undone: {}",
-                      describe(new_name), describe(healed.error())));
-  }
+  const InodePtr inode = inodes().intern(source->stat);
+  RenameRecord& record =
+      attempt.unfinished.emplace(RenameRecord{.gfid = source->stat.gfid,
+                                              .victim = victim ? victim->stat.gfid : Gfid::null(),
+                                              .from = RenameRecord::Name::of(old_name),
+                                              .to = RenameRecord::Name::of(new_name),
+                                              .hashed = child_name(lock.hashed[1])});
+  std::vector<Child> moved;
+  const Result<Void> stored = recovery_.store(lock.call, record, inode, all_, {});
+  Result<Rename::Reply> reply =
+      stored ? rename_copies(op, lock, *source, victim, moved) : std::unexpected(stored.error());
+  attempt.is_committing = moved.size() + 1 >= all_.size();
+  if (!reply && is_transient(reply.error().code)) return reply;
+  // The replaced directory gets its ranges and its MDS back, which only this client knows.
+  const bool is_settled =
+      reply || recovery_.rename_back(lock.call, record, moved, moved, victim, victim_xattrs);
+  if (is_settled && recovery_.erase(lock.call, record, inode, all_)) attempt.unfinished.reset();
+  // The new parent may not exist on all subvolumes yet.
+  attempt.must_restart = !reply && is_absent(reply.error().code);
+  if (!reply) return reply;
   hints_.record(new_name, NameHints::Kind::directory);
   reply->stat = source->stat;
   for (Iatt* parent :
@@ -93,6 +88,8 @@ Result<std::optional<DirectoryView>> RenameFops::locked_directory(Call& call, co
   TRY(const Answers<Lookup> answers, heal_.ask_all_locked(call, loc, home, {}));
   Gfid gfid;
   for (const auto& answer : answers) {
+    if (const std::optional<RenameRecord> record = rename_at(answer))
+      return unresolved(call, *record);  // a client that does not know it has renamed the directory
     if (!answer || (is_linkto(answer) && !may_be_last_copy(answer))) continue;
     if (!answer->stat.is_dir()) return raise(Errno::notdir);
     gfid = answer->stat.gfid;
@@ -115,8 +112,7 @@ Result<std::optional<DirectoryView>> RenameFops::locked_directory(Call& call, co
 
 /// Renames the copies in stages, and stops after the first stage with an error.
 /// moved  receives the subvolumes that have the new name. Suspends; cost up to 3 round trips
-Result<Rename::Reply> RenameFops::rename_copies(Call& call, const Rename& op,
-                                                const NamespaceLock& lock,
+Result<Rename::Reply> RenameFops::rename_copies(const Rename& op, NamespaceLock& lock,
                                                 const DirectoryView& source,
                                                 const std::optional<DirectoryView>& victim,
                                                 std::vector<Child>& moved) {
@@ -130,49 +126,22 @@ Result<Rename::Reply> RenameFops::rename_copies(Call& call, const Rename& op,
   Result<Rename::Reply> reply = raise(Errno::noent);
   for (const std::vector<Child>& stage : stages) {
     if (failure) break;
-    Answers<Rename> answers = at_some<Rename>(stage, call, [&](Child) {
+    Answers<Rename> answers = at_some<Rename>(stage, lock.call, [&](Child) {
       Rename copy = op;
       copy.from.inode = inodes().intern(source.stat);
       if (victim) copy.to.inode = inodes().intern(victim->stat);
       return copy;
     });
     for (std::size_t i = 0; i < stage.size(); ++i) {
-      // If the lock was lost, its next holder may have finished the rename. The caller checks that.
-      if (answers[i] || (is_absent(answers[i].error().code) && lock.locks.is_lost()))
+      if (answers[i])
         moved.push_back(stage[i]);
-      else
+      else if (!failure || is_transient(answers[i].error().code))
         failure = answers[i].error();
       if (answers[i] && (stage[i] == new_home || !reply)) reply = std::move(answers[i]);
     }
   }
   if (failure) return std::unexpected(*failure);
-  if (!reply) return Rename::Reply{};
   return reply;
-}
-
-/// Gives the renamed copies their old name again, and recreates the empty directory that they
-/// replaced. The caller holds the namespace locks. Returns false if a subvolume failed.
-bool RenameFops::rename_back(Call& call, const Rename& op, const std::vector<Child>& moved,
-                             const std::optional<DirectoryView>& victim,
-                             const Dict& victim_xattrs) {
-  Call root = as_root(call);
-  const Loc old_name = Loc::of(op.from.parent, op.from.name);
-  const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  bool is_done = true;
-  for (const Child child : moved) {
-    Rename back{.from = new_name, .to = old_name};
-    Result<Rename::Reply> undone = at(child, root, back);
-    Result<Void> restored = Void{};
-    if (undone && victim) restored = heal_.make_copy(root, new_name, child, *victim, victim_xattrs);
-    if (undone && restored) continue;
-    is_done = false;
-    log_.warning(
-        "{}: a failed rename cannot be undone on {}: {}; it is healed when the subvolume is up "
-        "again",
-        describe(old_name), child_name(child),
-        describe(undone ? restored.error() : undone.error()));
-  }
-  return is_done;
 }
 
 }  // namespace ashlar::distribute

@@ -5,8 +5,9 @@
 // the name leads to, but once that file is removed, the other would take over the name. So the
 // rename first gives the old file two xattrs: the move xattr names its successor ("r GFID"), and
 // the linkto xattr keeps a brick from removing the name without the namespace lock. If the old file
-// has other names, the rename removes the xattrs at its end. After a failed or interrupted rename
-// they stay until a rebalance; they only make the file's removal take more steps.
+// has other names, the rename removes the xattrs at its end. After an interrupted rename they can
+// stay until a rebalance; they only make the file's removal take more steps. Clients of earlier
+// releases, which do not know the record of a rename, rely on these xattrs alone.
 //
 // The new file gets the same xattrs, with a null gfid and the subvolume of the old file, until that
 // file is gone. So does any file that a repair finds to hide another. Its name is then removed only
@@ -52,6 +53,21 @@ bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Pla
   const bool is_agreed = place.cached == place.hashed || place.has_linkto;
   return is_agreed && successor_of(answers, *place.cached) == child &&
          !has_linkto_to(answers, answers[child]->stat.gfid);
+}
+
+bool ReplyEvaluator::depends_on(const RenameRecord& record, const Loc& loc,
+                                std::optional<Child> hashed, const Answers<Lookup>& answers) const {
+  if (!record.has_name(loc)) return false;
+  const bool is_new_name = RenameRecord::Name::of(loc) == record.to;
+  const auto is_copy = [&](const auto& answer) {
+    return answer && answer->stat.is_dir() && answer->stat.gfid == record.gfid;
+  };
+  // A file keeps its old name beyond the commit point, which is on the new name's hashed subvolume.
+  if (std::ranges::none_of(answers, is_copy)) return !is_new_name || !hashed || !answers[*hashed];
+  // A directory loses its old name at the commit point, and its record only after it.
+  return is_new_name && std::ranges::none_of(answers, [&](const auto& answer) {
+           return is_copy(answer) && !rename_at(answer);
+         });
 }
 
 bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {

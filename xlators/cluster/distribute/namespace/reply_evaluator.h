@@ -37,6 +37,9 @@ class ReplyEvaluator : Component {
   /// to replace it. The latter counts even if it has lost its old name since, because a client has
   /// then removed it.
   bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
+  /// Whether the answers do not show what the name leads to until this rename is resolved.
+  bool depends_on(const RenameRecord& record, const Loc& loc, std::optional<Child> hashed,
+                  const Answers<Lookup>& answers) const;
 
  private:
   bool is_of_earlier_file(const Result<Lookup::Reply>& answer, const Place& place) const;

@@ -94,7 +94,7 @@ TEST_F(LostLocks, ARenameStartsAgainBeforeItsCommitPoint) {
     PathClient other = client(), user = gated_client();
     const std::string from = name_on(0, "", "from"), to = name_on(1, "", "to");
     ASSERT_TRUE(other.make_file(from, "first"));
-    gate(1).after = lose_at("mknod", 1, [&] {
+    gate(1).after = lose_at("mknod", 2, [&] {
       EXPECT_TRUE(other.unlink(from));
       EXPECT_TRUE(other.make_file(from, "second"));
     });

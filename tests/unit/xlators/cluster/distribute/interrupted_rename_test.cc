@@ -1,0 +1,238 @@
+// A client dies at each step of a rename. Other clients must find the rename done or not done.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tests/unit/xlators/cluster/distribute/gated_volume.h"
+
+namespace ashlar::distribute {
+namespace {
+
+using namespace std::chrono_literals;
+
+class InterruptedRename : public GatedVolumeTest {
+ public:
+  static constexpr const char* record = "trusted.glusterfs.dht.rename";
+  static constexpr int no_file = -1;
+  /// The bricks of the old name, of its data, of the new name, and of the file that is replaced.
+  struct Bricks {
+    int old_name, data, new_name, victim;
+  };
+
+  static bool is_change(std::string_view fop) {
+    constexpr std::array changes = {"setxattr", "removexattr", "mknod", "link", "rename", "unlink"};
+    return std::ranges::find(changes, fop) != changes.end();
+  }
+  /// Renames in a client that dies before the first change for which `dies_at` returns true.
+  /// Returns false if the rename has ended before that.
+  bool rename_and_die(const std::string& from, const std::string& to,
+                      const std::function<bool(std::size_t, std::string_view)>& dies_at) {
+    PathClient dying = gated_client();
+    bool is_dead = false;
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick)
+      gate(brick).before = [&, brick](std::string_view fop) {
+        is_dead = is_dead || (is_change(fop) && dies_at(brick, fop));
+        return is_dead ? Errno::notconn : Errno::ok;
+      };
+    const bool is_done = dying.rename(from, to).has_value();
+    EXPECT_TRUE(is_done || is_dead);
+    graphs.back()->stop();
+    graphs.pop_back();
+    return is_dead;
+  }
+  bool rename_and_die(const std::string& from, const std::string& to, int changes) {
+    return rename_and_die(from, to, [&](std::size_t, std::string_view) { return changes-- == 0; });
+  }
+  std::string new_name(int brick) { return name_on(brick, "", std::to_string(++names_) + "-"); }
+  /// Returns a name that hashes to `brick`, for a file that is on the brick `data`.
+  std::string file_on(PathClient& user, int brick, int data, std::string_view content) {
+    std::string first = new_name(data), name = new_name(brick);
+    EXPECT_TRUE(user.make_file(first, content));
+    if (brick == data) return first;
+    EXPECT_TRUE(user.rename(first, name));
+    return name;
+  }
+  std::size_t count_on_bricks(const std::function<bool(std::size_t)>& holds) const {
+    std::size_t count = 0;
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick) count += holds(brick) ? 1 : 0;
+    return count;
+  }
+  std::size_t records_under(const std::string& name) const {
+    return count_on_bricks([&](std::size_t one) { return !xattr_on(one, name, record).empty(); });
+  }
+  /// The bricks have the object `gfid` under the name and nothing else, or nothing if it is empty.
+  void expect_only(const std::string& name, const std::string& gfid) const {
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick)
+      if (is_on(brick, name)) {
+        EXPECT_TRUE(xattr_on(brick, name, "trusted.gfid") == gfid) << name << " on " << brick;
+      }
+    EXPECT_EQ(records_under(name), 0U) << name;
+  }
+
+ private:
+  int names_ = 0;
+};
+
+TEST_F(InterruptedRename, AFileHasOneOfItsNames) {
+  constexpr std::array<Bricks, 7> cases = {{{0, 0, 1, no_file},
+                                            {1, 0, 1, no_file},
+                                            {2, 0, 1, no_file},
+                                            {0, 0, 1, 1},
+                                            {0, 0, 1, 2},
+                                            {0, 0, 1, 0},
+                                            {0, 0, 0, 1}}};
+  with(3, [&] {
+    PathClient user = client();
+    std::size_t recorded = 0;
+    for (const Bricks& on : cases)
+      for (const bool lists_first : {false, true})
+        for (int changes = 0;; ++changes) {
+          SCOPED_TRACE(testing::Message() << "case " << &on - cases.data() << ", after " << changes
+                                          << " changes, listing " << lists_first);
+          const bool replaces = on.victim != no_file;
+          const std::string from = file_on(user, on.old_name, on.data, "new");
+          const std::string to =
+              replaces ? file_on(user, on.new_name, on.victim, "old") : new_name(on.new_name);
+          const std::string file = xattr_on(on.data, from, "trusted.gfid");
+          const std::string victim = replaces ? xattr_on(on.victim, to, "trusted.gfid") : "";
+          const bool has_died = rename_and_die(from, to, changes);
+          recorded += records_under(from) + records_under(to);
+          const std::vector<std::string> listed =
+              lists_first ? user.list("").value() : std::vector<std::string>();
+          const std::string content = user.content(to).value_or("nothing");
+          const bool is_done = content == "new";
+          EXPECT_EQ(content, is_done ? "new" : replaces ? "old" : "nothing");
+          EXPECT_EQ(user.content(from).value_or("nothing"), is_done ? "nothing" : "new");
+          if (lists_first) {
+            EXPECT_EQ(std::ranges::count(listed, from), is_done ? 0 : 1);
+            EXPECT_EQ(std::ranges::count(listed, to), is_done || replaces ? 1 : 0);
+          }
+          expect_only(from, is_done ? "" : file);
+          expect_only(to, is_done ? file : victim);
+          EXPECT_TRUE(user.unlink(is_done ? to : from));
+          EXPECT_TRUE(is_done || !replaces || user.unlink(to));
+          if (!has_died) break;
+        }
+    EXPECT_GT(recorded, 0U);
+  });
+}
+
+TEST_F(InterruptedRename, ADirectoryHasOneOfItsNamesAndTheReplacedOneIsWholeOrGone) {
+  with(3, [&] {
+    PathClient user = client();
+    std::size_t recorded = 0;
+    for (const int home : {0, 1})
+      for (const bool replaces : {false, true})
+        for (int changes = 0;; ++changes) {
+          SCOPED_TRACE(testing::Message() << "to brick " << home << ", after " << changes
+                                          << " changes, replacing " << replaces);
+          const std::string from = new_name(0), to = new_name(home);
+          ASSERT_TRUE(user.mkdir(from) && user.make_file(from + "/f", "x"));
+          ASSERT_TRUE(!replaces || user.mkdir(to, 0710));
+          const std::string directory = xattr_on(0, from, "trusted.gfid");
+          const std::string victim = xattr_on(0, to, "trusted.gfid");
+          const bool has_died = rename_and_die(from, to, changes);
+          recorded += records_under(from) + records_under(to);
+          const std::vector<std::string> listed =
+              changes % 2 == home ? user.list("").value() : std::vector<std::string>();
+          const bool is_done = user.content(to + "/f").has_value();
+          EXPECT_EQ(user.content(from + "/f").has_value(), !is_done);
+          if (!listed.empty()) {
+            EXPECT_EQ(std::ranges::count(listed, from), is_done ? 0 : 1);
+            EXPECT_EQ(std::ranges::count(listed, to), is_done || replaces ? 1 : 0);
+          }
+          expect_only(from, is_done ? "" : directory);
+          expect_only(to, is_done ? directory : victim);
+          if (replaces && !is_done) {
+            EXPECT_EQ(user.stat(to).value_or(Iatt{}).mode & 0777, 0710U);
+            EXPECT_EQ(count_on_bricks([&](std::size_t brick) { return is_on(brick, to); }), 3U);
+            EXPECT_TRUE(user.make_file(to + "/g", "y"));
+          }
+          if (!has_died) break;
+        }
+    EXPECT_GT(recorded, 0U);
+  });
+}
+
+TEST_F(InterruptedRename, AMkdirOfTheNewNameTakesNothingFromTheRenamedObject) {
+  with(3, [&] {
+    PathClient user = client();
+    for (const bool is_directory : {false, true}) {
+      const std::string from = new_name(0), to = new_name(1);
+      ASSERT_TRUE(is_directory ? user.mkdir(from).has_value()
+                               : user.make_file(from, "x").has_value());
+      const std::string object = xattr_on(0, from, "trusted.gfid");
+      ASSERT_TRUE(rename_and_die(from, to, [](std::size_t brick, std::string_view fop) {
+        return brick == 1 && fop == "rename";
+      }));
+      ASSERT_TRUE(user.mkdir(to));
+      expect_only(to, xattr_on(1, to, "trusted.gfid"));
+      expect_only(from, object);
+      EXPECT_EQ(count_on_bricks([&](std::size_t brick) { return is_on(brick, from); }),
+                is_directory ? 3U : 1U);
+    }
+  });
+}
+
+TEST_F(InterruptedRename, TheOldNameCannotBeUsedAgainAfterTheCommitPoint) {
+  with(2, [&] {
+    PathClient user = client();
+    for (const bool unlinks : {false, true}) {
+      const std::string from = file_on(user, 0, 0, "x"), to = new_name(1);
+      ASSERT_TRUE(rename_and_die(
+          from, to, [](std::size_t, std::string_view fop) { return fop == "unlink"; }));
+      EXPECT_FALSE(unlinks ? user.unlink(from).has_value()
+                           : user.rename(from, new_name(0)).has_value());
+      EXPECT_EQ(user.stat(to).value_or(Iatt{}).nlink, 1U);
+    }
+  });
+}
+
+TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
+  with(2, [&] {
+    PathClient user = client();
+    for (const bool is_directory : {false, true}) {
+      const std::string from = new_name(0), to = new_name(1);
+      const std::size_t decider = is_directory ? 0 : 1;
+      ASSERT_TRUE(is_directory ? user.mkdir(from).has_value()
+                               : user.make_file(from, "x").has_value());
+      ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t brick, std::string_view fop) {
+        return brick == decider && fop == "rename";
+      }));
+      bricks[decider]->stop();
+      this_fiber::sleep_for(1s);
+      for (const std::string& name : {from, to}) {
+        const Result<Iatt> found = user.stat(name);
+        EXPECT_EQ(found ? Errno::ok : found.error().code, Errno::notconn) << name;
+      }
+      bricks[decider]->start();
+      this_fiber::sleep_for(20s);
+      EXPECT_FALSE(user.stat(to));
+      EXPECT_TRUE(user.stat(from));
+    }
+  });
+}
+
+TEST_F(InterruptedRename, ARenameGoesOnWithoutItsRecordIfTheBrickHasNoRoomForIt) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const std::string file = file_on(user, 0, 0, "x"), directory = new_name(0);
+    ASSERT_TRUE(user.mkdir(directory));
+    gate(0).before = [](std::string_view fop) {
+      return fop == "setxattr" ? Errno::nospc : Errno::ok;
+    };
+    for (const std::string& from : {file, directory}) {
+      const std::string to = new_name(1), object = xattr_on(0, from, "trusted.gfid");
+      EXPECT_TRUE(user.rename(from, to));
+      expect_only(from, "");
+      expect_only(to, object);
+    }
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute

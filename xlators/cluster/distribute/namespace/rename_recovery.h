@@ -1,0 +1,67 @@
+// Stores the records of renames, and completes or undoes the renames that were interrupted.
+#pragma once
+
+#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/rename_record.h"
+
+namespace ashlar::distribute {
+
+class Directories;
+class DirectoryHeal;
+class Durability;
+class LinktoRepair;
+class MigrationSteps;
+class NameLocks;
+struct NamespaceLock;
+
+/// The other components reach `resolve` through Context::resolve_rename.
+class RenameRecovery : Component {
+ public:
+  RenameRecovery(Context& context, Durability& durability, Directories& directories,
+                 DirectoryHeal& heal, NameLocks& name_locks, LinktoRepair& linkto,
+                 MigrationSteps& steps);
+
+  /// Stores the record on the copies that these subvolumes have, together with the xattrs in
+  /// `flag`. If a brick refuses it, for example for lack of space, clears `record.is_stored`.
+  /// errors  notconn, io, noent, stale: some copies may have the record. Suspends; cost 1 round trip
+  Result<Void> store(const Call& caller, RenameRecord& record, const InodePtr& inode,
+                     const std::vector<Child>& holders, Dict flag);
+  /// Removes the record, and its flag if it has one. Suspends; cost 1 round trip
+  Result<Void> erase(const Call& caller, const RenameRecord& record, const InodePtr& inode,
+                     const std::vector<Child>& holders);
+  /// Locks both names, which waits for a rename in progress. If the record is still there,
+  /// completes the rename if it has reached its commit point, and otherwise undoes it.
+  /// order   the caller must hold no namespace lock
+  /// errors  notconn: a subvolume that takes part is down · those of subvolumes
+  /// Suspends; cost 5 round trips if the rename has ended, else about 12
+  Result<Void> resolve(const Call& caller, const RenameRecord& record);
+  /// Calls `resolve` in the background, when all subvolumes are up. Does not suspend
+  void resolve_later(const Call& caller, const RenameRecord& record);
+  /// Gives the copies of a directory on `moved` their old name again. Then creates the copies on
+  /// `lacking` of `victim`, the empty directory that they replaced. The caller holds both names.
+  /// Suspends; cost 1 round trip, and about 4 with a victim
+  Result<Void> rename_back(const Call& caller, const RenameRecord& record,
+                           const std::vector<Child>& moved, const std::vector<Child>& lacking,
+                           const std::optional<DirectoryView>& victim, const Dict& victim_xattrs);
+
+ private:
+  struct Found;
+  Loc loc_of(const RenameRecord::Name& name) const;
+  bool carries(const Result<Lookup::Reply>& answer, const RenameRecord& record) const;
+  Result<Void> lock_and_resolve(Call& call, const RenameRecord& record);
+  Result<Void> resolve_directory(Call& call, const RenameRecord& record, const Found& found);
+  Result<Void> resolve_file(Call& call, const RenameRecord& record, const Found& found);
+  Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
+  Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);
+  Result<Void> remove_name(Call& call, const RenameRecord::Name& name, Child child);
+
+  Durability& durability_;
+  Directories& directories_;
+  DirectoryHeal& heal_;
+  NameLocks& name_locks_;
+  LinktoRepair& linkto_;
+  MigrationSteps& steps_;
+};
+
+}  // namespace ashlar::distribute
