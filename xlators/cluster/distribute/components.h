@@ -50,8 +50,8 @@ struct Components {
                     name_locks, lookup,    linkto,     migration};
   RemoveFops remove{context,    durability, evaluator, directories, heal,
                     name_locks, lookup,     linkto,    steps};
-  RenameFops rename{context, durability, directories, heal,    name_locks,
-                    lookup,  linkto,     remove,      recovery};
+  RenameFops rename{context,    durability, evaluator, directories, heal,
+                    name_locks, lookup,     linkto,    remove,      recovery};
   DirectoryFops directory_fops{context, directories};
   ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};
   VirtualXattrs virtual_xattrs{context, placement, directories, lookup};

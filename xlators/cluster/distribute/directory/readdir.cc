@@ -273,7 +273,8 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
     const Loc loc = Loc::of(directory, entry.name);
     const bool is_home = layout && layout->child_at(rules_.hash(entry.name)) == child;
     if (!is_home || (entry.stat.is_valid() && hints_.find(loc) != NameHints::Kind::linked))
-      hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      hints_.record(loc, is_home ? NameHints::Kind::at_hashed : NameHints::Kind::linked,
+                    entry.stat.gfid);
   }
 }
 

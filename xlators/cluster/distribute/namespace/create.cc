@@ -66,8 +66,8 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
       cache_location(made->stat, target);
       if (state_of(*op.loc.parent).is_unsynced)
         state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
-      hints_.record(op.loc,
-                    target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      hints_.record(op.loc, target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked,
+                    made->stat.gfid);
       if constexpr (std::same_as<F, Create>) migration_.record_first_fd(made->fd, target);
       if constexpr (std::same_as<F, Put>)
         if (!op.data.empty()) migration_.record_write(*inodes().intern(made->stat), target);

@@ -28,7 +28,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
                 : restart_if_locks_lost([&] { return link_elsewhere(call, copy, cached); });
     if (reply) {
       using Kind = NameHints::Kind;
-      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
+      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked, op.from.gfid());
       TRY(const bool is_late, phase_of(reply->stat) == Phase::linkto
                                   ? migration_.has_left(call, op.from.inode, cached)
                                   : false);

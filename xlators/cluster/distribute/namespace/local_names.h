@@ -22,6 +22,7 @@ class LocalNames {
     freed_.wait_until([&] { return !taken_.contains(name); });
     taken_.insert(name);
   }
+  bool is_taken(const Name& name) const { return taken_.contains(name); }
   void free(const Name& name) {
     taken_.erase(name);
     freed_.notify_all();

@@ -34,10 +34,10 @@ Call LockSet::guard(Call call) {
 }
 
 Result<Void> LockSet::lock_inode(Child child, const InodePtr& inode, const char* domain,
-                                 std::uint32_t type) {
+                                 std::uint32_t type, Wait wait) {
   Inodelk op{.loc = Loc::of(inode),
              .volume = domain,
-             .cmd = LockCmd::setlkw,
+             .cmd = wait == Wait::yes ? LockCmd::setlkw : LockCmd::setlk,
              .flock = {.type = type, .lk_owner = call_.lk_owner}};
   const std::uint64_t connection = context_->connections[child];
   TRY_VOID(subvolume(*context_, child).fop(call_, op));
@@ -45,13 +45,16 @@ Result<Void> LockSet::lock_inode(Child child, const InodePtr& inode, const char*
   return Void{};
 }
 
-Result<Void> LockSet::lock_entry(Child child, const InodePtr& parent, const std::string& name) {
+Result<Void> LockSet::lock_entry(Child child, const InodePtr& parent, const std::string& name,
+                                 Wait wait) {
   Entrylk op{.loc = Loc::of(parent),
              .volume = dht_keys::entry_domain,
              .basename = name,
-             .cmd = EntrylkCmd::lock,
+             .cmd = wait == Wait::yes ? EntrylkCmd::lock : EntrylkCmd::lock_nb,
              .type = EntrylkType::write};
   const LocalNames::Name local(child, parent->gfid(), name);
+  if (wait == Wait::no && context_->names_in_use.is_taken(local))
+    return fail(Errno::again, context_->xlator.name());
   context_->names_in_use.take(local);
   const std::uint64_t connection = context_->connections[child];
   if (auto locked = subvolume(*context_, child).fop(call_, op); !locked) {

@@ -28,12 +28,14 @@ class LockSet {
   LockSet(const LockSet&) = delete;
   LockSet& operator=(const LockSet&) = delete;
 
-  /// Waits for the lock. To avoid deadlock, take several locks in the order of (subvolume name,
-  /// gfid).
-  /// errors  those of the subvolume. Suspends; cost 1 round trip
+  enum class Wait : std::uint8_t { yes, no };
+  /// To avoid deadlock, wait for several locks in the order of (subvolume name, gfid). Requests that
+  /// do not wait need no order, and may run in parallel.
+  /// errors  again: the lock is held, and `wait` is no · those of the subvolume. Suspends; cost 1 round trip
   Result<Void> lock_inode(Child child, const InodePtr& inode, const char* domain,
-                          std::uint32_t type);
-  Result<Void> lock_entry(Child child, const InodePtr& parent, const std::string& name);
+                          std::uint32_t type, Wait wait = Wait::yes);
+  Result<Void> lock_entry(Child child, const InodePtr& parent, const std::string& name,
+                          Wait wait = Wait::yes);
   /// Returns `call` as a guarded call: until the set is released, Component::at refuses its changes
   /// if a lock of the set is lost. If the set was created for a guarded call, the locks of that
   /// call count too. Take all locks of the set first. Does not suspend

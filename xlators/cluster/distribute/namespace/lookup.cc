@@ -244,12 +244,14 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   }
   if (!place) return place;
   using Kind = NameHints::Kind;
-  if (place->exists())
-    hints_.record(loc, place->is_dir()                  ? Kind::directory
-                       : place->cached == place->hashed ? Kind::at_hashed
-                                                        : Kind::linked);
-  else
+  if (place->is_dir()) {
+    hints_.record(loc, Kind::directory);
+  } else if (place->exists()) {
+    hints_.record(loc, place->cached == place->hashed ? Kind::at_hashed : Kind::linked,
+                  place->stat.gfid);
+  } else {
     hints_.forget(loc);
+  }
   return place;
 }
 

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
+#include <set>
 #include <tuple>
 
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -27,18 +29,70 @@ Result<NamespaceLock> NameLocks::lock_names(Call& call, const std::vector<Loc>& 
                                       describe(names.front()), retry_limits::layout_changes));
 }
 
-/// One attempt. Returns false if a layout has changed.
-Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names,
-                                       NamespaceLock& out) {
-  std::vector<std::size_t> order;
-  std::vector<Range> ranges;
+/// Sets `out.hashed` and `out.ranges` from the cached layouts.
+Result<Void> NameLocks::hash_names(Call& call, const std::vector<Loc>& names, NamespaceLock& out) {
   for (const Loc& loc : names) {
     TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
     TRY(const Child hashed, directories_.hashed_child(*layout, loc.name));
-    order.push_back(out.hashed.size());
     out.hashed.push_back(hashed);
-    ranges.push_back((*layout)[hashed].range);
+    out.ranges.push_back((*layout)[hashed].range);
   }
+  return Void{};
+}
+
+Result<NamespaceLock> NameLocks::try_lock(Call& call, const std::vector<Loc>& names,
+                                          const std::vector<std::pair<Child, InodePtr>>& files) {
+  NamespaceLock lock{LockSet(context_, call), {}};
+  TRY_VOID(hash_names(call, names, lock));
+  constexpr LockSet::Wait at_once = LockSet::Wait::no;
+  Result<Void> all;
+  const auto note = [&](Result<Void> locked) {
+    if (!locked) all = std::move(locked);
+  };
+  Nursery nursery;
+  for (const auto& file : files)
+    nursery.spawn([&, file] {
+      note(lock.locks.lock_inode(file.first, file.second, dht_keys::migrate_domain, Flock::write,
+                                 at_once));
+    });
+  std::set<std::pair<Child, Gfid>> layouts;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (layouts.emplace(lock.hashed[i], names[i].pargfid()).second)
+      nursery.spawn([&, i] {
+        note(lock.locks.lock_inode(lock.hashed[i], names[i].parent, dht_keys::layout_domain,
+                                   Flock::read, at_once));
+      });
+    nursery.spawn([&, i] {
+      note(lock.locks.lock_entry(lock.hashed[i], names[i].parent, names[i].name, at_once));
+    });
+  }
+  nursery.join();
+  TRY_VOID(std::move(all));
+  lock.call = lock.locks.guard(call);
+  return lock;
+}
+
+bool NameLocks::has_current_ranges(const NamespaceLock& lock, const std::vector<Loc>& names) {
+  bool is_current = true;
+  Nursery nursery;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    nursery.spawn([&, i] {
+      Call call = lock.call;
+      // An error is left to the caller's next attempt, which waits for its locks.
+      if (!directories_.has_range(call, names[i].parent, lock.hashed[i], lock.ranges[i])
+               .value_or(false))
+        is_current = false;
+    });
+  nursery.join();
+  return is_current;
+}
+
+/// One attempt. Returns false if a layout has changed.
+Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names,
+                                       NamespaceLock& out) {
+  TRY_VOID(hash_names(call, names, out));
+  std::vector<std::size_t> order(names.size());
+  std::iota(order.begin(), order.end(), 0);
   std::ranges::sort(order, {}, [&](std::size_t i) {
     return std::tuple(child_name(out.hashed[i]), names[i].pargfid(), names[i].name);
   });
@@ -54,7 +108,7 @@ Result<bool> NameLocks::lock_and_check(Call& call, const std::vector<Loc>& names
     Result<bool> checked = false;
     Nursery nursery;
     nursery.spawn(
-        [&] { checked = directories_.has_range(call, names[i].parent, hashed, ranges[i]); });
+        [&] { checked = directories_.has_range(call, names[i].parent, hashed, out.ranges[i]); });
     locked = out.locks.lock_entry(hashed, names[i].parent, names[i].name);
     nursery.join();
     TRY_VOID(std::move(locked));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/layout/layout.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {
@@ -14,8 +15,9 @@ class Directories;
 /// those.
 struct NamespaceLock {
   LockSet locks;
-  std::vector<Child> hashed;  ///< Of each name, as the layouts on disk have it.
-  Call call = {};             ///< The caller, guarded by `locks`. Work under the lock uses it.
+  std::vector<Child> hashed;       ///< Of each name, as the layouts on disk have it.
+  Call call = {};                  ///< The caller, guarded by `locks`. Work under the lock uses it.
+  std::vector<Range> ranges = {};  ///< For each name, the range by which it hashes there.
 };
 
 /// Takes namespace locks.
@@ -32,8 +34,18 @@ class NameLocks : Component {
   /// errors  notconn: a hashed subvolume is down · io: the layout keeps changing
   /// Suspends; cost  2 round trips for each name
   Result<NamespaceLock> lock_names(Call& call, const std::vector<Loc>& names);
+  /// Requests the locks of different names and the file locks of `files` at once, without waiting
+  /// for any. The caller must confirm the layouts with `has_current_ranges` before it changes
+  /// anything.
+  /// errors  again: a lock is held · those of subvolumes. Suspends; cost 1 round trip
+  Result<NamespaceLock> try_lock(Call& call, const std::vector<Loc>& names,
+                                 const std::vector<std::pair<Child, InodePtr>>& files);
+  /// Whether the layouts on disk hash the names to the subvolumes that `try_lock` has locked.
+  /// Suspends; cost 1 round trip
+  bool has_current_ranges(const NamespaceLock& lock, const std::vector<Loc>& names);
 
  private:
+  Result<Void> hash_names(Call& call, const std::vector<Loc>& names, NamespaceLock& out);
   Result<bool> lock_and_check(Call& call, const std::vector<Loc>& names, NamespaceLock& out);
 
   Directories& directories_;

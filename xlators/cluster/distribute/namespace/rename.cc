@@ -41,6 +41,7 @@
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
 #include "xlators/cluster/distribute/namespace/rename_recovery.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
@@ -123,7 +124,9 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
   for (int count = 1;; ++count) {
     Attempt attempt;
-    Result<Rename::Reply> reply = rename_once(call, op, attempt);
+    std::optional<Result<Rename::Reply>> quick;
+    if (count == 1) quick = rename_if_as_seen(call, op, attempt);
+    Result<Rename::Reply> reply = quick ? *std::move(quick) : rename_once(call, op, attempt);
     if (attempt.unfinished) reply = conclude(call, op, attempt, std::move(reply));
     if (reply || !attempt.must_restart) return reply;
     if (count == retry_limits::rename) {
@@ -137,6 +140,66 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
       for (const InodePtr& parent : {op.from.parent, op.to.parent})
         TRY_VOID(heal_.heal_path(call, parent));
   }
+}
+
+/// The common case: the names lead to the files that this client has last seen there, and no other
+/// client holds a lock. All locks are then requested at once, and one lookup of each name confirms
+/// what they were chosen by. Returns nothing, and has changed nothing, in any other case.
+std::optional<Result<Rename::Reply>> RenameFops::rename_if_as_seen(Call& call, const Rename& op,
+                                                                   Attempt& attempt) {
+  const std::vector names = {Loc::of(op.from.parent, op.from.name),
+                             Loc::of(op.to.parent, op.to.name)};
+  const std::array seen = {hints_.file_of(names[0]), hints_.file_of(names[1])};
+  if (seen[0].is_null() || seen[0] == seen[1]) return {};
+  if (hints_.find(names[1]) != NameHints::Kind::unknown && seen[1].is_null()) return {};
+  std::vector<std::pair<Child, InodePtr>> files;
+  for (std::size_t i = 0; i < names.size() && !seen[i].is_null(); ++i) {
+    const InodePtr inode = inodes().intern(seen[i]);
+    std::optional<Child> cached = state_of(*inode).cached;
+    // The inode may have left the table, and its location with it.
+    if (const LayoutPtr layout = state_of(*names[i].parent).layout; layout && !cached)
+      cached = layout->child_at(rules_.hash(names[i].name));
+    if (!cached) return {};
+    files.emplace_back(*cached, inode);
+  }
+  Result<NamespaceLock> lock = name_locks_.try_lock(call, names, files);
+  if (!lock) return {};
+  bool is_current = false;
+  Nursery nursery;
+  nursery.spawn([&] { is_current = name_locks_.has_current_ranges(*lock, names); });
+  const auto answers =
+      parallel(names, [&](const Loc& loc) { return ask_all(lock->call, loc, with_own_keys({})); });
+  nursery.join();
+  if (!is_current) return {};
+  const std::optional<Place> from = place_if_plain(names[0], lock->hashed[0], answers[0]);
+  const std::optional<Place> to = place_if_plain(names[1], lock->hashed[1], answers[1]);
+  const auto is_locked = [&](const Place& place, std::size_t i) {
+    return i < files.size() && place.cached == files[i].first && place.stat.gfid == seen[i];
+  };
+  if (!from || !to || !is_locked(*from, 0) || (to->exists() && !is_locked(*to, 1)) ||
+      !check_locks(lock->call) || !check_condition(op, *from, *to, name()))
+    return {};
+  reached("distribute: a rename takes all its locks at once");
+  Result<Rename::Reply> reply = rename_locked(call, op, *lock, *from, *to, attempt);
+  if (!reply) reply.error().xdata.erase(lost_locks_key);
+  return reply;
+}
+
+/// What a locked name leads to, if that is nothing or an ordinary file and needs no repair.
+std::optional<Place> RenameFops::place_if_plain(const Loc& loc, Child hashed,
+                                                const Answers<Lookup>& answers) const {
+  if (evaluator_.is_mixed(answers)) return std::nullopt;
+  Result<Place> place = evaluator_.evaluate(loc, hashed, answers);
+  if (!place || !place->is_consistent || place->is_dir()) return std::nullopt;
+  for (const Child child : all_) {
+    const Result<Lookup::Reply>& answer = answers[child];
+    const bool is_plain = !answer ? is_absent(answer.error().code)
+                          : child == place->cached
+                              ? migration_state(*answer).is_ordinary() && !rename_at(answer)
+                              : child == hashed && place->has_linkto && !may_be_last_copy(answer);
+    if (!is_plain) return std::nullopt;
+  }
+  return *std::move(place);
 }
 
 /// Looks up both names, and renames the file or the directory.
@@ -280,7 +343,9 @@ Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, Na
        {&reply.preoldparent, &reply.postoldparent, &reply.prenewparent, &reply.postnewparent})
     normalise(*parent);
   using Kind = NameHints::Kind;
-  hints_.record(job.new_name, job.source == job.hashed ? Kind::at_hashed : Kind::linked);
+  hints_.record(job.new_name, job.source == job.hashed ? Kind::at_hashed : Kind::linked,
+                from.stat.gfid);
+  cache_location(from.stat, job.source);
   return reply;
 }
 

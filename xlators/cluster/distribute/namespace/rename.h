@@ -15,16 +15,18 @@ class NameLocks;
 class NameLookup;
 class RemoveFops;
 class RenameRecovery;
+class ReplyEvaluator;
 struct NamespaceLock;
 
 /// Renames without moving data. rename.cc and rename_directory.cc describe the steps.
 class RenameFops : Component {
  public:
-  RenameFops(Context& context, Durability& durability, Directories& directories,
-             DirectoryHeal& heal, NameLocks& name_locks, NameLookup& lookup, LinktoRepair& linkto,
-             RemoveFops& remove, RenameRecovery& recovery)
+  RenameFops(Context& context, Durability& durability, ReplyEvaluator& evaluator,
+             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
+             NameLookup& lookup, LinktoRepair& linkto, RemoveFops& remove, RenameRecovery& recovery)
       : Component(context),
         durability_(durability),
+        evaluator_(evaluator),
         directories_(directories),
         heal_(heal),
         name_locks_(name_locks),
@@ -34,7 +36,8 @@ class RenameFops : Component {
         recovery_(recovery) {}
 
   /// errors  as rename(2) · notconn: a subvolume that takes part is down
-  /// cost  about 9 round trips if everything is on one subvolume, else about 15
+  /// cost  for a file 3 round trips on one subvolume and up to 9 across subvolumes; 7 more if this client
+  ///       has not seen the names as they are, or if another one holds a lock
   Result<Rename::Reply> fop(Call& call, Rename& op);
 
  private:
@@ -47,6 +50,10 @@ class RenameFops : Component {
     std::optional<RenameRecord> unfinished;  ///< The record, while it may be on a brick.
   };
 
+  std::optional<Result<Rename::Reply>> rename_if_as_seen(Call& call, const Rename& op,
+                                                         Attempt& attempt);
+  std::optional<Place> place_if_plain(const Loc& loc, Child hashed,
+                                      const Answers<Lookup>& answers) const;
   Result<Rename::Reply> rename_once(Call& call, Rename& op, Attempt& attempt);
   Result<Rename::Reply> conclude(Call& call, const Rename& op, Attempt& attempt,
                                  Result<Rename::Reply> reply);
@@ -70,6 +77,7 @@ class RenameFops : Component {
                                       std::vector<Child>& moved);
 
   Durability& durability_;
+  ReplyEvaluator& evaluator_;
   Directories& directories_;
   DirectoryHeal& heal_;
   NameLocks& name_locks_;

@@ -72,6 +72,22 @@ class InterruptedRename : public GatedVolumeTest {
       }
     EXPECT_EQ(records_under(name), 0U) << name;
   }
+  /// How many requests of `work` follow the reply to another one, plus one.
+  int round_trips(const std::function<void()>& work) {
+    const auto answered = std::make_shared<int>(0);
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick)
+      gate(brick).before = [answered](std::string_view) {
+        const int own = *answered + 1;
+        this_fiber::sleep_for(100ms);  // so that all requests of one round have begun
+        *answered = std::max(*answered, own);
+        return Errno::ok;
+      };
+    work();
+    const int count = *answered;
+    this_fiber::sleep_for(1s);
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick) gate(brick).before = {};
+    return count;
+  }
 
  private:
   int names_ = 0;
@@ -231,6 +247,42 @@ TEST_F(InterruptedRename, ARenameGoesOnWithoutItsRecordIfTheBrickHasNoRoomForIt)
       expect_only(from, "");
       expect_only(to, object);
     }
+  });
+}
+
+TEST_F(InterruptedRename, ARenameTakesThreeRoundTripsOnOneSubvolumeAndNineAcross) {
+  constexpr std::array<Bricks, 6> cases = {{{0, 0, 0, no_file},
+                                            {0, 0, 0, 0},
+                                            {0, 0, 1, no_file},
+                                            {0, 0, 1, 0},
+                                            {0, 0, 1, 1},
+                                            {2, 0, 1, 2}}};
+  with(3, [&] {
+    PathClient user = gated_client();
+    for (const Bricks& on : cases) {
+      const std::string from = file_on(user, on.old_name, on.data, "new");
+      const std::string to = on.victim == no_file ? new_name(on.new_name)
+                                                  : file_on(user, on.new_name, on.victim, "old");
+      this_fiber::sleep_for(1s);
+      const Loc old_name = Loc::of(user.root(), from), name = Loc::of(user.root(), to);
+      const int count =
+          round_trips([&] { EXPECT_TRUE(user.send(Rename{.from = old_name, .to = name})); });
+      EXPECT_LE(count, on.new_name == on.data ? 3 : 9) << "case " << &on - cases.data();
+      EXPECT_EQ(user.content(to), "new");
+    }
+  });
+}
+
+TEST_F(InterruptedRename, ARenameDoesNotRelyOnWhatItsClientSawEarlier) {
+  with(2, [&] {
+    PathClient user = client(), other = client();
+    const std::string from = file_on(user, 0, 0, "first"), to = new_name(0);
+    ASSERT_TRUE(other.rename(file_on(other, 1, 1, "second"), from));
+    ASSERT_TRUE(other.rename(file_on(other, 1, 1, "replaced"), to));
+    ASSERT_TRUE(user.rename(from, to));
+    EXPECT_EQ(other.content(to), "second");
+    expect_only(from, "");
+    expect_only(to, xattr_on(1, to, "trusted.gfid"));
   });
 }
 
