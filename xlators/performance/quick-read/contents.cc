@@ -1,6 +1,8 @@
 // Admission, validation and LRU eviction of cached file contents.
 #include "contents.h"
 
+#include <cstdlib>
+
 namespace ashlar {
 namespace {
 
@@ -45,7 +47,10 @@ void Contents::observe(KnownFile& file, const Iatt& stat, const Query& query) {
   file.newest_ctime_ = std::max(file.newest_ctime_, stat.ctime);
   Content* content = file.content_.get();
   if (!content) return;
-  if (!is_same_version(stat, content->stat))
+  // A file's times never go back, so a write does not change them while the clocks are set back.
+  const bool is_clock_set =
+      std::abs(query.clock_offset_s() - content->clock_offset_s) > stable_after_s;
+  if (is_clock_set || !is_same_version(stat, content->stat))
     drop(file);
   else if (content->is_stable)
     content->confirmed = std::max(content->confirmed, query.asked);
@@ -67,6 +72,7 @@ void Contents::keep(KnownFile& file, const Iatt& stat, std::string_view bytes, c
               .stat = stat,
               .confirmed = query.asked,
               .is_stable = stat.ctime.sec + stable_after_s < query.wall.sec,
+              .clock_offset_s = query.clock_offset_s(),
               .place = recent_.insert(recent_.end(), &file)});
   bytes_ += cost_of(*file.content_);
   trim();

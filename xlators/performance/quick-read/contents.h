@@ -20,6 +20,7 @@ struct Content {
   Iatt stat;
   Nanos confirmed{0};      ///< When the content was last known to be current.
   bool is_stable = false;  ///< It was old enough when read that any later write changes the times.
+  std::int64_t clock_offset_s = 0;        ///< Query::clock_offset_s when it was read.
   std::list<KnownFile*>::iterator place;  ///< In Contents' list.
 };
 
@@ -60,6 +61,11 @@ struct Query {
   FileTime wall;             ///< Wall-clock time.
   std::uint64_t change = 0;  ///< Contents::last_change().
   bool names_inode = false;  ///< See KnownFile::is_changed_here.
+
+  /// Stays the same unless the wall clock is set.
+  std::int64_t clock_offset_s() const {
+    return wall.sec - std::chrono::duration_cast<std::chrono::seconds>(asked).count();
+  }
 };
 
 /// The contents of all files; the least recently read is evicted first. Changes are numbered, so

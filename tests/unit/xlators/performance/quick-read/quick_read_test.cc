@@ -200,6 +200,20 @@ TEST_F(QuickReadTest, TheSameAttributesMakeAnOldContentFresh) {
   });
 }
 
+/// Timestamps never go back, so a write while the clocks are behind leaves them as they were.
+TEST_F(QuickReadTest, TheSameAttributesProveNothingAfterTheClockWasSetBack) {
+  for (const bool is_corrected : {false, true})
+    with_file({}, [&] {
+      ASSERT_TRUE(lookup());
+      lane.shift_clock(std::chrono::hours(-1));
+      data = "CONTENT";
+      this_fiber::sleep_for(milliseconds(1100));
+      if (is_corrected) lane.shift_clock(std::chrono::hours(2));
+      ASSERT_TRUE(lookup());
+      EXPECT_EQ(read(), "CONTENT");
+    });
+}
+
 TEST_F(QuickReadTest, AReadConfirmsAnOldContentItself) {
   with_file({}, [&] {
     ASSERT_TRUE(lookup());
