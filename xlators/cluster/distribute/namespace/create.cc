@@ -180,7 +180,8 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
   const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
   Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
-  if (!made)
+  // If the file may exist, the linkto file keeps its name from being created a second time.
+  if (!made && (!synced || !may_have_happened(made.error())))
     if (Result<Void> undone = linkto_.remove_linkto(lock.call, op.loc, lock.hashed[0], true);
         !undone)
       log_.warning(

@@ -84,7 +84,8 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   const Child hashed = lock.hashed[0];
   if (hashed != cached) TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
   Result<Link::Reply> linked = at(cached, call, op);
-  if (!linked && hashed != cached)
+  // If the link may exist, the linkto file keeps its name from being created a second time.
+  if (!linked && hashed != cached && !may_have_happened(linked.error()))
     if (Result<Void> undone = linkto_.remove_linkto(lock.call, to, hashed, true); !undone)
       log_.warning(
           "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",

@@ -65,7 +65,7 @@ Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hash
                                           const Dict& xdata) {
   for (int attempt = 1;; ++attempt) {
     bool is_migrating = false;
-    TRY(Place place, repair_once(call, loc, hashed, xdata, is_migrating));
+    TRY(Place place, repair_once(call, loc, hashed, xdata, attempt > 1, is_migrating));
     TRY_VOID(check_locks(call));
     if (place.exists() || !is_migrating || attempt == retry_limits::repair) return place;
   }
@@ -88,10 +88,11 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
 
 /// One attempt. A migrator that does not hold the namespace lock, such as GlusterFS's, can finish
 /// between the replies, so that the file is seen nowhere.
+/// is_repeated   the attempt before has not found the file either
 /// is_migrating  set if a linkto file has become the data, or a migrator has it open
 /// Suspends
 Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                                        bool& is_migrating) {
+                                        bool is_repeated, bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
   TRY(const bool has_moved, end_orphaned_migrations(call, answers));
   TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
@@ -109,9 +110,11 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
-    // A linkto file that a migrator has open stays. The migration removes it at its end.
-    Result<Void> removed =
-        remove_linkto(call, loc, child, is_left_by_other_file(answers, place, child));
+    // A linkto file that a migrator has open stays. The migration removes it at its end. If its file
+    // is nowhere twice, it is open only in a client.
+    const bool is_orphaned = is_repeated && !place.exists();
+    Result<Void> removed = remove_linkto(
+        call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
       continue;

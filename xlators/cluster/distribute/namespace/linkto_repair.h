@@ -93,7 +93,7 @@ class LinktoRepair : Component {
  private:
   Result<Place> lock_and_repair(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                            bool& is_migrating);
+                            bool is_repeated, bool& is_migrating);
   Result<Void> link_to_data(Call& call, const Loc& loc, const Place& place,
                             const Result<Lookup::Reply>& at_hashed);
   Result<Void> point_to_data(Call& call, const Place& place);

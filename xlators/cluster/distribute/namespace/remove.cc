@@ -401,7 +401,8 @@ Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child ch
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
     if (found && !is_linkto(found)) return raise(Errno::notempty);
   }
-  Result<Void> removed = linkto_.remove_linkto(call, loc, child);
+  // A client may have it open since the time when it was the file, before a migration.
+  Result<Void> removed = linkto_.remove_linkto(call, loc, child, true);
   if (!removed && removed.error() == Errno::busy) return raise(Errno::notempty);
   return removed;
 }

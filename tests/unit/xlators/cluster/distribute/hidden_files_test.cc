@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "protocol/georep.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -142,6 +143,49 @@ TEST_F(HiddenFiles, ALeftoverLinktoFileDoesNotStopTheRenameOfADirectory) {
     ASSERT_TRUE(user.mkdir("d"));
     EXPECT_TRUE(user.rename("d", name));
     EXPECT_TRUE(std::filesystem::is_directory(on_brick(0, name)));
+  });
+}
+
+TEST_F(HiddenFiles, AnOpenLinktoFileWithoutDataStopsNeitherAnRmdirNorACreate) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const auto made = user.mkdir("d");
+    ASSERT_TRUE(made);
+    const auto leave_open = [&](const Loc& loc) {
+      Mknod make{.loc = loc, .mode = S_IFREG | S_ISVTX};
+      make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+      make.xdata.set_text(DictKey(linkto), "vol-client-1");
+      const InodePtr inode = user.inode(send_to_brick(0, make).value().stat);
+      return send_to_brick(0, Open{.loc = Loc::of(inode), .flags = O_RDONLY}).value().fd;
+    };
+    const std::string name = name_on(0, "", "name");
+    const FdPtr inner = leave_open(Loc::of(user.inode(made->stat), "left"));
+    const FdPtr outer = leave_open(Loc::of(user.root(), name));
+    EXPECT_TRUE(user.rmdir("d"));
+    EXPECT_TRUE(user.make_file(name, "x"));
+  });
+}
+
+/// The reply of the subvolume with the data is lost.
+TEST_F(HiddenFiles, ACreateOrLinkInDoubtKeepsItsNameFromBeingCreatedAgain) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string file = name_on(1, "", "file");
+    const std::string created = name_on(0, "", "created"), linked = name_on(0, "", "linked");
+    ASSERT_TRUE(user.make_file(file, "x"));
+    gate(1).after = [](std::string_view fop) {
+      return fop == "mknod" || fop == "link" ? Errno::notconn : Errno::ok;
+    };
+    Mknod make{.loc = Loc::of(user.root(), created), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+    make.xdata.set_gfid(georep::keys::future_parent, Gfid::root());
+    make.xdata.set_bytes(georep::keys::future_name, file);
+    EXPECT_FALSE(user.send(make));
+    EXPECT_FALSE(user.link(file, linked));
+    for (const std::string& name : {created, linked}) {
+      EXPECT_TRUE(is_data_on(1, name)) << name;
+      EXPECT_FALSE(other.create(name)) << name;
+    }
   });
 }
 
