@@ -84,9 +84,10 @@ class Check {
       const auto piece = bricks_[brick].find(path);
       if (piece != bricks_[brick].end() && is_piece(*piece)) continue;
       // The next use of a name repairs it, and no client has used the names in the recycle bin. The repair
-      // creates a missing directory, and finds the piece of a file under any name.
-      const bool is_repairable = path.starts_with(recycle::root_name) &&
-                                 (copy.is_dir || std::ranges::any_of(bricks_[brick], is_piece));
+      // finds a piece under any name, and creates the directory or empty piece that a failure has left out.
+      const bool is_repairable =
+          path.starts_with(recycle::root_name) &&
+          (copy.is_dir || copy.data.empty() || std::ranges::any_of(bricks_[brick], is_piece));
       if (!is_repairable) wrong("{} is not on brick {}", path, brick);
     }
   }

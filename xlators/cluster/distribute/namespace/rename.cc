@@ -235,34 +235,36 @@ Result<Rename::Reply> RenameFops::conclude(Call& call, const Rename& op, Attempt
     recovery_.resolve_later(call, record);
     return reply;
   }
-  if (const Result<Void> resolved = recovery_.resolve(call, record); !resolved) {
+  using Outcome = RenameRecovery::Outcome;
+  const Result<Outcome> outcome = recovery_.resolve(call, record);
+  const auto in_doubt = [&](const Error& why) {
+    return raise(why == Errno::notconn ? Errno::notconn : Errno::io,
+                 "the rename was interrupted: " + describe(why));
+  };
+  if (!outcome) {
     log_.warning("the interrupted rename of {} to {} cannot be resolved yet: {}", describe(op.from),
-                 describe(op.to), describe(resolved.error()));
+                 describe(op.to), describe(outcome.error()));
     recovery_.resolve_later(call, record);
     if (std::exchange(attempt.must_restart, false) || attempt.is_committed)
-      return raise(resolved.error() == Errno::notconn ? Errno::notconn : Errno::io,
-                   "the rename was interrupted: " + describe(resolved.error()));
+      return in_doubt(outcome.error());
     return reply;
   }
   if (!attempt.is_committed && reply.error() != Errno::notconn) return reply;
-  // Another client may have resolved it, so only the names tell the outcome.
-  const Result<Place> from = lookup_.find(call, Loc::of(op.from.parent, op.from.name), {});
+  attempt.must_restart = !attempt.is_committed && *outcome == Outcome::undone;
+  if (attempt.must_restart) return reply;
   const Result<Place> to = lookup_.find(call, Loc::of(op.to.parent, op.to.name), {});
-  if (from && to) {
-    const bool has_old_name = from->exists() && from->stat.gfid == record.gfid;
-    const bool has_new_name = to->exists() && to->stat.gfid == record.gfid;
-    if (has_new_name && !has_old_name) {
-      reached("distribute: a rename succeeds although it was interrupted");
-      Rename::Reply done = unchanged(*to, *to);
-      done.preoldparent = done.postoldparent =
-          op.from.parent == op.to.parent ? to->postparent : Iatt{};
-      hide_migration(done.stat);
-      return done;
-    }
-    attempt.must_restart = !attempt.is_committed && (has_old_name || !attempt.is_committing);
+  const bool has_new_name = to && to->exists() && to->stat.gfid == record.gfid;
+  if (has_new_name && (attempt.is_committed || *outcome == Outcome::completed)) {
+    reached("distribute: a rename succeeds although it was interrupted");
+    Rename::Reply done = unchanged(*to, *to);
+    if (op.from.parent != op.to.parent) done.preoldparent = done.postoldparent = {};
+    hide_migration(done.stat);
+    return done;
   }
-  if (is_transient(reply.error().code)) return reply;
-  return raise(Errno::io, "the rename was interrupted: " + describe(reply.error()));
+  // Another client has resolved the record. Before the commit point it can only have undone the
+  // rename, unless it is a client that does not know records.
+  attempt.must_restart = to && !has_new_name && !attempt.is_committing;
+  return in_doubt(reply.error());
 }
 
 /// Locks the files and the names, and renames if the names still lead to the files that were seen.
@@ -359,7 +361,8 @@ Result<Void> RenameFops::record_rename(Call& call, const FileRename& job, Attemp
   const bool is_flagged = state.is_ordinary() || (rival && state.phase == Phase::normal &&
                                                   state.role == MigrationState::Role::replaced);
   RenameRecord& record = attempt.unfinished.emplace(
-      RenameRecord{.gfid = job.from.stat.gfid,
+      RenameRecord{.id = lane().new_gfid(),
+                   .gfid = job.from.stat.gfid,
                    .victim = job.replaces() ? job.to.stat.gfid : Gfid::null(),
                    .from = RenameRecord::Name::of(job.old_name),
                    .to = RenameRecord::Name::of(job.new_name),

@@ -55,7 +55,8 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
   hints_.forget(new_name);
   const InodePtr inode = inodes().intern(source->stat);
   RenameRecord& record =
-      attempt.unfinished.emplace(RenameRecord{.gfid = source->stat.gfid,
+      attempt.unfinished.emplace(RenameRecord{.id = lane().new_gfid(),
+                                              .gfid = source->stat.gfid,
                                               .victim = victim ? victim->stat.gfid : Gfid::null(),
                                               .from = RenameRecord::Name::of(old_name),
                                               .to = RenameRecord::Name::of(new_name),

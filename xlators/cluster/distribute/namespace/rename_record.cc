@@ -8,28 +8,31 @@
 namespace ashlar::distribute {
 
 std::string RenameRecord::encode() const {
-  return fmt::format("{}/{}/{}/{}/{}/{}/{}/{}", gfid.text(), victim.text(), from.parent.text(),
-                     from.name, to.parent.text(), to.name, has_flag ? "f" : "-", hashed);
+  return fmt::format("{}/{}/{}/{}/{}/{}/{}/{}/{}", id.text(), gfid.text(), victim.text(),
+                     from.parent.text(), from.name, to.parent.text(), to.name, has_flag ? "f" : "-",
+                     hashed);
 }
 
 std::optional<RenameRecord> RenameRecord::decode(std::string_view text) {
-  std::array<std::string_view, 7> fields;
+  std::array<std::string_view, 8> fields;
   for (std::string_view& field : fields) {
     const std::size_t slash = text.find('/');
     if (slash == 0 || slash == std::string_view::npos) return std::nullopt;
     field = text.substr(0, slash);
     text.remove_prefix(slash + 1);
   }
-  const std::optional<Gfid> object = Gfid::parse(fields[0]), replaced = Gfid::parse(fields[1]);
-  const std::optional<Gfid> old_parent = Gfid::parse(fields[2]);
-  const std::optional<Gfid> new_parent = Gfid::parse(fields[4]);
-  if (!object || !replaced || !old_parent || !new_parent) return std::nullopt;
-  return RenameRecord{.gfid = *object,
-                      .victim = *replaced,
-                      .from = {*old_parent, std::string(fields[3])},
-                      .to = {*new_parent, std::string(fields[5])},
+  const auto gfid_at = [&](std::size_t i) { return Gfid::parse(fields[i]).value_or(Gfid::null()); };
+  RenameRecord record{.id = gfid_at(0),
+                      .gfid = gfid_at(1),
+                      .victim = gfid_at(2),
+                      .from = {gfid_at(3), std::string(fields[4])},
+                      .to = {gfid_at(5), std::string(fields[6])},
                       .hashed = std::string(text),
-                      .has_flag = fields[6] == "f"};
+                      .has_flag = fields[7] == "f"};
+  if (record.gfid.is_null() || record.from.parent.is_null() || record.to.parent.is_null() ||
+      record.from == record.to)
+    return std::nullopt;
+  return record;
 }
 
 }  // namespace ashlar::distribute

@@ -20,6 +20,7 @@ struct RenameRecord {
     friend bool operator==(const Name&, const Name&) = default;
   };
 
+  Gfid id;      ///< Random. It tells this rename from another client's attempt at the same.
   Gfid gfid;    ///< The object that is renamed.
   Gfid victim;  ///< The object that it replaces; null if the new name was free.
   Name from, to;

@@ -58,8 +58,9 @@ RenameRecovery::RenameRecovery(Context& context, Durability& durability, Directo
       name_locks_(name_locks),
       linkto_(linkto),
       steps_(steps) {
-  context.resolve_rename = [this](const Call& call, const RenameRecord& record) {
-    return resolve(call, record);
+  context.resolve_rename = [this](const Call& call, const RenameRecord& record) -> Result<Void> {
+    TRY_VOID(resolve(call, record));
+    return Void{};
   };
 }
 
@@ -106,7 +107,8 @@ Result<Void> RenameRecovery::erase(const Call& caller, const RenameRecord& recor
   return Void{};
 }
 
-Result<Void> RenameRecovery::resolve(const Call& caller, const RenameRecord& record) {
+Result<RenameRecovery::Outcome> RenameRecovery::resolve(const Call& caller,
+                                                        const RenameRecord& record) {
   Call call = as_root(caller);
   // The caller's own locks are of no concern here.
   call.locks_since = never;
@@ -115,7 +117,8 @@ Result<Void> RenameRecovery::resolve(const Call& caller, const RenameRecord& rec
 }
 
 void RenameRecovery::resolve_later(const Call& caller, const RenameRecord& record) {
-  retry_in_background(caller, all_, [this, record](Call& call) { return resolve(call, record); });
+  retry_in_background(caller, all_,
+                      [this, record](Call& call) { return context_.resolve_rename(call, record); });
 }
 
 /// Whether the answer shows the renamed object, and this rename of it has not ended there.
@@ -125,7 +128,8 @@ bool RenameRecovery::carries(const Result<Lookup::Reply>& answer,
   return !record.is_stored || answer->xdata.get_bytes(xattrs_.rename) == record.encode();
 }
 
-Result<Void> RenameRecovery::lock_and_resolve(Call& call, const RenameRecord& record) {
+Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
+                                                                 const RenameRecord& record) {
   std::vector<Loc> names = {loc_of(record.from), loc_of(record.to)};
   Result<NamespaceLock> locked = name_locks_.lock_names(call, names);
   if (!locked && is_absent(locked.error().code)) {
@@ -157,7 +161,7 @@ Result<Void> RenameRecovery::lock_and_resolve(Call& call, const RenameRecord& re
     };
     if (std::ranges::none_of(copies, is_file))
       for (const auto& copy : copies) TRY_VOID(check_answered(copy));
-    return Void{};
+    return Outcome::unknown;
   }
   found.from = std::move(answers[0]);
   found.to = std::move(answers[1]);
@@ -167,15 +171,22 @@ Result<Void> RenameRecovery::lock_and_resolve(Call& call, const RenameRecord& re
     hints_.forget(names[i]);
   }
   const auto resolving = context_.renames_being_resolved.insert(record.encode());
-  Result<Void> outcome = found.inode->is_dir() ? resolve_directory(lock.call, record, found)
-                                               : resolve_file(lock.call, record, found);
+  const Result<bool> is_committed = found.inode->is_dir()
+                                        ? resolve_directory(lock.call, record, found)
+                                        : resolve_file(lock.call, record, found);
   context_.renames_being_resolved.erase(resolving);
-  return outcome;
+  if (!is_committed) return std::unexpected(is_committed.error());
+  log_.info("the interrupted rename of {} to {} is {}", describe(asked[0]), describe(asked[1]),
+            *is_committed ? "complete" : "undone");
+  // Without the xattr, another client's rename may have left what was found.
+  if (!record.is_stored) return Outcome::unknown;
+  return *is_committed ? Outcome::completed : Outcome::undone;
 }
 
 // --- Directories --------------------------------------------------------------------------------
 
-Result<Void> RenameRecovery::resolve_directory(Call& call, const RenameRecord& record,
+/// Returns whether the rename has reached its commit point.
+Result<bool> RenameRecovery::resolve_directory(Call& call, const RenameRecord& record,
                                                const Found& found) {
   std::vector<Child> moved, lacking;
   bool has_old_name = false, has_ended = false;
@@ -205,9 +216,7 @@ Result<Void> RenameRecovery::resolve_directory(Call& call, const RenameRecord& r
     TRY_VOID(rename_back(call, record, moved, lacking, victim, xattrs));
   }
   TRY_VOID(erase(call, record, found.inode, found.holders));
-  log_.info("the interrupted rename of {} to {} is {}", describe(loc_of(record.from)),
-            describe(loc_of(record.to)), is_committed ? "complete" : "undone");
-  return Void{};
+  return is_committed;
 }
 
 Result<Void> RenameRecovery::rename_back(const Call& caller, const RenameRecord& record,
@@ -278,7 +287,8 @@ Result<bool> RenameRecovery::remove_replaced(Call& call, const RenameRecord& rec
   return is_alone;
 }
 
-Result<Void> RenameRecovery::resolve_file(Call& call, const RenameRecord& record,
+/// Returns whether the rename has reached its commit point.
+Result<bool> RenameRecovery::resolve_file(Call& call, const RenameRecord& record,
                                           const Found& found) {
   const Child source = found.holders.front();
   TRY(const std::optional<Child> committed_on, commit_point(record, found));
@@ -307,7 +317,7 @@ Result<Void> RenameRecovery::resolve_file(Call& call, const RenameRecord& record
       continue;
     const Result<Void> unflagged =
         steps_.drop_migration_xattrs(call, inodes().intern(old->stat), child);
-    if (!unflagged && !is_absent(unflagged.error().code)) return unflagged;
+    if (!unflagged && !is_absent(unflagged.error().code)) return std::unexpected(unflagged.error());
   }
   // A migrator that does not know the record may have put its own xattrs in place of the flag.
   for (const Answers<Lookup>* name : {&found.from, &found.to})
@@ -315,9 +325,7 @@ Result<Void> RenameRecovery::resolve_file(Call& call, const RenameRecord& record
         migration_state(*(*name)[source]).role != MigrationState::Role::replaced)
       ended.has_flag = false;
   TRY_VOID(erase(call, ended, found.inode, found.holders));
-  log_.info("the interrupted rename of {} to {} is {}", describe(loc_of(record.from)),
-            describe(loc_of(record.to)), committed_on ? "complete" : "undone");
-  return Void{};
+  return committed_on.has_value();
 }
 
 }  // namespace ashlar::distribute

@@ -18,6 +18,12 @@ struct NamespaceLock;
 /// The other components reach `resolve` through Context::resolve_rename.
 class RenameRecovery : Component {
  public:
+  enum class Outcome : std::uint8_t {
+    completed,
+    undone,
+    unknown,  ///< The record was gone.
+  };
+
   RenameRecovery(Context& context, Durability& durability, Directories& directories,
                  DirectoryHeal& heal, NameLocks& name_locks, LinktoRepair& linkto,
                  MigrationSteps& steps);
@@ -35,7 +41,7 @@ class RenameRecovery : Component {
   /// order   the caller must hold no namespace lock
   /// errors  notconn: a subvolume that takes part is down · those of subvolumes
   /// Suspends; cost 5 round trips if the rename has ended, else about 12
-  Result<Void> resolve(const Call& caller, const RenameRecord& record);
+  Result<Outcome> resolve(const Call& caller, const RenameRecord& record);
   /// Calls `resolve` in the background, when all subvolumes are up. Does not suspend
   void resolve_later(const Call& caller, const RenameRecord& record);
   /// Gives the copies of a directory on `moved` their old name again. Then creates the copies on
@@ -49,9 +55,9 @@ class RenameRecovery : Component {
   struct Found;
   Loc loc_of(const RenameRecord::Name& name) const;
   bool carries(const Result<Lookup::Reply>& answer, const RenameRecord& record) const;
-  Result<Void> lock_and_resolve(Call& call, const RenameRecord& record);
-  Result<Void> resolve_directory(Call& call, const RenameRecord& record, const Found& found);
-  Result<Void> resolve_file(Call& call, const RenameRecord& record, const Found& found);
+  Result<Outcome> lock_and_resolve(Call& call, const RenameRecord& record);
+  Result<bool> resolve_directory(Call& call, const RenameRecord& record, const Found& found);
+  Result<bool> resolve_file(Call& call, const RenameRecord& record, const Found& found);
   Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
   Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);
   Result<Void> remove_name(Call& call, const RenameRecord::Name& name, Child child);

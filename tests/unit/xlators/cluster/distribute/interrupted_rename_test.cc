@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
@@ -206,6 +207,25 @@ TEST_F(InterruptedRename, TheOldNameCannotBeUsedAgainAfterTheCommitPoint) {
       EXPECT_EQ(user.stat(to).value_or(Iatt{}).nlink, 1U);
     }
   });
+}
+
+TEST_F(InterruptedRename, ItDoesNotSucceedBecauseAnotherClientHasMadeTheSameRename) {
+  for (const std::string_view step : {"link", "rename"})
+    with(2, [&] {
+      PathClient other = client(), user = gated_client();
+      const std::string from = file_on(other, 0, 0, "x"), to = new_name(1);
+      bool has_raced = false;
+      gate(step == "link" ? 0 : 1).before = [&](std::string_view fop) {
+        if (fop != step || std::exchange(has_raced, true)) return Errno::ok;
+        for (const char* link : {"host0@gated", "host1@gated"}) network->cut(link);
+        EXPECT_TRUE(other.rename(from, to));
+        this_fiber::sleep_for(10s);
+        return Errno::ok;
+      };
+      EXPECT_FALSE(user.rename(from, to)) << step;
+      EXPECT_TRUE(has_raced);
+      EXPECT_EQ(other.content(to), "x");
+    });
 }
 
 TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
