@@ -26,11 +26,17 @@ Result<fsck::Verdict> NameCheck::examine(const fsck::Examination& request) {
     if (!diagnosis) return first ? fsck::Verdict(first->repaired(actions)) : first;
     fsck::Finding& finding = diagnosis->finding;
     finding.action = actions;
-    if (request.mode == fsck::Mode::report || finding.remedy == fsck::Remedy::manual)
+    const Result<Void> no_rename =
+        is_single() ? Void{} : check_no_rename(call_, locked->name.loc, locked->name.answers);
+    if (request.mode == fsck::Mode::report || (no_rename && finding.remedy == fsck::Remedy::manual))
       return finding;
     if (!first) first = finding;
     std::string action;
-    if (diagnosis->action == Action::relink) {
+    if (!no_rename) {
+      locked->names.reset();
+      TRY_VOID(resolve_rename_of(no_rename.error()));
+      action = "resolved an interrupted rename";
+    } else if (diagnosis->action == Action::relink) {
       TRY(action, relink(locked->name, *diagnosis));
     } else if (diagnosis->action == Action::empty_linkto) {
       TRY(action, empty_linkto(*locked, *diagnosis));

@@ -129,9 +129,9 @@ Result<DirectoryView> DirectoryHeal::lock_and_heal(Call& caller, const Loc& loc,
   return view;
 }
 
-/// The directory's new name, if a rename without a record has completed. `answers` are for the old name. The hashed subvolume is the last
-/// to lose a name. A client that does not know of a new brick yet leaves the old name on that
-/// brick.
+/// The directory's new name, if a rename without a record has completed. `answers` are for the old
+/// name. The hashed subvolume is the last to lose a name. A client that does not know of a new
+/// brick yet leaves the old name on that brick.
 /// Suspends; cost 0, or 2 round trips and more when that subvolume lacks the name
 Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const InodePtr& inode,
                                                      Child hashed, const Answers<Lookup>& answers) {

@@ -110,8 +110,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
-    // A linkto file that a migrator has open stays. The migration removes it at its end. If its file
-    // is nowhere twice, it is open only in a client.
+    // A linkto file that a migrator has open stays. The migration removes it at its end. If two
+    // attempts have not found its file, it is open only in a client.
     const bool is_orphaned = is_repeated && !place.exists();
     Result<Void> removed = remove_linkto(
         call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));

@@ -29,9 +29,10 @@ class LockSet {
   LockSet& operator=(const LockSet&) = delete;
 
   enum class Wait : std::uint8_t { yes, no };
-  /// To avoid deadlock, wait for several locks in the order of (subvolume name, gfid). Requests that
-  /// do not wait need no order, and may run in parallel.
-  /// errors  again: the lock is held, and `wait` is no · those of the subvolume. Suspends; cost 1 round trip
+  /// To avoid deadlock, wait for several locks in the order of (subvolume name, gfid). Requests
+  /// that do not wait need no order, and may run in parallel.
+  /// errors  again: the lock is held, and `wait` is no · those of the subvolume
+  /// Suspends; cost 1 round trip
   Result<Void> lock_inode(Child child, const InodePtr& inode, const char* domain,
                           std::uint32_t type, Wait wait = Wait::yes);
   Result<Void> lock_entry(Child child, const InodePtr& parent, const std::string& name,

@@ -9,8 +9,8 @@
 
 namespace ashlar::distribute {
 
-/// A fixed-size table of hints that choose the first requests of a lookup or a rename. An entry can be
-/// overwritten by another name or be out of date, so a hint is never the answer.
+/// A fixed-size table of hints that choose the first requests of a lookup or a rename. An entry can
+/// be overwritten by another name or be out of date, so a hint is never the answer.
 class NameHints {
  public:
   enum class Kind : std::uint8_t {

@@ -12,8 +12,9 @@
 // The file first gets the record of the rename, unless SC == DH and no other file has the new name.
 // A replaced file on another subvolume is flagged at the same time (reply_evaluator.cc). After the
 // commit point the old names are removed, data before linkto file, and the record with the last.
-// Each step is synced before another subvolume takes the next one. Otherwise a power loss could undo
-// only the new name, and leave neither the replaced file nor a name that leads to the renamed one.
+// Each step is synced before another subvolume takes the next one. Otherwise a power loss could
+// undo only the new name, and leave neither the replaced file nor a name that leads to the renamed
+// one.
 //
 // Other clients: changes of either name and heals wait for the namespace locks, and a migration
 // waits for the file lock. A lookup of the new name finds the old destination before the commit
@@ -352,8 +353,8 @@ Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, Na
 }
 
 /// Stores the record, and flags both files so that no brick removes their names without the
-/// namespace lock. Xattrs that the renamed file has may concern a migration or another of its names,
-/// and have the same effect. Suspends; cost 0 or 1 round trip
+/// namespace lock. Xattrs that the renamed file has may concern a migration or another of its
+/// names, and have the same effect. Suspends; cost 0 or 1 round trip
 Result<Void> RenameFops::record_rename(Call& call, const FileRename& job, Attempt& attempt) {
   if (!job.needs_record()) return Void{};
   const MigrationState state = migration_state(job.from.stat, job.from.xdata);

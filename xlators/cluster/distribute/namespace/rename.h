@@ -36,8 +36,8 @@ class RenameFops : Component {
         recovery_(recovery) {}
 
   /// errors  as rename(2) · notconn: a subvolume that takes part is down
-  /// cost  for a file 3 round trips on one subvolume and up to 9 across subvolumes; 7 more if this client
-  ///       has not seen the names as they are, or if another one holds a lock
+  /// cost  for a file 3 round trips on one subvolume and up to 9 across subvolumes; about 8 more
+  ///       if this client has not seen the names as they are, or if another one holds a lock
   Result<Rename::Reply> fop(Call& call, Rename& op);
 
  private:

@@ -30,7 +30,8 @@ class RenameRecovery : Component {
 
   /// Stores the record on the copies that these subvolumes have, together with the xattrs in
   /// `flag`. If a brick refuses it, for example for lack of space, clears `record.is_stored`.
-  /// errors  notconn, io, noent, stale: some copies may have the record. Suspends; cost 1 round trip
+  /// errors  notconn, io, noent, stale: some copies may have the record
+  /// Suspends; cost 1 round trip
   Result<Void> store(const Call& caller, RenameRecord& record, const InodePtr& inode,
                      const std::vector<Child>& holders, Dict flag);
   /// Removes the record, and its flag if it has one. Suspends; cost 1 round trip

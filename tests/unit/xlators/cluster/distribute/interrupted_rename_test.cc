@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/check/messages.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -226,6 +227,25 @@ TEST_F(InterruptedRename, ItDoesNotSucceedBecauseAnotherClientHasMadeTheSameRena
       EXPECT_TRUE(has_raced);
       EXPECT_EQ(other.content(to), "x");
     });
+}
+
+TEST_F(InterruptedRename, TheVolumeCheckResolvesItUnlessItOnlyReports) {
+  with(2, [&] {
+    PathClient user = client();
+    Xlator& top = *graph_of_last_client().find(dht);
+    const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, 1, "old");
+    ASSERT_TRUE(rename_and_die(from, to,
+                               [](std::size_t, std::string_view fop) { return fop == "rename"; }));
+    for (const fsck::Mode mode : {fsck::Mode::report, fsck::Mode::repair}) {
+      const fsck::Examination request{{.parent = Gfid::root(), .name = to, .path = "/" + to}, mode};
+      const auto verdict = fsck::ask<fsck::Verdict>(top, {}, fsck::examine_name_ipc, request);
+      EXPECT_TRUE(verdict && verdict->has_value());
+      EXPECT_EQ(is_on(0, to), mode == fsck::Mode::report);
+    }
+    expect_only(from, xattr_on(0, from, "trusted.gfid"));
+    EXPECT_FALSE(is_on_any_brick("lost+found"));
+    EXPECT_EQ(user.content(to), "old");
+  });
 }
 
 TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
