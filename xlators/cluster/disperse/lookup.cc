@@ -238,6 +238,8 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
       return std::unexpected(lookup_error(answers));
     if (!is_last) continue;
+    // Heal may complete a change that few bricks have, so only its decision is certain.
+    if (op.xdata.contains(lookup_keys::for_certain)) break;
     // A change was interrupted, or a brick has lost the name. The state on enough bricks counts.
     if (group_.is_enough(same)) {
       (*held)->request_heal(ChangeType::entry);
@@ -246,7 +248,7 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
     }
     if (group_.is_enough(lacking)) return std::unexpected(lookup_error(answers));
   }
-  // Too few bricks have the name for it to exist, and too many for it to be gone.
+  // The bricks do not show whether the name exists.
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
   answers = send_lookup(call, op);
   if (const ChildSet made = alike(answers, succeeded(answers)); group_.is_enough(made)) {

@@ -17,6 +17,7 @@
 #include <array>
 
 #include "core/reached.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -143,8 +144,11 @@ Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
   // By gfid too, because the object may have neither name any more.
   const std::array asked = {loc_of(record.from), loc_of(record.to),
                             Loc::of(inodes().intern(record.gfid))};
+  // Self-heal must not complete a step after it was found not to have happened.
+  Dict wanted = with_own_keys({});
+  wanted.set_int(lookup_keys::for_certain, 1);
   std::vector<Answers<Lookup>> answers =
-      parallel(asked, [&](const Loc& loc) { return ask_all(call, loc, with_own_keys({})); });
+      parallel(asked, [&](const Loc& loc) { return ask_all(call, loc, wanted); });
   Found found;
   for (const Child child : all_) {
     const auto has_record = [&](const auto& some) { return carries(some[child], record); };

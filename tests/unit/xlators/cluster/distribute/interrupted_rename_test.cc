@@ -248,6 +248,27 @@ TEST_F(InterruptedRename, TheVolumeCheckResolvesItUnlessItOnlyReports) {
   });
 }
 
+/// Heal would complete a step that one brick has taken, after the record is gone.
+TEST_F(InterruptedRename, NoBrickOfADispersedSubvolumeKeepsAStepOfAnUndoneRename) {
+  with(6, [&] {
+    replicas = 3;
+    group_type = "cluster/disperse";
+    group_options = {{"redundancy", "1"}};
+    PathClient user = client();
+    for (const std::string_view step : {"link", "rename"}) {
+      const std::string from = file_on(user, 0, 0, "x"), to = new_name(3);
+      this_fiber::sleep_for(3s);
+      int sent = 0;
+      ASSERT_TRUE(rename_and_die(
+          from, to, [&](std::size_t, std::string_view fop) { return fop == step && ++sent > 1; }));
+      ASSERT_TRUE(is_on_any_brick(to));
+      const bool is_done = !user.stat(from);
+      EXPECT_EQ(user.content(is_done ? to : from), "x") << step;
+      EXPECT_FALSE(is_on_any_brick(is_done ? from : to)) << step;
+    }
+  });
+}
+
 TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
   with(2, [&] {
     PathClient user = client();
