@@ -66,8 +66,8 @@ Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Chil
       cache_location(made->stat, target);
       if (state_of(*op.loc.parent).is_unsynced)
         state_of(*inodes().intern(made->stat)).unsynced_parent = op.loc.pargfid();
-      hints_.record(op.loc,
-                    target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked);
+      hints_.record(op.loc, target == hashed ? NameHints::Kind::at_hashed : NameHints::Kind::linked,
+                    made->stat.gfid);
       if constexpr (std::same_as<F, Create>) migration_.record_first_fd(made->fd, target);
       if constexpr (std::same_as<F, Put>)
         if (!op.data.empty()) migration_.record_write(*inodes().intern(made->stat), target);
@@ -180,7 +180,8 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
   const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
   Result<typename F::Reply> made = synced ? at(target, call, op) : std::unexpected(synced.error());
-  if (!made)
+  // If the file may exist, the linkto file keeps its name from being created a second time.
+  if (!made && (!synced || !may_have_happened(made.error())))
     if (Result<Void> undone = linkto_.remove_linkto(lock.call, op.loc, lock.hashed[0], true);
         !undone)
       log_.warning(

@@ -28,7 +28,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
                 : restart_if_locks_lost([&] { return link_elsewhere(call, copy, cached); });
     if (reply) {
       using Kind = NameHints::Kind;
-      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked);
+      hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked, op.from.gfid());
       if (phase_of(reply->stat) == Phase::migrating)
         TRY_VOID(migration_.link_at_target(call, op, cached));
       TRY(const bool is_late, phase_of(reply->stat) != Phase::normal
@@ -84,7 +84,8 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   const Child hashed = lock.hashed[0];
   if (hashed != cached) TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
   Result<Link::Reply> linked = at(cached, call, op);
-  if (!linked && hashed != cached)
+  // If the link may exist, the linkto file keeps its name from being created a second time.
+  if (!linked && hashed != cached && !may_have_happened(linked.error()))
     if (Result<Void> undone = linkto_.remove_linkto(lock.call, to, hashed, true); !undone)
       log_.warning(
           "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",

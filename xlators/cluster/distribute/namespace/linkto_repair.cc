@@ -65,7 +65,7 @@ Result<Place> LinktoRepair::repair_locked(Call& call, const Loc& loc, Child hash
                                           const Dict& xdata) {
   for (int attempt = 1;; ++attempt) {
     bool is_migrating = false;
-    TRY(Place place, repair_once(call, loc, hashed, xdata, is_migrating));
+    TRY(Place place, repair_once(call, loc, hashed, xdata, attempt > 1, is_migrating));
     TRY_VOID(check_locks(call));
     if (place.exists() || !is_migrating || attempt == retry_limits::repair) return place;
   }
@@ -88,10 +88,11 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
 
 /// One attempt. A migrator that does not hold the namespace lock, such as GlusterFS's, can finish
 /// between the replies, so that the file is seen nowhere.
+/// is_repeated   the attempt before has not found the file either
 /// is_migrating  set if a linkto file has become the data, or a migrator has it open
 /// Suspends
 Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
-                                        bool& is_migrating) {
+                                        bool is_repeated, bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
   TRY(const bool has_moved, end_orphaned_migrations(call, answers));
   TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
@@ -109,9 +110,11 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
-    // A linkto file that a migrator has open stays. The migration removes it at its end.
-    Result<Void> removed =
-        remove_linkto(call, loc, child, is_left_by_other_file(answers, place, child));
+    // A linkto file that a migrator has open stays. The migration removes it at its end. If two
+    // attempts have not found its file, it is open only in a client.
+    const bool is_orphaned = is_repeated && !place.exists();
+    Result<Void> removed = remove_linkto(
+        call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
       continue;
@@ -255,6 +258,13 @@ Result<Void> LinktoRepair::update_flag(Call& call, const Loc& loc, Place& place,
   return Void{};
 }
 
+Dict LinktoRepair::rival_flag(Child other, const Gfid& successor) const {
+  Dict flag;
+  flag.set_text(DictKey(xattrs_.linkto), child_name(other));
+  flag.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  return flag;
+}
+
 /// A file with the mode of a linkto file or of a migration is not flagged, because the xattrs would
 /// mean something else there. Xattrs that a migration has set stay.
 Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Child other,
@@ -264,8 +274,7 @@ Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Chi
   Setxattr set{.loc = Loc::of(inodes().intern(file.stat))};
   if (migration_state(file.stat, file.xdata).role != MigrationState::Role::replaced)
     set.flags = XATTR_CREATE;
-  set.dict.set_text(DictKey(xattrs_.linkto), child_name(other));
-  set.dict.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  set.dict = rival_flag(other, successor);
   const Result<Setxattr::Reply> flagged = at(*file.cached, call, set);
   if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
   return Void{};
@@ -341,23 +350,6 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
   log_.warning("{}: cannot remove its linkto file: {}; the next lookup removes it", describe(loc),
                describe(removed.error()));
   return Void{};
-}
-
-void LinktoRepair::drop_linkto(Call& call, const Loc& loc, Child child) {
-  const Result<Void> removed = remove_linkto(call, loc, child, true);
-  if (removed) return;
-  log_.warning("{}: cannot remove the linkto file on {}: {}; retrying in the background",
-               describe(loc), child_name(child), describe(removed.error()));
-  retry_in_background(call, {child},
-                      [this, name = Loc::of(loc.parent, loc.name), child](Call& own) {
-                        return drop_linkto_unless_needed(own, name, child);
-                      });
-}
-
-Result<Void> LinktoRepair::drop_linkto_unless_needed(Call& call, const Loc& loc, Child child) {
-  TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
-  if (lock.hashed[0] == child) return Void{};  // the next lookup checks it
-  return remove_linkto(lock.call, loc, child);
 }
 
 Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "protocol/georep.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -126,6 +127,97 @@ TEST_F(HiddenFiles, TheLinktoFileOfAnEarlierFileGoesAfterAListing) {
     ASSERT_TRUE(user.list(""));
     EXPECT_TRUE(user.stat(name));
     EXPECT_FALSE(is_on(0, name));
+  });
+}
+
+TEST_F(HiddenFiles, ALeftoverLinktoFileDoesNotStopTheRenameOfADirectory) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const std::string name = name_on(1, "", "name");
+    const Gfid gfid = lane->new_gfid();
+    put_on(0, user, name, gfid, S_ISVTX);
+    // No lookup removes it while it is open.
+    const InodePtr inode = user.inode({.gfid = gfid, .mode = S_IFREG});
+    const auto opened = send_to_brick(0, Open{.loc = Loc::of(inode), .flags = O_RDONLY});
+    ASSERT_TRUE(opened);
+    ASSERT_TRUE(user.mkdir("d"));
+    EXPECT_TRUE(user.rename("d", name));
+    EXPECT_TRUE(std::filesystem::is_directory(on_brick(0, name)));
+  });
+}
+
+TEST_F(HiddenFiles, AnOpenLinktoFileWithoutDataStopsNeitherAnRmdirNorACreate) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const auto made = user.mkdir("d");
+    ASSERT_TRUE(made);
+    const auto leave_open = [&](const Loc& loc) {
+      Mknod make{.loc = loc, .mode = S_IFREG | S_ISVTX};
+      make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+      make.xdata.set_text(DictKey(linkto), "vol-client-1");
+      const InodePtr inode = user.inode(send_to_brick(0, make).value().stat);
+      return send_to_brick(0, Open{.loc = Loc::of(inode), .flags = O_RDONLY}).value().fd;
+    };
+    const std::string name = name_on(0, "", "name");
+    const FdPtr inner = leave_open(Loc::of(user.inode(made->stat), "left"));
+    const FdPtr outer = leave_open(Loc::of(user.root(), name));
+    EXPECT_TRUE(user.rmdir("d"));
+    EXPECT_TRUE(user.make_file(name, "x"));
+  });
+}
+
+/// The reply of the subvolume with the data is lost.
+TEST_F(HiddenFiles, ACreateOrLinkInDoubtKeepsItsNameFromBeingCreatedAgain) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string file = name_on(1, "", "file");
+    const std::string created = name_on(0, "", "created"), linked = name_on(0, "", "linked");
+    ASSERT_TRUE(user.make_file(file, "x"));
+    gate(1).after = [](std::string_view fop) {
+      return fop == "mknod" || fop == "link" ? Errno::notconn : Errno::ok;
+    };
+    Mknod make{.loc = Loc::of(user.root(), created), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+    make.xdata.set_gfid(georep::keys::future_parent, Gfid::root());
+    make.xdata.set_bytes(georep::keys::future_name, file);
+    EXPECT_FALSE(user.send(make));
+    EXPECT_FALSE(user.link(file, linked));
+    for (const std::string& name : {created, linked}) {
+      EXPECT_TRUE(is_data_on(1, name)) << name;
+      EXPECT_FALSE(other.create(name)) << name;
+    }
+  });
+}
+
+/// The copy that the heal gives its name back is the MDS.
+TEST_F(HiddenFiles, ADirectoryKeepsOneMdsAfterAnUnrecordedRename) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string first = name_on(1, "", "first"), name = name_on(0, "", "name");
+    ASSERT_TRUE(user.mkdir(first) && user.rename(first, name));
+    ASSERT_TRUE(client({1}).rename(name, name_on(0, "", "other")));
+    ASSERT_TRUE(user.stat(name));
+    EXPECT_NE(xattr_on(1, name, "trusted.glusterfs.dht.mds"), "");
+    EXPECT_EQ(xattr_on(0, name, "trusted.glusterfs.dht.mds"), "");
+  });
+}
+
+/// Disperse lists files without their attributes.
+TEST_F(HiddenFiles, AListedFileWithoutALinktoFileIsFoundOnDispersedSubvolumes) {
+  with(6, [&] {
+    replicas = 3;
+    group_type = "cluster/disperse";
+    group_options = {{"redundancy", "1"}};
+    PathClient user = client();
+    ASSERT_TRUE(user.mkdir("d"));
+    const std::string first = "d/" + name_on(0, "d", "first"), name = name_on(3, "d", "name");
+    ASSERT_TRUE(user.make_file(first, "x") && user.rename(first, "d/" + name));
+    this_fiber::sleep_for(3s);
+    for (const std::size_t brick : {3U, 4U, 5U})
+      std::filesystem::remove(on_brick(brick, "d/" + name));
+    PathClient other = client();
+    EXPECT_EQ(other.list("d"), std::vector{name});
+    EXPECT_TRUE(other.stat("d/" + name));
   });
 }
 
