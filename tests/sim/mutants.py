@@ -30,11 +30,11 @@ ROOT = HERE.parent.parent
 POOL_SIM = "tests/sim/pool/pool_sim"
 POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
 CORE = "core/libashlar-core.so"
-# The other programs that find faults, with their arguments for a number of seeds.
+# The other programs that find faults, with their arguments for one seed.
 PROGRAMS = {
-    "pool": (POOL_SIM, "--commands 300 --seeds 1-{}"),
-    "capture": ("tests/sim/capture/capture_sim", "--gtest_fail_fast --seeds 1-{}"),
-    "georep": ("tests/sim/georep/georep_sim", "1 {}"),
+    "pool": (POOL_SIM, "--commands 300 --seeds {0}-{0}"),
+    "capture": ("tests/sim/capture/capture_sim", "--gtest_fail_fast --seeds {0}-{0}"),
+    "georep": ("tests/sim/georep/georep_sim", "{0} {0}"),
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
@@ -135,14 +135,16 @@ def build_mutant(build, patch, scratch):
 
 def hunt_with_program(build, scratch, environment, volume, seeds):
     program, arguments = PROGRAMS[volume]
-    words = arguments.format(seeds).split()
     mutant = scratch / "built" / program
-    command = [mutant if mutant.exists() else build / program, *words]
-    if subprocess.run(command, env=environment, capture_output=True, timeout=3600).returncode == 0:
-        return None
-    if subprocess.run([build / program, *words], capture_output=True, timeout=3600).returncode != 0:
-        sys.exit(f"{program} fails without any mutant: that comes first")
-    return volume
+    for seed in range(1, seeds + 1):
+        words = arguments.format(seed).split()
+        command = [mutant if mutant.exists() else build / program, *words]
+        if subprocess.run(command, env=environment, capture_output=True, timeout=3600).returncode == 0:
+            continue
+        if subprocess.run([build / program, *words], capture_output=True, timeout=3600).returncode != 0:
+            sys.exit(f"{program} fails at seed {seed} without any mutant: that comes first")
+        return f"{volume}, seed {seed}"
+    return None
 
 
 def hunt_with_histories(build, environment, volume, seeds):

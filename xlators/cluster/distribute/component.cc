@@ -3,14 +3,9 @@
 
 #include <algorithm>
 
+#include "protocol/cluster/found_rename.h"
+
 namespace ashlar::distribute {
-namespace {
-
-/// In the error of Component::unresolved: the record, and the pid of the caller that found it.
-constexpr KeyName found_record_key{"ashlar.found-rename"};
-constexpr KeyName finder_key{"ashlar.found-rename-pid"};
-
-}  // namespace
 
 Dict Component::with_own_keys(const Dict& xdata, bool is_root) const {
   Dict keyed = xdata;
@@ -44,8 +39,8 @@ std::unexpected<Error> Component::unresolved(const Call& call, const RenameRecor
                                 " was interrupted; check that all bricks are up")
           .error();
   error.xdata.set_int(lost_locks_key, 1);
-  error.xdata.set_bytes(found_record_key, record.encode());
-  error.xdata.set_int(finder_key, call.pid);
+  error.xdata.set_bytes(found_rename::record_key, record.encode());
+  error.xdata.set_int(found_rename::finder_key, call.pid);
   return std::unexpected(std::move(error));
 }
 
@@ -68,9 +63,11 @@ std::optional<RenameRecord> Component::rename_at(const Result<Lookup::Reply>& an
 }
 
 Result<bool> Component::resolve_rename_of(const Error& error) {
-  const auto record = RenameRecord::decode(error.xdata.get_bytes(found_record_key).value_or(""));
+  const auto record =
+      RenameRecord::decode(error.xdata.get_bytes(found_rename::record_key).value_or(""));
   if (!record) return false;
-  const auto pid = static_cast<std::int32_t>(error.xdata.get_int(finder_key).value_or(0));
+  const auto pid =
+      static_cast<std::int32_t>(error.xdata.get_int(found_rename::finder_key).value_or(0));
   TRY_VOID(context_.resolve_rename({.pid = pid}, *record));
   return true;
 }

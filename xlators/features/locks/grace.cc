@@ -5,6 +5,8 @@
 // then no other client may get them, or two programs would hold the same lock. So a brick that
 // grants POSIX locks sets an xattr on its root, and a process that starts with that xattr delays
 // new lock requests for `grace`. GlusterFS's clients do not reclaim locks; they lose them.
+#include <fcntl.h>
+
 #include <mutex>
 
 #include "protocol/inode_keys.h"
@@ -57,8 +59,8 @@ Errno Locks::wait_for_reclaims(const Lk& op) {
   return this_fiber::sleep_until(grace_ends_) == Wake::canceled ? Errno::intr : Errno::ok;
 }
 
-/// cost  1 setxattr and 1 sync for the first lock in the life of the process, and for each lock that
-///       a disconnected client loses to another; otherwise none
+/// cost  1 setxattr and 1 sync for the first lock in the life of the process, and for each lock
+///       that a disconnected client loses to another; otherwise none
 void Locks::record_for_restart(const Call& call, const Lk& op, const PosixLock& lock, Dict& reply) {
   // A brick that stops grants locks to waiters who never learn of it.
   if (call.deadline <= lane().now() || this_fiber::stopping()) return;

@@ -28,7 +28,7 @@ inline Gfid gfid_of(const Result<Lookup::Reply>& seen) {
   return seen ? seen->stat.gfid : Gfid::null();
 }
 
-/// Returns the outcome of the first attempt as the names show it, or nothing if they show no effect.
+/// Returns the outcome of the first attempt as the names show it, or nothing if they show none.
 /// That is right only if no other request has changed the names since.
 template <class F>
 std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
