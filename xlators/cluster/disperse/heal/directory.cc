@@ -313,8 +313,13 @@ Result<Healed> Healer::propagate_name(Call& call, const HeldLock& held, const Lo
   ChildSet with_object;
   for (const std::size_t child : having)
     if (identity_of(stat(child)) == identity_of(stat(source))) with_object.add(child);
+  // A brick with another object lacks the name for a moment, or until the next heal if this one is
+  // interrupted. These bricks come last, so that too few lack the name to prove its absence.
+  std::vector<std::size_t> sinks;
+  for (const ChildSet some : {held.locked() - having, having - with_object})
+    for (const std::size_t child : some) sinks.push_back(child);
   Healed outcome = Healed::clean;
-  for (const std::size_t child : held.locked() - with_object) {
+  for (const std::size_t child : sinks) {
     if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
     TRY(const bool has_room, drop_other_type(call, child, stat(source)));
     if (has_room)

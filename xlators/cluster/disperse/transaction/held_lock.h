@@ -219,6 +219,9 @@ class HeldLock : public SharedLock {
   std::optional<SyncPoint> choose_rollback() const;
   ChildSet able_to_reach(const SyncPoint& point) const;
   bool roll_back();
+  ChildSet with_common_data() const;
+  ChildSet with_common_attributes() const;
+  bool complete_attributes();
   bool align_versions();
 
   Group& group_;

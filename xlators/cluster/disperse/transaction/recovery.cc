@@ -3,6 +3,7 @@
 #include <set>
 
 #include "core/reached.h"
+#include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -138,8 +139,11 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
 bool HeldLock::roll_back() {
   if (lock_.inode->type() != S_IFREG) return false;
   bool has_lost_writes = false;
-  for (const std::size_t child : answered_)
-    has_lost_writes |= fragments_[child].is_unverified || fragments_[child].has_failed;
+  for (const std::size_t child : answered_) {
+    const Fragment& one = fragments_[child];
+    // An interrupted rollback may have repaired all fragments that had failed, and no others.
+    has_lost_writes |= one.is_unverified || one.has_failed || one.is_rolled_back;
+  }
   const auto data = [&](std::size_t child) {
     return std::pair(seen_[child].version.data, seen_[child].size);
   };
@@ -165,17 +169,60 @@ bool HeldLock::roll_back() {
 
 // --- Versions of attributes and names -----------------------------------------------------------
 
+/// The intact bricks that agree on the data of a regular file, or all intact bricks of another
+/// object.
+ChildSet HeldLock::with_common_data() const {
+  const ChildSet intact = sound() - unknown();
+  if (lock_.inode->type() != S_IFREG) return intact;
+  return most_alike(intact, [&](std::size_t child) {
+    return std::pair(seen_[child].version.data, seen_[child].size);
+  });
+}
+
+/// The bricks that agree on the metadata version, including those with a damaged fragment.
+ChildSet HeldLock::with_common_attributes() const {
+  return most_alike(answered_ - unknown(),
+                    [&](std::size_t child) { return seen_[child].version.metadata; });
+}
+
+/// Handles a file whose data is on enough bricks and whose attributes are on enough bricks, while
+/// too few have both. The bricks that lack only the attributes get them, and then their version.
+/// cost  3 to 5 round trips. Suspends.
+bool HeldLock::complete_attributes() {
+  if (lock_.inode->type() != S_IFREG) return false;
+  const ChildSet pool = with_common_data(), current = with_common_attributes();
+  if (!group_.is_enough(pool) || !group_.is_enough(current)) return false;
+  // Both sets are majorities, so they share a brick.
+  const ChildSet verified = (pool & current) - group_.unverified();
+  const std::size_t source = (verified.empty() ? pool & current : verified).front();
+  const Answers<Lookup> found =
+      group_.wind_all(pool, lock_.call,
+                      Lookup{.loc = Loc::of(lock_.inode), .xdata = cluster::request_attributes()});
+  if (!*found[source]) return false;
+  reached("disperse: fragments that lack only attributes get them before the file is used");
+  const auto answers = group_.ask_all<Xattrop>(
+      succeeded(found) - current, [&](std::size_t sink) -> Result<Xattrop::Reply> {
+        TRY_VOID(cluster::copy_all_attributes(group_, lock_.call, lock_.inode, **found[source],
+                                              sink, **found[sink]));
+        Dict counters;
+        counters.set_bytes(keys::version, encode(seen_[source].version.minus(seen_[sink].version)));
+        counters.set_bytes(keys::dirty, encode(Counters{.data = 0, .metadata = 1}));
+        return *std::move(xattrop(ChildSet::of(sink), counters, {})[sink]);
+      });
+  group_.log_disk_errors("copying the attributes", lock_.inode->gfid(), answers);
+  return !succeeded(answers).empty();
+}
+
 /// Handles bricks that lost an unsynced version bump, and those that a rollback has given the same
 /// data although their attributes differ. The newest bricks, as many as are needed, get a common
 /// version, and heal then repairs their entries and attributes.
 /// cost  1 round trip. Suspends.
 bool HeldLock::align_versions() {
-  ChildSet pool = sound() - unknown();
-  if (lock_.inode->type() == S_IFREG)
-    pool = most_alike(pool, [&](std::size_t child) {
-      return std::pair(seen_[child].version.data, seen_[child].size);
-    });
+  const ChildSet pool = with_common_data();
   bool is_explained = !(pool & group_.unverified()).empty();
+  // The bricks that have lost changes may be those whose fragments are damaged.
+  is_explained |=
+      !damaged_.empty() && answered_ == group_.all() && !group_.is_enough(with_common_attributes());
   for (const std::size_t child : pool) is_explained |= fragments_[child].is_rolled_back;
   if (!group_.is_enough(pool) || !is_explained) return false;
   const auto rank = [&](std::size_t child) {

@@ -9,6 +9,7 @@
 
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/heal.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
@@ -480,6 +481,73 @@ TEST_F(DurabilityTest, ARollbackThatTooFewBricksCompletedIsRepeated) {
   }));
 }
 
+TEST_F(DurabilityTest, ARollbackIsRepeatedAfterItHasReachedOnlyTheFailedFragment) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    group.stop(2);
+    scene.content = scene.write(0, 1024);
+    ASSERT_TRUE(scene.sync());
+    scene.write(100, 5000);
+    scene.fail("fsync", 1, Errno::nospc);
+    EXPECT_FALSE(scene.sync());
+    scene.stop_client();
+    group.start(2);
+
+    auto graph = group.start_client({{"background-heals", "0"}});
+    this_fiber::sleep_for(1s);
+    bool is_lost = false;
+    Gate& gate = SimGroup::gate(*graph, 0);
+    gate.on_xdata = [&](Dict& xdata) { is_lost |= xdata.contains(disperse_keys::roll_back); };
+    gate.before = [&](std::string_view) { return is_lost ? Errno::notconn : Errno::ok; };
+    EXPECT_FALSE(GroupClient(*graph, 2).content("f"));
+    graph->stop();
+    const auto mark_on = [&](std::size_t brick) {
+      return SyncMark::decode(Image::of(scene.path(brick)).xattrs["trusted.ec.synced"]);
+    };
+    ASSERT_TRUE(mark_on(1).is_rolled_back && !mark_on(0).is_rolled_back);
+    ASSERT_FALSE(mark_on(0).has_failed || mark_on(1).has_failed);
+    ASSERT_TRUE(read_anew(group) == scene.content);
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
+/// One brick misses a chmod. Another one loses power during a write, which the third rolls back.
+TEST_F(DurabilityTest, AFragmentThatLacksOnlyAttributesReplacesADamagedOne) {
+  for (const std::size_t away : {0u, 2u})
+    for (const bool loses_version : {false, true})
+      REQUIRE_BRICKS(simulate(11, small_group, [&](SimGroup& group) {
+        SCOPED_TRACE(fmt::format("brick {} away, loses version: {}", away, loses_version));
+        Scene scene(group, {{"background-heals", "0"}});
+        this_fiber::sleep_for(3s);
+        group.stop(away);
+        Fsetattr change{.fd = scene.fd, .valid = setattr_valid::mode};
+        change.stbuf.mode = S_IFREG | 0600;
+        ASSERT_TRUE(scene.client.send(change));
+        SimGroup::gate(*scene.graph, 1).after = [](std::string_view name) {
+          return name == "write" ? Errno::notconn : Errno::ok;
+        };
+        EXPECT_FALSE(scene.client.write(scene.fd, 100, "lost"));
+        group.cut_power(1);
+        scene.stop_client();
+        if (loses_version) {
+          Image image = Image::of(scene.path(1));
+          image.xattrs["trusted.ec.version"].replace(
+              8, 8, scene.synced[1].xattrs["trusted.ec.version"], 8, 8);
+          image.restore_xattrs(scene.path(1));
+        }
+        group.start_all();
+        ASSERT_TRUE(read_anew(group) == scene.content);
+        verify_and_heal(group);
+        expect_on_all_bricks(group, scene.content);
+        // The mode of the majority prevails.
+        for (std::size_t brick = 0; brick < group.size(); ++brick)
+          EXPECT_EQ(std::filesystem::status(scene.path(brick)).permissions(),
+                    std::filesystem::perms(loses_version ? 0644 : 0600))
+              << brick;
+      }));
+}
+
 TEST_F(DurabilityTest, ARollbackSucceedsOnBricksThatDifferInTheirAttributes) {
   REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
     Scene scene(group);
@@ -651,6 +719,67 @@ TEST_F(DurabilityTest, ALookupRepairsWhatABrickHasLost) {
         EXPECT_EQ(st.st_mode & 0777, 0644u);
         EXPECT_TRUE(Image::of(scene.path(brick)).data == scene.synced[brick].data);
       }));
+}
+
+/// Only brick 1 has replaced "g". Heal loses brick 0 between the removal of the old file and the
+/// link to the new one.
+TEST_F(DurabilityTest, AnInterruptedHealDoesNotMakeAReplacedNameAbsent) {
+  REQUIRE_BRICKS(simulate(20, small_group, [](SimGroup& group) {
+    group.stop(2);
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    settle();
+    make_file(client, "f", "new");
+    make_file(client, "g", "old");
+    const auto named = [&](const std::string& name) {
+      Loc loc = Loc::of(client.root(), name);
+      loc.inode = client.inode(client.lookup(name).value().stat);
+      return loc;
+    };
+    SimGroup::gate(*graph, 0).before = [](std::string_view name) {
+      return name == "rename" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(client.send(Rename{.from = named("f"), .to = named("g")}));
+    SimGroup::gate(*graph, 0).before = [](std::string_view name) {
+      return name == "link" ? Errno::notconn : Errno::ok;
+    };
+    group.start(2);
+    settle();
+    EXPECT_FALSE(client.send(Getxattr{.loc = Loc::of(client.root()), .name_ = "trusted.ec.heal"}));
+    graph->stop();
+    ASSERT_FALSE(std::filesystem::exists(group.path(0) + "/g"));
+    group.stop(1);
+    const Result<std::string> meanwhile = read_anew(group, "g");
+    EXPECT_TRUE(meanwhile || meanwhile.error() != Errno::noent);
+    group.start(1);
+    heal_all(group);
+    EXPECT_EQ(read_anew(group, "g").value_or("?"), "new");
+  }));
+}
+
+TEST_F(DurabilityTest, AFileAwaitsNoHealAfterItsRenameWasHealed) {
+  REQUIRE_BRICKS(simulate(21, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    const InodePtr file = scene.fd->inode();
+    this_fiber::sleep_for(3s);
+    group.stop(1);
+    Rename rename{.from = Loc::of(scene.client.root(), "f"),
+                  .to = Loc::of(scene.client.root(), "g")};
+    rename.from.inode = file;
+    ASSERT_TRUE(scene.client.send(rename));
+    group.start(1);
+    settle();
+    heal_all(group);
+    const auto state = [&] {
+      Call call{.pid = pids::heal_info};
+      Getxattr question{.loc = Loc::of(file), .name_ = std::string(heal_names::info)};
+      const Dict reply = scene.graph->top().fop(call, question).value().dict;
+      return std::string(reply.get_text(heal_names::state).value_or("?"));
+    };
+    EXPECT_EQ(state(), "no-heal");
+    ::chmod(scene.path(1, "g").c_str(), 0777);
+    EXPECT_EQ(state(), "heal");
+  }));
 }
 
 TEST_F(DurabilityTest, AWriteDoesNotFillAShortFragmentWithZeros) {
