@@ -41,8 +41,10 @@ Result<Void> mark_superseded(Graph& graph, const GraphSpec& next) {
   for (XlatorSpec& one : spec) {
     if (one.type == "performance/write-behind")
       one.options[std::string(generation::is_superseded_option)] = "on";
-    if (one.type == "protocol/client" && !has_brick(next, one))
+    if (one.type == "protocol/client" && !has_brick(next, one)) {
       one.options["ashlar.reconnect-wait"] = "0";
+      one.options[std::string(generation::has_left_option)] = "on";
+    }
   }
   TRY_VOID(graph.reconfigure(spec));
   return Void{};

@@ -1,4 +1,4 @@
-// Tells write-behind that the volume's bricks have changed. See docs/internals/generations.md.
+// Tells a graph that the volume's bricks have changed. See docs/internals/generations.md.
 #pragma once
 
 #include <string_view>
@@ -7,5 +7,7 @@ namespace ashlar::generation {
 
 /// The option of performance/write-behind that the owner of a graph sets before it replaces it.
 inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
+/// The option of protocol/client that it sets for each brick that the new volfile lacks.
+inline constexpr std::string_view has_left_option = "ashlar.has-left";
 
 }  // namespace ashlar::generation

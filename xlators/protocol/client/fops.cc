@@ -191,6 +191,11 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     // The file may have migrated to a brick that this graph does not have.
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
       if (is_outdated_) return outdated();
+    // Other clients no longer change the names on a brick that has left the volume.
+    if constexpr (std::same_as<F, Lookup>)
+      if (options_.has_left && op.loc.is_named()) return outdated();
+    if constexpr (AnyOf<F, Readdir, Readdirp>)
+      if (options_.has_left) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
       if (outcome) TRY_VOID(record_sync(call, *op.fd, changes, outcome->xdata));
     if constexpr (std::same_as<F, Fsync>)

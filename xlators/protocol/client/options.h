@@ -38,6 +38,7 @@ struct Options {
   std::string generation;
   bool is_switching = false;
   bool keeps_sets = false;
+  bool has_left = false;
 
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
@@ -91,6 +92,8 @@ struct Options {
           "Set by the client: a graph with the volume's new bricks is about to replace this one"),
       key("ashlar.keeps-sets", &Options::keeps_sets,
           "Set by the client: the new volfile leaves the members of each set as they are"),
+      key("ashlar.has-left", &Options::has_left,
+          "Set by the client: the new volfile does not have this brick"),
   };
 };
 

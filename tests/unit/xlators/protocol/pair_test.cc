@@ -37,6 +37,20 @@ TEST_P(PairTest, PassesAFopAndItsReply) {
   });
 }
 
+TEST_P(PairTest, ABrickThatHasLeftTheVolumeFindsObjectsButNoNames) {
+  client_options = {{"ashlar.has-left", "on"}};
+  script = [](FakeChild& child) {
+    child.on<Lookup>(
+        [](Call&, Lookup&) -> Result<Lookup::Reply> { return Lookup::Reply{.stat = file(20)}; });
+  };
+  with([&] {
+    EXPECT_TRUE(send(Lookup{.loc = Loc::of(inode(20))}));
+    const auto named = send(Lookup{.loc = Loc::of(inode(1, S_IFDIR), "file")});
+    ASSERT_FALSE(named);
+    EXPECT_EQ(named.error().code, Errno::notconn);
+  });
+}
+
 TEST_P(PairTest, PassesErrorsWithTheirXdata) {
   script = [](FakeChild& child) {
     child.on<Stat>([](Call&, Stat&) -> Result<Stat::Reply> {
