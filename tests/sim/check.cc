@@ -31,8 +31,10 @@ bool is_outside_model(const std::string& path) {
 class Check {
  public:
   explicit Check(Cluster& cluster) : cluster_(cluster), shape_(cluster.shape()) {
-    for (const std::size_t brick : cluster_.volume().bricks())
+    for (const std::size_t brick : cluster_.volume().bricks()) {
       bricks_[brick] = copies_on(cluster_.path(brick));
+      if (shape_.has_disk_faults()) drop_surplus_back_references(bricks_[brick]);
+    }
   }
 
   void leftovers(std::size_t brick) {

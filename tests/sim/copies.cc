@@ -40,6 +40,8 @@ Copy copy_at(const std::string& path) {
     if (name == "trusted.glusterfs.dht.linkto" && is_empty_of_rights) copy.linkto = value.c_str();
     if (name == "trusted.glusterfs.shard.file-size")
       copy.sharded_bytes = std::stoull(hex(value.substr(0, 8)), nullptr, 16);
+    if (name == "trusted.glusterfs.dht.move" && value.starts_with("t "))
+      copy.is_complete_target = (st.st_mode & (S_ISVTX | S_ISGID)) == (S_ISVTX | S_ISGID);
     if (name == "trusted.glusterfs.dht") copy.layout = value;
     copy.looks += fmt::format(" {}={}", name, hex(value));
   }
@@ -71,6 +73,27 @@ Copies copies_on(const std::string& brick) {
       copies[path] = copy_at(it->path());
   }
   return copies;
+}
+
+void drop_surplus_back_references(Copies& copies) {
+  std::map<std::string, std::set<std::string>> names;  // by gfid, as values of the xattr
+  for (const auto& [path, copy] : copies) {
+    const fs::path name(path);
+    if (const std::optional<Gfid> parent = gfid_of(copies.at(name.parent_path())))
+      names[copy.gfid].insert(hex(parent->text() + "/" + name.filename().string()));
+  }
+  constexpr std::string_view prefix = " trusted.gfid2path.";
+  for (auto& [path, copy] : copies) {
+    std::string& looks = copy.looks;
+    for (std::size_t at = looks.find(prefix); at != looks.npos; at = looks.find(prefix, at)) {
+      const std::size_t value = looks.find('=', at) + 1;
+      const std::size_t end = std::min(looks.find(' ', value), looks.size());
+      if (names[copy.gfid].contains(looks.substr(value, end - value)))
+        at = end;
+      else
+        looks.erase(at, end - at);
+    }
+  }
 }
 
 std::set<std::string> handles_on(const std::string& brick) {

@@ -14,6 +14,7 @@ namespace ashlar::sim {
 /// One object as it lies on a brick.
 struct Copy {
   bool is_dir = false, is_regular = false;
+  bool is_complete_target = false;  ///< Of a migration that has not ended.
   std::size_t links = 0;            ///< Of a file.
   std::uint64_t sharded_bytes = 0;  ///< The size of a file that has shards.
   std::string gfid;
@@ -30,6 +31,9 @@ using Copies = std::map<std::string, Copy>;
 /// Nothing if it has none yet.
 std::optional<Gfid> gfid_of(const Copy& copy);
 Copies copies_on(const std::string& brick);
+/// Removes from `looks` the gfid2path xattrs of names that the object does not have on this brick. A
+/// power loss within a link, rename or unlink leaves them (docs/internals/brick-xattrs.md).
+void drop_surplus_back_references(Copies& copies);
 /// Gfids that have a handle.
 std::set<std::string> handles_on(const std::string& brick);
 /// What the brick's index says is to be healed.

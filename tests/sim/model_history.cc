@@ -7,6 +7,7 @@
 
 #include "core/reached.h"
 #include "tests/sim/check.h"
+#include "tests/sim/copies.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/idle_writer.h"
@@ -59,6 +60,7 @@ class ModelHistory {
     if (!shape_.grows) perhaps_stay_degraded();
     close_files();
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+    if (!shape_.grows) end_interrupted_overflows();
     if (shape_.has_check) checker.check_at_end([this] { settle(cluster_); }, [this] { look(); });
     const std::set<std::string> seen = look();
     // Clients release their eager locks, and remove the shards of deleted files.
@@ -211,6 +213,20 @@ class ModelHistory {
     }
     if (cluster_.volume().groups().size() > 1 && (shape_.is_dispersed() || draw(3) == 0))
       idle_writer_.run(keeper);
+  }
+
+  /// A client that is interrupted while it migrates a file off a full disk can leave two complete
+  /// ends. As after any interrupted migration, the next rebalance must remove one of them.
+  void end_interrupted_overflows() {
+    if (!shape_.has_bad_disks || cluster_.volume().groups().size() < 2) return;
+    bool is_due = false;
+    for (const std::size_t brick : cluster_.volume().bricks())
+      for (const auto& [path, copy] : copies_on(cluster_.path(brick)))
+        is_due |= copy.is_complete_target;
+    if (!is_due) return;
+    reached("a rebalance ends an interrupted migration off a full disk");
+    Operator(cluster_, domains_).finish();
+    settle(cluster_);
   }
 
   /// One brick is lost with all it had, and applications go on.
