@@ -41,11 +41,20 @@ Result<Void> mark_superseded(Graph& graph, const GraphSpec& next) {
   for (XlatorSpec& one : spec) {
     if (one.type == "performance/write-behind")
       one.options[std::string(generation::is_superseded_option)] = "on";
-    if (one.type == "protocol/client" && !has_brick(next, one)) {
+    if (one.type == "protocol/client" && !has_brick(next, one))
       one.options["ashlar.reconnect-wait"] = "0";
-      one.options[std::string(generation::has_left_option)] = "on";
-    }
   }
+  TRY_VOID(graph.reconfigure(spec));
+  return Void{};
+}
+
+/// After a failed switch, the old graph serves new requests again. They must not find names on the
+/// bricks that `next` lacks.
+Result<Void> mark_left_bricks(Graph& graph, const GraphSpec& next) {
+  GraphSpec spec = graph.spec();
+  for (XlatorSpec& one : spec)
+    if (one.type == "protocol/client" && !has_brick(next, one))
+      one.options[std::string(generation::has_left_option)] = "on";
   TRY_VOID(graph.reconfigure(spec));
   return Void{};
 }
@@ -231,12 +240,13 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
     log_.info("the volfile has another structure now; it comes into force with the next start");
     return Void{};
   }
-  if (generation_of(before).is_superseded_by(generation_of(spec)))
-    TRY_VOID(mark_superseded(*graph_, spec));
+  const bool is_superseded = generation_of(before).is_superseded_by(generation_of(spec));
+  if (is_superseded) TRY_VOID(mark_superseded(*graph_, spec));
   set_leaf_option(generation::is_switching_option, true);
   set_leaf_option(generation::keeps_sets_option, keeps_sets(before, spec));
   Result<Void> switched = switch_to(spec);
   if (!switched) set_leaf_option(generation::is_switching_option, false);
+  if (!switched && is_superseded) TRY_VOID(mark_left_bricks(*graph_, spec));
   return switched;
 }
 

@@ -7,7 +7,7 @@ namespace ashlar::generation {
 
 /// The option of performance/write-behind that the owner of a graph sets before it replaces it.
 inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
-/// The option of protocol/client that it sets for each brick that the new volfile lacks.
+/// The option of protocol/client that it sets after a failed switch, for each brick that has left.
 inline constexpr std::string_view has_left_option = "ashlar.has-left";
 
 }  // namespace ashlar::generation

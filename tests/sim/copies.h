@@ -31,8 +31,8 @@ using Copies = std::map<std::string, Copy>;
 /// Nothing if it has none yet.
 std::optional<Gfid> gfid_of(const Copy& copy);
 Copies copies_on(const std::string& brick);
-/// Removes from `looks` the gfid2path xattrs of names that the object does not have on this brick. A
-/// power loss within a link, rename or unlink leaves them (docs/internals/brick-xattrs.md).
+/// Removes from `looks` the gfid2path xattrs of names that the object does not have on this brick.
+/// A power loss within a link, rename or unlink leaves them (docs/internals/brick-xattrs.md).
 void drop_surplus_back_references(Copies& copies);
 /// Gfids that have a handle.
 std::set<std::string> handles_on(const std::string& brick);
