@@ -37,8 +37,8 @@ std::string encode(const Counters& counters);
 /// not read from it.
 inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
 
-/// Set in the dirty data counter of a directory that heal has yet to fill on a replaced disk. That
-/// this copy lacks a name does not show that the name was removed or never created.
+/// Set in the dirty data counter of an object that heal has yet to fill on a replaced disk. What
+/// this copy lacks, a name or a synced state, may have been on the old disk.
 inline constexpr std::uint64_t unfilled_bit = std::uint64_t{1} << 61;
 
 /// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have

@@ -406,7 +406,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
     xdata.set_bytes(keys::size, encode(std::uint64_t{0}));
   }
   if (!stat.is_link()) xdata.set_bytes(keys::version, encode(Counters{}));
-  if (stat.is_dir() && is_parent_unfilled)
+  if (has_content && is_parent_unfilled)
     xdata.set_bytes(keys::dirty, encode(Counters{.data = unfilled_bit, .metadata = 0}));
   xdata.set_gfid(ashlar::keys::gfid_req, stat.gfid);
   Call owner = cluster::as_owner(call, stat);

@@ -97,6 +97,9 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
   };
   std::set<SyncPoint, std::greater<>> points;
   ChildSet unharmed, complete, ahead = unknown();
+  // Heal has created these fragments on disks that have lost nothing, so they never had a state.
+  for (const std::size_t child : answered_)
+    if (seen_[child].version.is_zero() && !seen_[child].is_unfilled()) ahead.remove(child);
   for (const std::size_t child : known) {
     const Fragment& one = fragments_[child];
     for (const std::optional<SyncPoint>& point : {one.durable, one.base})

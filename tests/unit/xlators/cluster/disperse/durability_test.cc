@@ -512,6 +512,39 @@ TEST_F(DurabilityTest, ARollbackIsRepeatedAfterItHasReachedOnlyTheFailedFragment
   }));
 }
 
+/// Only brick 0 completes the sync before the power fails. Brick 2 lacks the file, and cannot have
+/// acknowledged that sync unless its disk is new.
+TEST_F(DurabilityTest, ABrickThatNeverHadTheFileDoesNotPreventTheRollback) {
+  for (const bool has_new_disk : {false, true})
+    REQUIRE_BRICKS(simulate(11, small_group, [&](SimGroup& group) {
+      SCOPED_TRACE(has_new_disk ? "new disk" : "same disk");
+      auto graph = group.start_client();
+      GroupClient first(*graph, 3);
+      this_fiber::sleep_for(1s);
+      make_file(first, "older", "");
+      settle();
+      graph->stop();
+      group.stop(2);
+      Scene scene(group, {{"background-heals", "0"}});
+      scene.write(100, 5000);
+      scene.fail("fsync", 1, Errno::notconn);
+      SimGroup::gate(*scene.graph, 0).after = [](std::string_view) { return Errno::notconn; };
+      EXPECT_FALSE(scene.sync());
+      scene.cut_power_of_all();
+      scene.stop_client();
+      ASSERT_TRUE(SyncMark::decode(Image::of(scene.path(0)).xattrs["trusted.ec.synced"]).synced);
+      lose(scene.path(1), scene.synced[1], Loss::data);
+      if (has_new_disk) ::lremovexattr(group.path(2).c_str(), "trusted.ec.version");
+      group.start_all();
+      heal_all(group);
+      if (has_new_disk) {
+        EXPECT_FALSE(read_anew(group));
+      } else {
+        expect_on_all_bricks(group, scene.content);
+      }
+    }));
+}
+
 /// One brick misses a chmod. Another one loses power during a write, which the third rolls back.
 TEST_F(DurabilityTest, AFragmentThatLacksOnlyAttributesReplacesADamagedOne) {
   for (const std::size_t away : {0u, 2u})
