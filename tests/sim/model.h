@@ -52,7 +52,7 @@ Step make(std::string path, Gfid gfid, Object object);
 Step unlink(std::string path);
 Step rmdir(std::string path);
 Step rename(std::string from, std::string to);
-/// What an interrupted rename may leave on replica 2 or in a disperse set: both names.
+/// What an interrupted rename may leave in a replica or disperse set: both names.
 Step rename_half(std::string from, std::string to);
 Step link(std::string from, std::string to);
 /// Fills the blocks from `begin` to before `end` with `number`.

@@ -345,9 +345,8 @@ void Worker::rename(const std::string& from, const std::string& to) {
   const bool is_dir = old_place->stat->is_dir();
   if (new_place->stat && new_place->stat->is_dir() != is_dir)
     return refused(step, is_dir ? Errno::notdir : Errno::isdir, what);
-  // Heal can keep both names on replica 2 and in a disperse set (docs/reference/guarantees.md).
-  const Shape& shape = cluster_.shape();
-  const bool may_keep_both = shape.is_dispersed() || (shape.has_redundancy() && shape.replica == 2);
+  // Heal can keep both names in a replica or disperse set (docs/reference/guarantees.md).
+  const bool may_keep_both = cluster_.shape().has_redundancy();
   note(session_->send(Rename{.from = old_place->loc, .to = new_place->loc}), step, what,
        may_keep_both ? &half : nullptr);
 }
