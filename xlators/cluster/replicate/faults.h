@@ -21,7 +21,7 @@ bool has_fault(const Witnesses& witnesses, ChangeType type);
 void mark_fault(Group& group, const InodePtr& inode, ChangeType type, const Witnesses& witnesses);
 /// Removes the marks that `witnesses` show. The caller holds the healers' lock.
 /// cost  0 or 1 round trip. Suspends. errors  a child's
-Result<Void> clear_fault(Group& group, const InodePtr& inode, ChangeType type,
+Result<Void> clear_fault(Group& group, Call& call, const InodePtr& inode, ChangeType type,
                          const Witnesses& witnesses);
 
 }  // namespace ashlar::replicate

@@ -115,6 +115,7 @@ void GoodReplicas::learn(Inode& inode, const Readable& readable, std::uint64_t a
   known.readable = readable;
   known.generation = group_.generation();
   known.known_until = never;
+  known.checked_at = group_.lane().now();
 }
 
 bool GoodReplicas::is_whole(const Readable& readable) const {
@@ -257,6 +258,8 @@ Result<Readable> GoodReplicas::readable(const Call& caller, const InodePtr& inod
 Result<ChildSet> GoodReplicas::good_for(ChangeType type, const Call& caller,
                                         const InodePtr& inode) {
   Result<ChildSet> good = good_now(type, caller, inode);
+  if (!good && good.error() == Errno::stale && heal_if_missing && heal_if_missing(caller, inode))
+    good = good_now(type, caller, inode);
   const bool may_get_one = !good && good.error() == Errno::io && heal_first;
   return may_get_one && heal_first(type, caller, inode) ? good_now(type, caller, inode) : good;
 }

@@ -44,6 +44,7 @@ struct InodeState final : Slot {
   /// The group's generation when `readable` was cached; 0 if invalid.
   std::uint32_t generation = 0;
   Nanos known_until = never;  ///< The expiry, if only one child was asked.
+  Nanos checked_at{0};        ///< When the children last confirmed `readable`.
   bool is_doubted = false;    ///< Something has put the last assessment in doubt.
   /// Set by replica.split-brain-choice: the child to read from despite a split brain.
   std::optional<std::size_t> choice;

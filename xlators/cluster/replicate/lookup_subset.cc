@@ -10,17 +10,11 @@
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
-namespace {
-
-/// How long the client relies on a report that all heal indices are empty.
-constexpr Nanos clean_for = std::chrono::seconds(1);
-
-}  // namespace
 
 /// Records from the answers to any lookup which bricks have an empty heal index.
-void Replicate::record_index_state(const Answers<Lookup>& answers, const Sessions& sessions,
-                                   Nanos asked_at) {
-  ChildSet clean, with_times;
+void Replicate::record_indices(const Answers<Lookup>& answers, const Sessions& sessions,
+                               Nanos asked_at) {
+  ChildSet clean;
   for (std::size_t child = 0; child < answers.size(); ++child) {
     if (!answers[child]) continue;
     const Dict& xdata = xdata_of(*answers[child]);
@@ -30,12 +24,20 @@ void Replicate::record_index_state(const Answers<Lookup>& answers, const Session
       clean_.remove(child);
       pending_heal_.add(child);
     }
-    if (xdata.contains(keys::mdata)) with_times.add(child);
   }
   clean = group_.same_session(clean, sessions);
   clean_ |= clean;
   pending_heal_ -= clean;
   if (clean == group_.all()) clean_at_ = asked_at;
+}
+
+/// As record_indices(), for a caller's lookup, which also tells what to expect of the next one.
+void Replicate::record_index_state(const Answers<Lookup>& answers, const Sessions& sessions,
+                                   Nanos asked_at) {
+  record_indices(answers, sessions, asked_at);
+  ChildSet with_times;
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.contains(keys::mdata)) with_times.add(child);
   finds_names_ = !succeeded(answers).empty();
   if (finds_names_) has_times_ = with_times.contains(succeeded(answers));
 }
@@ -62,7 +64,7 @@ bool Replicate::is_known_absent(const Call& call, const Lookup& op) const {
 /// Predicts from the last lookup whether the name exists.
 bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
   const Options& options = group_.options();
-  if (clean_ != group_.all() || lane().now() - clean_at_ >= clean_for) return false;
+  if (!are_indices_empty()) return false;
   if (options.consistent_metadata || options.metadata_heal || call.is_internal()) return false;
   if (op.xdata.contains(heal_names::op)) return false;
   if (op.loc.is_named() && !finds_names_) return directory_lock(op.loc) != nullptr;

@@ -9,6 +9,7 @@ replicate_sources = files(
   'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
   'heal/events.cc',
   'transaction/copy_range.cc',
+  'recheck.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,

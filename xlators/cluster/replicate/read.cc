@@ -19,6 +19,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
       if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
   if constexpr (std::same_as<F, Fstat>)
     if (op.xdata.contains(cluster::after_lock_key)) replicas_.forget(*inode);
+  recheck_blame(call, inode);
   ChildSet tried, seen_damaged;
   bool has_looked_again = false;
   Error last(Errno::notconn);

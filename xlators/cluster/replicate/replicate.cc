@@ -49,6 +49,7 @@ Result<Void> Replicate::init() {
   TRY_VOID(group_.configure(options_));
   hedges_.set_enabled(options_.hedges_reads);
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
+  replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())

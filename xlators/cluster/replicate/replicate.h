@@ -163,7 +163,16 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const ReplicaStates& seen,
                                    const Readable& readable, const Sources& sources);
 
+  // recheck.cc
+  void recheck_blame(const Call& call, const InodePtr& inode);
+
   // lookup_subset.cc
+  /// How long the client relies on a report that nothing is blamed.
+  static constexpr Nanos clean_for = std::chrono::seconds(1);
+  bool are_indices_empty() const {
+    return clean_ == group_.all() && lane().now() - clean_at_ < clean_for;
+  }
+  void record_indices(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
   void record_index_state(const Answers<Lookup>& answers, const Sessions& sessions, Nanos asked_at);
   bool may_use_subset(const Call& call, const Lookup& op) const;
   HeldLockPtr directory_lock(const Loc& loc) const;
@@ -176,6 +185,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   void heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen);
   void heal_in_background(const InodePtr& inode, Needs needs);
   bool heal_first(ChangeType type, const Call& call, const InodePtr& inode);
+  bool heal_if_missing(const Call& call, const InodePtr& inode);
   Result<Void> make_equal(const Call& call, const InodePtr& inode);
   bool heal_file_mode(const Call& call, const Loc& name);
 

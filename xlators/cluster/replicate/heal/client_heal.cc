@@ -29,6 +29,20 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
   heal_in_background(inode, needs);
 }
 
+/// A quorum can lack an object that nobody has removed: the first of two bricks is a quorum by
+/// itself, and may have lost the object with its power or its disk.
+/// cost  1 round trip, and as Healer::heal_paths(). Suspends.
+bool Replicate::heal_if_missing(const Call& call, const InodePtr& inode) {
+  if (!healer_.can_begin() || call.pid == pids::heal_info || call.pid == pids::self_heal)
+    return false;
+  Call own{.pid = call.pid};
+  const Lookup op{.loc = Loc::of(inode)};
+  const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
+  if (!lacks_quorum(op, answers)) return false;
+  healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
+  return true;
+}
+
 /// Heals metadata after an xattrop was refused because an earlier one was interrupted. The caller
 /// then reads the counter again and repeats the xattrop.
 /// cost  as heal_metadata. Suspends.

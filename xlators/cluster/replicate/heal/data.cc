@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::uint64_t unit = 128 << 10;
 constexpr std::size_t blocks_at_once = 4;
+constexpr std::uint64_t locked_bytes_max = 4 << 20;
 
 std::string encode_number(std::uint64_t number) {
   return std::string(reinterpret_cast<const char*>(&number), sizeof number);
@@ -49,6 +50,8 @@ struct Healer::DataPlan : Plan {
   bool is_full = false;      ///< Copy everything, without comparing checksums.
   bool is_sparse = false;    ///< The source has holes, which the sinks are to keep.
   bool fills_holes = false;  ///< The source has no holes, but a sink does.
+  /// The whole file stays locked from the choice of the source to the end of the heal.
+  bool stays_locked = false;
   std::string key;  ///< The key for chunk checksums; empty if a brick does not support them.
 
   std::uint64_t size_of(std::size_t child) const { return seen[child]->stat.size; }
@@ -98,34 +101,44 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   Result<Void> cut = Void{};
   if (plan) cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks);
   if (plan && cut) cut = truncate_sinks(call, fd, *plan);
-  unlock_all(lock, present);
+  const bool stays_locked = plan && cut && plan->stays_locked;
+  if (!stays_locked) unlock_all(lock, present);
   if (!cut) return std::unexpected(cut.error());
   if (!plan) return outcome;
-  const Result<Void> copied = copy_data(call, fd, *plan);
+  const Result<Healed> healed = fill_sinks(call, fd, *plan, lock);
+  if (stays_locked) unlock_all(lock, present);
+  return healed;
+}
+
+/// Copies the data and withdraws the blame. `lock` covers the whole file, and the caller holds it
+/// only if DataPlan::stays_locked is set.
+Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, BrickLock& lock) {
+  const InodePtr& inode = fd->inode();
+  const Result<Void> copied = copy_data(call, fd, plan);
   if (!copied) {
     // The changelog stays, so a later heal starts over.
     group_.log().info("<gfid:{}>: the data heal stopped and will be retried: {}",
                       inode->gfid().text(), describe(copied.error()));
     return Healed::incomplete;
   }
-  if (plan->unreadable) return std::unexpected(*plan->unreadable);
-  const bool has_copied = !(plan->sinks - group_.arbiters()).empty();
-  const Source source = has_copied || with_loss(plan->seen).contains(plan->source)
-                            ? verify_source(call, inode, plan->source, plan->sources, plan->seen)
+  if (plan.unreadable) return std::unexpected(*plan.unreadable);
+  const bool has_copied = !(plan.sinks - group_.arbiters()).empty();
+  const Source source = has_copied || with_loss(plan.seen).contains(plan.source)
+                            ? verify_source(call, inode, plan.source, plan.sources, plan.seen)
                             : Source::intact;
   if (source == Source::unusable) return Healed::incomplete;
   // The data is synced before the lock is taken, as that may take long.
-  if (group_.options().ensure_durability || !with_loss(plan->seen).empty()) {
-    const Fsync sync = sync_of_sinks(fd, plan->seen, source == Source::intact);
-    plan->healed &= succeeded(group_.wind_all(plan->healed, call, sync));
+  if (group_.options().ensure_durability || !with_loss(plan.seen).empty()) {
+    const Fsync sync = sync_of_sinks(fd, plan.seen, source == Source::intact);
+    plan.healed &= succeeded(group_.wind_all(plan.healed, call, sync));
   }
-  if (!lock_all(lock, present, false)) return Healed::incomplete;
-  plan->healed = finish_data(group_, call, inode, plan->source, plan->healed);
-  plan->healed = make_durable(call, inode, S_IFREG, plan->healed);
-  const ChildSet unhealed = plan->sinks - plan->healed;
-  check(plan->sinks.contains(plan->healed), "only a sink counts as healed");
-  const auto undone = undo(call, inode, {ChangeType::data}, plan->before, unhealed);
-  unlock_all(lock, present);
+  if (!plan.stays_locked && !lock_all(lock, plan.present, false)) return Healed::incomplete;
+  plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
+  plan.healed = make_durable(call, inode, S_IFREG, plan.healed);
+  const ChildSet unhealed = plan.sinks - plan.healed;
+  check(plan.sinks.contains(plan.healed), "only a sink counts as healed");
+  const auto undone = undo(call, inode, {ChangeType::data}, plan.before, unhealed);
+  if (!plan.stays_locked) unlock_all(lock, plan.present);
   if (!undone) return std::unexpected(undone.error());
   return unhealed.empty() ? Healed::healed : Healed::incomplete;
 }
@@ -208,6 +221,9 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 /// Records `winner` as the only source on the bricks, before anything is copied.
 /// cost  2 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
+  // The choice turns good replicas into sinks. A write that a client made then would depend on the
+  // source's disk alone, so clients wait for the heal of a small file.
+  plan.stays_locked = !plan.sources.empty() && plan.size_of(winner) <= locked_bytes_max;
   plan.sources = ChildSet::of(winner);
   if (!make_source(call, inode, ChangeType::data, winner, plan.before)) return false;
   // The end of the heal subtracts the changelog as it is now.
@@ -278,7 +294,7 @@ Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
   for (std::uint64_t offset = 0; offset < plan.size; offset += block) {
     if (slots.acquire() == Wake::canceled) outcome = group_.raise(Errno::canceled);
     if (!outcome || (plan.healed - group_.arbiters()).empty()) break;
-    between_steps(*fd->inode(), offset == 0 ? 0 : block);
+    if (!plan.stays_locked) between_steps(*fd->inode(), offset == 0 ? 0 : block);
     blocks.spawn([&, offset] {
       const auto size = static_cast<std::uint32_t>(std::min(block, plan.size - offset));
       const Result<Void> copied = copy_block(call, fd, plan, {.offset = offset, .size = size});
@@ -294,7 +310,7 @@ Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
 Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block) {
   BrickLock lock =
       BrickLock::make(group_, fd->inode(), Extent::bytes(block.offset, block.size), call);
-  if (this_fiber::stopping() || !lock_all(lock, plan.present, false))
+  if (this_fiber::stopping() || (!plan.stays_locked && !lock_all(lock, plan.present, false)))
     return group_.raise(Errno::canceled);
   const std::vector<Part> parts =
       plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);
@@ -303,7 +319,7 @@ Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Par
     copied = group_.raise(Errno::again, "a client has blamed the heal source meanwhile");
   for (std::size_t i = 0; i < parts.size() && copied; ++i)
     copied = copy_part(call, fd, plan, parts[i]);
-  unlock_all(lock, plan.present);
+  if (!plan.stays_locked) unlock_all(lock, plan.present);
   return copied;
 }
 

@@ -63,7 +63,7 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
       // The other object of a name in split brain may be on a child that is down.
       if (outcome == Healed::healed && has_fault(plan->before, ChangeType::entry) &&
           (present != group_.all() ||
-           !clear_fault(group_, directory, ChangeType::entry, plan->before)))
+           !clear_fault(group_, call, directory, ChangeType::entry, plan->before)))
         outcome = Healed::incomplete;
       unlock_all(lock, present);
     } else if (outcome == Healed::healed) {

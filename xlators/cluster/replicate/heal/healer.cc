@@ -13,8 +13,11 @@ namespace ashlar::replicate {
 
 // --- Locks --------------------------------------------------------------------------------------
 
+/// A brick drops heal's locks with the connection, and clients can then change what heal has
+/// examined. The requests of this call therefore fail on a connection that is made later.
 Call Healer::own_call(const Call& caller) const {
   Call call;
+  call.locks_since = group_.lane().now();
   // Heal info changes nothing.
   call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;
   call.priority = Priority::least;
@@ -36,6 +39,7 @@ ChildSet Healer::present(const HealRequest& request) const {
 bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
   Shield shield;
   const Sessions sessions = group_.sessions();
+  lock.call.locks_since = group_.lane().now();  // undo() can send its update with this call
   LockOutcome outcome = try_lock(group_, lock, present);
   const std::size_t twice = outcome.granted.size() * 2;
   const bool is_winner = twice > present.size() ||

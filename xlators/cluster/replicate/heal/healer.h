@@ -88,7 +88,10 @@ class Healer final : public HealWork {
   Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
                             std::uint64_t offset, std::uint32_t bytes) override;
   Xattrop zeros(const InodePtr& inode) const override;
-  Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
+  Result<std::size_t> clean_up(Call& caller) override {
+    Call call = own_call(caller);
+    return anonymous_.clean(call);
+  }
 
  private:
   /// The children's answers about an object, read under a lock.
@@ -169,6 +172,7 @@ class Healer final : public HealWork {
   Result<Ftruncate::Reply> truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
                                          std::size_t sink);
   Result<Void> truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
+  Result<Healed> fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, BrickLock& lock);
   Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
   ChildSet still_good(Call& call, const FdPtr& fd, const DataPlan& plan);
   Result<Payload> read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part);
@@ -227,6 +231,11 @@ class Healer final : public HealWork {
                           ChildSet authorities);
   ChildSet removed_deciding_replica(Call& call, const Inspection& found,
                                     const Inspection& directory, ChildSet sources);
+  bool is_removed_by_most(const Inspection& copies, const Inspection& directory,
+                          ChildSet having) const;
+  std::optional<std::size_t> with_renamed_file(Call& call, const Inspection& found,
+                                               const Inspection& directory, ChildSet sources,
+                                               ChildSet keepers);
   bool may_have_missed(std::size_t child, const Inspection& found, const Inspection& directory,
                        ChildSet having) const;
   bool is_file_of_arbiter_void(Call& call, const Inspection& found, const Inspection& directory,

@@ -117,6 +117,61 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return removers;
 }
 
+/// Whether a client has removed a name of a file on a majority, which `having` have missed. That
+/// majority can still have the file as an anonymous inode, as it does after heal has removed the
+/// name. But only a client's change advances the ctime in the mdata xattr. `copies` are the
+/// children's answers about the file.
+bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& directory,
+                                ChildSet having) const {
+  if (!copies.is_complete()) return false;
+  // A later change of the file itself would explain the ctime too.
+  const ChildSet stale =
+      accused(copies.witnesses, ChangeType::data) | accused(copies.witnesses, ChangeType::metadata);
+  if (!(stale & having).empty()) return false;
+  ChildSet removers;
+  for (const std::size_t child : copies.present - having) {
+    const Iatt& stat = copies.seen[child]->stat;
+    bool is_ahead = !stat.is_dir() && (*copies.answers[child])->xdata.contains(keys::mdata);
+    for (const std::size_t other : having)
+      is_ahead = is_ahead && stat.ctime > copies.seen[other]->stat.ctime &&
+                 directory.witnesses[child]->pending[other][ChangeType::entry] != 0;
+    if (is_ahead) removers.add(child);
+  }
+  if (removers.size() * 2 <= group_.size()) return false;
+  reached("replicate heal: an anonymous inode does not bring a removed name back");
+  return true;
+}
+
+/// Returns a source on which an interrupted rename has replaced the file that `keepers` have under
+/// this name. The heal of the old name may remove that name on the other children, so the file
+/// would lose both names if the rename were undone here. A source has every acknowledged change,
+/// which makes its outcome a valid one.
+/// cost  0, or up to 8 round trips for each source with another file. Suspends.
+std::optional<std::size_t> Healer::with_renamed_file(Call& call, const Inspection& found,
+                                                     const Inspection& directory, ChildSet sources,
+                                                     ChildSet keepers) {
+  const Iatt& replaced = found.seen[keepers.front()]->stat;
+  if (directory.present != group_.all() || replaced.is_dir()) return std::nullopt;
+  const auto look_up = [&](ChildSet children, const Iatt& stat) {
+    return group_.wind_all(children, call, Lookup{.loc = Loc::of(group_.inodes().intern(stat))});
+  };
+  const auto names_of = [&](std::size_t child, const Iatt& stat) {
+    return anonymous_.count_names(call, child, group_.inodes().intern(stat)).value_or(1);
+  };
+  for (const std::size_t child : (sources & found.with_gfid()) - keepers) {
+    const Iatt& renamed = found.seen[child]->stat;
+    if (renamed.is_dir() || may_have_missed(child, found, directory, keepers)) continue;
+    if (succeeded(look_up(keepers, renamed)).empty()) continue;
+    // If the child has both files, either can be the renamed one. A file's last name then stays.
+    const bool has_both = without_object(look_up(ChildSet::of(child), replaced)).empty();
+    if (has_both && (names_of(child, renamed) > 1 || names_of(keepers.front(), replaced) < 2))
+      continue;
+    reached("replicate heal: a minority's rename that has replaced a file stays");
+    return child;
+  }
+  return std::nullopt;
+}
+
 /// Whether the child may have missed an acknowledged creation of the object that `having` have: it
 /// is blamed for that object, or for the whole directory.
 bool Healer::may_have_missed(std::size_t child, const Inspection& found,

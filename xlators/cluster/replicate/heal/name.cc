@@ -150,12 +150,14 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet keepers =
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
   if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
-  return propagate_object(call, place, found, directory, *source, without_gfid);
+  const ChildSet deciders = request.op == HealOp::none ? direction->sources : ChildSet();
+  const auto renamer = with_renamed_file(call, found, directory, deciders, keepers);
+  return propagate_object(call, place, found, directory, renamer.value_or(*source), without_gfid);
 }
 
 /// Removes the name on the children that have it. The two directories of an interrupted rename have
 /// sources of their own, which may each lack one of the names. The name thus stays if it is the
-/// last one of an object that every child still has, because no client has removed that object.
+/// last one of an object that no child has lost, unless a client has removed it on a majority.
 /// cost  as remove_name(); in a dirty directory 1 round trip more, or 3 and 3 for each child.
 ///       Suspends.
 /// errors  a child's
@@ -172,14 +174,19 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
       !with_other_object(found.seen, having, ChildSet::of(having.front())).empty())
     return remove();
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
-  if (!without_object(group_.wind_all(all, call, Lookup{.loc = Loc::of(object)})).empty())
+  const Inspection copies = look_at_name(call, Loc::of(object), all);
+  // A child may have missed the creation of an object that another one has kept without this name.
+  const ChildSet lacking = without_object(copies.answers);
+  const bool has_missed_it = (lacking | having) != all && !group_.quorum().is_met(lacking) &&
+                             accused(copies.witnesses, ChangeType::metadata).contains(lacking);
+  if ((!lacking.empty() && !has_missed_it) || is_removed_by_most(copies, directory, having))
     return remove();
   // The lock keeps the heals of both names from each relying on the other name.
   BrickLock lock = BrickLock::make(group_, object, Extent::whole(ChangeType::metadata), call);
   lock.domain += ":last-name";
   if (!lock_all(lock, all, false)) return Healed::incomplete;
   const Result<Healed> outcome = [&]() -> Result<Healed> {
-    for (const std::size_t child : all) {
+    for (const std::size_t child : all - lacking) {
       TRY(const std::size_t names, anonymous_.count_names(call, child, object));
       if (names > (having.contains(child) ? 1U : 0U)) return remove();
     }
@@ -426,6 +433,7 @@ std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspec
 
 /// With all children up: whether another name must be healed before the children other than
 /// `keepers` lose this one. A child that a quorum blames cannot become a source, and so may lose
+/// it, unless an interrupted rename has left the other name on a minority, whose heal could undo
 /// it. A directory gets its other name by a rename.
 /// cost  as find_renamed(). Suspends.
 bool Healer::must_wait(Call& call, const Inspection& found, const Inspection& directory,
@@ -434,8 +442,15 @@ bool Healer::must_wait(Call& call, const Inspection& found, const Inspection& di
   ChildSet losers;
   for (const std::size_t child : found.with_gfid() - keepers)
     if (!found.seen[child]->stat.is_dir()) losers.add(child);
-  losers = readable_by_mistake(losers, directory.witnesses, ChangeType::entry);
-  *awaited = find_renamed(call, found, losers, keepers);
+  const ChildSet exposed = readable_by_mistake(losers, directory.witnesses, ChangeType::entry);
+  *awaited = find_renamed(call, found, exposed, keepers);
+  if (!*awaited && has_dirty(directory.witnesses, ChangeType::entry)) {
+    const std::optional<RenamedFile> renamed = find_renamed(call, found, losers - exposed, keepers);
+    ChildSet named;
+    for (const std::size_t keeper : keepers)
+      if (renamed && anonymous_.has_name(call, keeper, renamed->file)) named.add(keeper);
+    if (named.size() * 2 <= group_.size()) *awaited = renamed;
+  }
   if (!*awaited) return false;
   for (const std::size_t child : directory.present)
     if (directory.witnesses[child]->dirty[ChangeType::entry] != 0) (*awaited)->in_doubt.add(child);
@@ -568,7 +583,8 @@ Dict Healer::first_counters(std::size_t child, const Inspection& found, ChildSet
   group_.names().set_pending(counters, child, counter_for_new(group_, type));
   Witnesses witnesses(group_.size());
   for (const std::size_t one : having) witnesses[one] = found.witnesses[one];
-  for (const std::size_t other : having) {
+  // A child that lacks this name may have a stale replica under another.
+  for (const std::size_t other : group_.all() - ChildSet::of(child)) {
     Counter blame;
     for (const ChangeType word : all_types)
       for (const std::size_t good : having - accused(witnesses, word))

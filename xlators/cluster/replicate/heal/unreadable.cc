@@ -52,7 +52,7 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   }
   // The bad replica may be on a child that is down.
   if (present != group_.all()) return Healed::incomplete;
-  TRY_VOID(clear_fault(group_, inode, ChangeType::data, found.witnesses));
+  TRY_VOID(clear_fault(group_, call, inode, ChangeType::data, found.witnesses));
   return repair.unwritable.empty() ? Healed::healed : Healed::incomplete;
 }
 

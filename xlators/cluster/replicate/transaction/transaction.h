@@ -55,6 +55,11 @@ class Transaction {
   /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
+    if constexpr (!std::same_as<F, Rename>)
+      if (!reply && !is_sent_ &&
+          (reply.error() == Errno::stale || reply.error() == Errno::notconn) &&
+          replicas_.heal_if_missing && replicas_.heal_if_missing(call_, changed_object(op_)))
+        reply = lock_and_change();
     if constexpr (std::same_as<F, Write>)
       reply = append_keys::with_verdict(op_, std::move(reply), is_sent_ && !is_refused_by_all_);
     if constexpr (AnyOf<F, Write, Fsync>)

@@ -626,5 +626,266 @@ TEST_F(IncompleteReplicaTest, AnOpenFileIsNotStaleBecauseAMinorityLacksIt) {
     });
 }
 
+/// Makes the client's requests of one kind fail on a brick. An empty `name` ends that.
+void fail_on(GroupClient& client, std::size_t brick, std::string_view name) {
+  SimGroup::gate(client.graph(), brick).before = [name](std::string_view fop) {
+    return fop == name ? Errno::notconn : Errno::ok;
+  };
+}
+
+std::string content_on(const std::string& path) {
+  std::ifstream in(path);
+  return {std::istreambuf_iterator<char>(in), {}};
+}
+
+constexpr std::string_view one_data_change("\0\0\0\1\0\0\0\0\0\0\0\0", 12);
+constexpr std::string_view one_entry_change("\0\0\0\0\0\0\0\0\0\0\0\1", 12);
+
+TEST_F(IncompleteReplicaTest, OpenDescriptorsLeaveAReplicaThatAnotherClientHasBlamed) {
+  for (const std::size_t bricks : {2, 3})
+    with({.bricks = bricks, .options = {{"read-subvolume-index", "1"}}}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      settle();
+      const FdPtr fd = open_file(client, "f");
+      ASSERT_EQ(client.read(fd).value_or("?"), "old");
+      ASSERT_EQ(client.list(client.root()).value().size(), 1U);
+      in_other_client([](GroupClient& other) {
+        fail_on(other, 1, Write::name);
+        ASSERT_TRUE(other.write(open_file(other, "f"), 0, "new"));
+        fail_on(other, 1, Mkdir::name);
+        ASSERT_TRUE(other.mkdir(other.root(), "d"));
+      });
+      ASSERT_EQ(content_on(group->path(1) + "/f"), "old");
+      EXPECT_EQ(client.read(fd).value_or("?"), "new");
+      EXPECT_EQ(client.list(client.root()).value().size(), 2U);
+    });
+}
+
+TEST_F(IncompleteReplicaTest, TheCheckForNewBlameDoesNotWaitForASlowBrick) {
+  with({.options = {{"read-subvolume-index", "0"}}}, [&](GroupClient& client) {
+    make_file(client, "f", "old");
+    const FdPtr fd = open_file(client, "f");
+    settle();
+    bool is_asked = false, is_read = false;
+    SimGroup::gate(*graph, 2).before = [&](std::string_view) {
+      is_asked = true;
+      settle();
+      EXPECT_TRUE(is_read);
+      return Errno::ok;
+    };
+    is_read = client.read(fd).has_value();
+    EXPECT_TRUE(is_asked);
+    this_fiber::sleep_for(std::chrono::seconds(20));
+    SimGroup::gate(*graph, 2).before = {};
+  });
+}
+
+TEST_F(IncompleteReplicaTest, AnOpenFileThatTheFirstOfTwoBricksHasLostIsNotGone) {
+  for (const bool writes_first : {false, true})
+    with({.bricks = 2, .options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      const FdPtr fd = open_file(client, "f");
+      settle();
+      group->stop(0);
+      const std::string gfid = fd->gfid().text();
+      std::filesystem::remove(group->path(0) + "/f");
+      ASSERT_TRUE(std::filesystem::remove(fmt::format("{}/.glusterfs/{}/{}/{}", group->path(0),
+                                                      gfid.substr(0, 2), gfid.substr(2, 2), gfid)));
+      lose_power(0);
+      if (writes_first) {
+        EXPECT_NE(outcome(client, Ftruncate{.fd = fd, .offset = 3}), Errno::stale);
+      }
+      EXPECT_EQ(client.read(fd).value_or("?"), "old");
+    });
+}
+
+TEST_F(IncompleteReplicaTest, NoWriteDependsOnTheOneSourceThatHealHasChosen) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "old");
+    const FdPtr fd = open_file(client, "f");
+    settle();
+    group->stop_all();
+    const std::string index = "/.glusterfs/indices/dirty/" + fd->gfid().text();
+    for (std::size_t brick = 0; brick < group->size(); ++brick) {
+      set_xattr(group->path(brick) + "/f", "trusted.afr.dirty", one_data_change);
+      std::ofstream(group->path(brick) + index).close();
+    }
+    group->start_all();
+    settle();
+    const auto daemon = start_daemon(*group);
+    Nursery writer;
+    bool has_begun = false;
+    // Heal has chosen its source when it truncates a sink. The write arrives at that moment.
+    SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
+      if (fop == Ftruncate::name && !std::exchange(has_begun, true))
+        writer.spawn([&] {
+          EXPECT_TRUE(client.write(fd, 0, "new"));
+          EXPECT_EQ(xattrs_of(group->path(2) + "/f").find("trusted.afr.vol"), std::string::npos);
+        });
+      if (fop == Fsync::name) this_fiber::sleep_for(std::chrono::seconds(1));
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    writer.join();
+    daemon->stop();
+    EXPECT_TRUE(has_begun);
+    EXPECT_EQ(client.read(fd).value_or("?"), "new");
+    expect_equal_and_clean(*group);
+  });
+}
+
+TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "one");
+    settle();
+    without(2, [&] { ASSERT_TRUE(client.write(open_file(client, "f"), 0, "two")); });
+    const auto daemon = start_daemon(*group);
+    bool is_cut = false;
+    const auto cut_and_write = [&](std::string_view fop) {
+      if (fop != Read::name || std::exchange(is_cut, true)) return Errno::ok;
+      for (std::size_t brick = 0; brick < group->size(); ++brick)
+        group->network.cut(SimGroup::host(brick));
+      settle();
+      EXPECT_TRUE(client.write(open_file(client, "f"), 0, "new"));
+      return Errno::ok;
+    };
+    std::size_t late_writes = 0;
+    for (const std::size_t source : {0, 1}) SimGroup::gate(*daemon, source).after = cut_and_write;
+    SimGroup::gate(*daemon, 2).after = [&](std::string_view fop) {
+      if (fop == Write::name && content_on(group->path(2) + "/f") == "two" &&
+          content_on(group->path(0) + "/f") == "new")
+        ++late_writes;
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(std::chrono::seconds(60));
+    daemon->stop();
+    EXPECT_TRUE(is_cut);
+    EXPECT_EQ(late_writes, 0U);
+    EXPECT_EQ(content_on(group->path(2) + "/f"), "new");
+  });
+}
+
+TEST_F(IncompleteReplicaTest, AnAnonymousInodeDoesNotUndoAnUnlink) {
+  with({}, [&](GroupClient& client) {
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, d, "f", "content");
+    make_file(client, "other", "content");
+    const InodePtr file = client.inode(client.lookup(d, "f")->stat);
+    // This heal creates the directory of anonymous inodes.
+    without(0, [&] {
+      ASSERT_TRUE(client.send(Rename{
+          .from = Loc::of(client.root(), "other", client.inode(client.lookup("other")->stat)),
+          .to = Loc::of(client.root(), "renamed")}));
+      ASSERT_TRUE(client.mkdir(client.root(), "e"));
+    });
+    run_daemon();
+    const std::string home = fmt::format("/.glusterfs-anonymous-inode-{}/", SimGroup::volume_id);
+    for (const std::size_t brick : {1, 2})
+      std::filesystem::create_hard_link(group->path(brick) + "/d/f",
+                                        group->path(brick) + home + file->gfid().text());
+    set_xattr(group->path(0) + "/d", "trusted.afr.dirty", one_entry_change);
+    without(0, [&] { ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(d, "f", file)})); });
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "f")}), Errno::noent);
+    run_daemon();
+    expect_equal_and_clean(*group);
+    EXPECT_FALSE(std::filesystem::exists(group->path(0) + "/d/f"));
+  });
+}
+
+/// The rename reaches only brick 0. Heal then removes the old name without brick 1, the only other
+/// brick that has the file, and two of the three bricks have the replaced file under the new name.
+TEST_F(IncompleteReplicaTest, AFileKeepsTheNameToWhichOneBrickHasRenamedIt) {
+  for (const bool has_arbiter : {false, true})
+    for (const bool has_link : {false, true})
+      with({.has_arbiter = has_arbiter, .options = {{"granular-entry-heal", "off"}}},
+           [&](GroupClient& client) {
+             const InodePtr d = make_directory(client, client.root(), "d");
+             make_file(client, "to", "replaced");
+             const InodePtr replaced = client.inode(client.lookup("to")->stat);
+             settle();
+             without(2, [&] {
+               make_file(client, d, "from", "renamed");
+               const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+               if (has_link) {
+                 ASSERT_TRUE(client.send(Link{.from = Loc::of(file), .to = Loc::of(d, "link")}));
+               }
+               settle();
+               fail_on(client, 1, Rename::name);
+               EXPECT_FALSE(client.send(Rename{.from = Loc::of(d, "from", file),
+                                               .to = Loc::of(client.root(), "to", replaced)}));
+               fail_on(client, 1, {});
+             });
+             ASSERT_FALSE(std::filesystem::exists(group->path(0) + "/d/from"));
+             set_xattr(group->path(2), "trusted.afr.dirty", one_entry_change);
+             without(1, [&] { run_daemon(); });
+             run_daemon();
+             EXPECT_EQ(client.content(d, "from").value_or(client.content("to").value_or("?")),
+                       "renamed");
+             expect_equal_and_clean(*group);
+           });
+}
+
+/// The rename reaches only brick 1, which is the source for the old name's directory alone. That
+/// name is healed first, and the new name is healed with or without brick 1.
+TEST_F(IncompleteReplicaTest, AnOldNameDoesNotGiveWayToANewNameThatHealWillUndo) {
+  for (const bool replaces : {false, true})
+    with({}, [&](GroupClient& client) {
+      const InodePtr d = make_directory(client, client.root(), "d");
+      const InodePtr e = make_directory(client, client.root(), "e");
+      if (replaces) make_file(client, e, "to", "replaced");
+      const InodePtr old = replaces ? client.inode(client.lookup(e, "to")->stat) : InodePtr();
+      settle();
+      without(2, [&] {
+        make_file(client, d, "from", "renamed");
+        const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+        settle();
+        fail_on(client, 0, Rename::name);
+        EXPECT_FALSE(
+            client.send(Rename{.from = Loc::of(d, "from", file), .to = Loc::of(e, "to", old)}));
+        fail_on(client, 0, {});
+      });
+      const auto blame = [&](std::size_t brick, const std::string& path) {
+        for (std::size_t other = 0; other < group->size(); ++other)
+          if (other != brick)
+            set_xattr(group->path(other) + path, "trusted.afr." + SimGroup::child(brick),
+                      one_entry_change);
+      };
+      blame(0, "/d");
+      if (!replaces) blame(1, "/e");
+      (void)client.lookup(d, "from");  // heals the name, with either outcome
+      if (replaces) without(1, [&] { run_daemon(); });
+      run_daemon();
+      EXPECT_EQ(client.content(d, "from").value_or(client.content(e, "to").value_or("?")),
+                "renamed")
+          << replaces;
+    });
+}
+
+TEST_F(IncompleteReplicaTest, ARecreatedReplicaBlamesABrickThatHasTheFileUnderAnotherName) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "old");
+    const InodePtr file = client.inode(client.lookup("f")->stat);
+    settle();
+    without(0, [&] {
+      ASSERT_TRUE(client.write(open_file(client, "f"), 0, "new"));
+      const Loc place = Loc::of(client.root(), "g", file);
+      ASSERT_TRUE(client.send(
+          Rename{.from = Loc::of(client.root(), "f", file), .to = Loc::of(client.root(), "g")}));
+      settle();
+      fail_on(client, 1, Unlink::name);
+      EXPECT_FALSE(client.send(Unlink{.loc = place}));
+      fail_on(client, 1, {});
+    });
+    ASSERT_FALSE(std::filesystem::exists(group->path(2) + "/g"));
+    ASSERT_TRUE(client.lookup("g"));
+    without(1, [&] {
+      EXPECT_NE(client.read(Fd::anonymous(file, O_RDONLY)).value_or("?"), "old");
+      run_daemon();
+    });
+    run_daemon();
+    EXPECT_EQ(client.content("g").value_or("?"), "new");
+  });
+}
+
 }  // namespace
 }  // namespace ashlar

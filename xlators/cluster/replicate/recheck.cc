@@ -1,0 +1,64 @@
+// Finds the blame that other clients have recorded on an object since its replicas were assessed.
+#include <memory>
+
+#include "core/reached.h"
+#include "xlators/cluster/replicate/replicate.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// The progress of a check. It is shared with the fiber that asks, which can outlive the caller.
+struct BlameCheck {
+  ChildSet answered;
+  bool is_finished = false;
+  Condition changed;
+};
+
+bool blames_readable(const Witness& witness, const Readable& readable, bool is_dir) {
+  for (const std::size_t child : readable.data)
+    if (witness.pending[child][is_dir ? ChangeType::entry : ChangeType::data] != 0) return true;
+  for (const std::size_t child : readable.metadata)
+    if (witness.pending[child][ChangeType::metadata] != 0) return true;
+  return false;
+}
+
+}  // namespace
+
+/// A reader with an open descriptor makes no lookups, and its own connections may be intact while
+/// another client's change misses a replica. This function discards a cached assessment that such a
+/// change has outdated. The blame is on a quorum, so it does not wait for a slow minority.
+/// cost  0; 1 round trip once a second. Suspends.
+void Replicate::recheck_blame(const Call& call, const InodePtr& inode) {
+  InodeState& known = replicas_.state(*inode);
+  const Nanos asked_at = lane().now();
+  if (!replicas_.is_known(known) || known.known_until != never) return;
+  if (asked_at - known.checked_at < clean_for || are_indices_empty()) return;
+  const auto progress = std::make_shared<BlameCheck>();
+  nursery_.spawn([this, inode, progress, asked_at, pid = call.pid] {
+    Call own{.pid = pid};
+    Lookup request = request_of({.loc = Loc::of(inode)});
+    request.xdata.set_int(keys::unlinked_lookup, 1);
+    const Sessions sessions = group_.sessions();
+    const auto answers = group_.ask_all<Lookup>(group_.up(), [&](std::size_t child) {
+      Result<Lookup::Reply> reply = group_.wind(child, own, request);
+      if (!reply) return reply;
+      if (blames_readable(replicas_.read(*reply).witness, replicas_.state(*inode).readable,
+                          inode->is_dir())) {
+        reached("replicate: a reader finds another client's blame");
+        replicas_.forget(*inode);
+      }
+      progress->answered.add(child);
+      progress->changed.notify_all();
+      return reply;
+    });
+    record_indices(answers, sessions, asked_at);
+    progress->is_finished = true;
+    progress->changed.notify_all();
+  });
+  const auto is_decided = [&] {
+    return progress->is_finished || group_.quorum().is_needed(progress->answered);
+  };
+  if (progress->changed.wait_until(is_decided) == Wake::signaled) known.checked_at = asked_at;
+}
+
+}  // namespace ashlar::replicate
