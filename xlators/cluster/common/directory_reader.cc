@@ -77,6 +77,7 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
 template <class F>
 Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   const bool must_agree = op.xdata.contains(listing_keys::must_agree);
+  if (!op.fd->is_anonymous()) recheck_listings(call, op.fd->inode());
   const std::optional<listing_keys::Digest> digest = digest_for(must_agree);
   if (!digest) return restart_listing(call, op, {});
   const InodePtr directory = op.fd->inode();

@@ -43,6 +43,9 @@ class DirectoryReader {
   /// The children that have all names of the directory; never empty. May suspend.
   /// errors  notconn, io
   virtual Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) = 0;
+  /// Precedes a listing through an open descriptor, which may be much older than the last lookup.
+  /// May suspend.
+  virtual void recheck_listings(const Call&, const InodePtr&) {}
   /// Chooses one of the `good` children.
   virtual std::size_t choose_listing(ChildSet good, const Inode& directory) const = 0;
   /// What a listing compares when it begins, if anything. See listing_keys::must_agree.

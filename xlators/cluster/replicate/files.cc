@@ -137,7 +137,6 @@ Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
 bool Replicate::may_list() const { return group_.quorum().is_met(group_.up()); }
 
 Result<ChildSet> Replicate::good_listings(const Call& call, const InodePtr& directory) {
-  recheck_blame(call, directory);
   return replicas_.good_for(ChangeType::entry, call, directory);
 }
 

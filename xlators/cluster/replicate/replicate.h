@@ -195,6 +195,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool may_list() const override;
   ChildSet never_listed() const override { return group_.arbiters(); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
+  void recheck_listings(const Call& call, const InodePtr& directory) override {
+    recheck_blame(call, directory);
+  }
   std::size_t choose_listing(ChildSet good, const Inode& directory) const override;
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
   void invalidate_listings(Inode& directory) override;
