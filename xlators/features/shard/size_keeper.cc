@@ -14,6 +14,11 @@
 namespace ashlar::shard {
 namespace {
 
+/// Unlike replicate's EAGAIN, this tells a program that its change may have taken effect.
+std::unexpected<Error> replicas_keep_differing() {
+  return fail(Errno::notconn, "shard", "each update of the file's size was interrupted");
+}
+
 /// How long an unused lock is kept.
 constexpr Nanos idle_timeout = std::chrono::seconds(1);
 /// The longest time that a lock is kept. It may have been lost with a connection, and a brick may
@@ -134,8 +139,8 @@ Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& fil
     op.xdata.set_int(counter_keys::was_read, 1);
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
     if (reply) break;
-    if (reply.error() != Errno::again || attempt == attempts_max)
-      return std::unexpected(reply.error());
+    if (reply.error() != Errno::again) return std::unexpected(reply.error());
+    if (attempt == attempts_max) return replicas_keep_differing();
   }
   file.state->has_doubtful_sizes = false;
   return Void{};
@@ -262,7 +267,8 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
   for (int attempt = 1;; ++attempt) {
     const Result<Void> added =
         add(caller, file, static_cast<std::int64_t>(size - state.stat.size), blocks);
-    if (added || added.error() != Errno::again || attempt == attempts_max) return added;
+    if (added || added.error() != Errno::again) return added;
+    if (attempt == attempts_max) return replicas_keep_differing();
     TRY_VOID(ensure_size_known(caller, file));
     if (grows) size = std::max(size, state.stat.size);
     blocks = 0;  // at worst the block count is too low
@@ -277,7 +283,7 @@ Result<Void> SizeKeeper::commit_count(const Call& caller, const File& file, cons
   if (count.blocks == 0) return refresh(caller, file);
   Result<Void> added = add(caller, file, 0, count.blocks);
   if (!added && added.error() == Errno::again) added = add(caller, file, 0, count.blocks);
-  if (added || added.error() != Errno::notconn) return added;
+  if (added || (added.error() != Errno::notconn && added.error() != Errno::again)) return added;
   return refresh(caller, file);
 }
 

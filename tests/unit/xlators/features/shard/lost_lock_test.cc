@@ -175,6 +175,19 @@ TEST_F(LostSizeLock, AWriteWithinASizeThatIsInDoubtSettlesThatSize) {
     });
 }
 
+TEST_F(LostSizeLock, AWriteDoesNotFailWithTheEagainOfItsSizeUpdate) {
+  for_each_race([&](Race& race) {
+    const FdPtr log = open(race.user, "log");
+    gate(0).before = gate(1).before = [](std::string_view fop) {
+      return fop == Fxattrop::name ? Errno::again : Errno::ok;
+    };
+    const auto written = race.user.write(log, race.size, "user");
+    gate(0).before = gate(1).before = {};
+    ASSERT_FALSE(written);
+    EXPECT_EQ(written.error().code, Errno::notconn);
+  });
+}
+
 TEST_F(LostSizeLock, AWriteThatStartsAgainCountsItsBlocks) {
   for_each_race([&](Race& race) {
     Interruption loss(*lane, {"one", "two"}, [] {});
