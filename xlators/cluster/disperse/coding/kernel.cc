@@ -61,11 +61,14 @@ ALWAYS_INLINE void take(Planes& planes, const Planes& start) {
   }
 }
 
+/// A variable, so that the compiler searches for each chain once, and not again for every step.
+template <unsigned factor>
+constexpr field::Chain chain = field::chain_to(factor);
+
 template <unsigned factor, int done = 0>
 ALWAYS_INLINE void follow(Planes& planes, const Planes& start) {
-  constexpr field::Chain chain = field::chain_to(factor);
-  if constexpr (done < chain.length) {
-    take<chain.steps[done]>(planes, start);
+  if constexpr (done < chain<factor>.length) {
+    take<chain<factor>.steps[done]>(planes, start);
     follow<factor, done + 1>(planes, start);
   }
 }
