@@ -102,9 +102,10 @@ class Holders:
             assert self.write_in_program(offset) == 0
 
     def assert_failing(self):
+        """The mount must be connected to all bricks. The program may still be reconnecting."""
         for offset in OFFSETS:
             for fd in self.fds.values():
-                expect_errno((errno.EBADFD, errno.ENOTCONN), os.pwrite, fd, b"new", offset)
+                expect_errno(errno.EBADFD, os.pwrite, fd, b"new", offset)
             assert self.write_in_program(offset) in (errno.EBADFD, errno.ENOTCONN)
 
 

@@ -104,7 +104,10 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
   Result<Void> begun = check_there(outcome.lacking);
-  if (!begun && begun.error() == Errno::notconn && is_disk_error(outcome.error.code))
+  // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
+  const bool is_fd_bad =
+      outcome.error == Errno::badfd && group_.quorum().is_met(group_.up() - locked_);
+  if (!begun && begun.error() == Errno::notconn && (is_fd_bad || is_disk_error(outcome.error.code)))
     begun = std::unexpected(outcome.error);
   if (!outcome.refused.empty()) begun = group_.raise(Errno::again);
   if (outcome.error == Errno::nosys)
