@@ -14,6 +14,8 @@ inline constexpr std::string_view count = "ashlar.census.count";
 /// Followed by a hexadecimal digit: the gfids that begin with that digit, separated by spaces.
 inline constexpr std::string_view gfids = "ashlar.census.gfids.";
 inline constexpr std::string_view digits = "0123456789abcdef";
+/// The gfids of the files that have no name left but are still open, separated by spaces.
+inline constexpr std::string_view unlinked = "ashlar.census.unlinked";
 /// The maximum number of gfids in one reply.
 inline constexpr std::size_t gfids_max = 256;
 

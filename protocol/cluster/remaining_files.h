@@ -28,7 +28,8 @@ enum class Reason : std::uint8_t {
   mode,
   unknown_links,
   error,
-  arrived
+  arrived,
+  unlinked
 };
 
 struct ReasonText {
@@ -55,6 +56,8 @@ inline constexpr auto reason_texts = std::to_array<ReasonText>({
     {"error", "of errors", "Remove the causes that the log of the task names"},
     {"arrived", "the migration had already ended or passed by",
      "Remount the clients that have missed the change of the volume"},
+    {"unlinked", "a file that was deleted while it is open cannot migrate",
+     "Stop the programs that 'lsof +L1' shows on the clients"},
 });
 
 constexpr const ReasonText& text_of(Reason reason) {

@@ -143,6 +143,29 @@ def commit_finds_files_that_arrive_after_the_migration(box, kind):
     assert {path: (top / path).read_text() for path in late} == late
 
 
+@for_kinds("distribute", "2x3", "2xdisperse", "sharded-distribute")
+def commit_waits_for_deleted_files_that_are_open(box, kind):
+    volume = kinds.create(box.node(), kind)
+    top = mount(volume)
+    fds = {name: os.open(top / name, os.O_RDWR | os.O_CREAT) for name in NAMES}
+    for name, fd in fds.items():
+        os.write(fd, name.encode())
+        os.fsync(fd)
+    for name in NAMES[::2]:
+        (top / name).unlink()
+    removal = Removal(volume, range(len(volume.bricks) // 2, len(volume.bricks)))
+    removal.migrate()
+    assert "deleted while it is open" in removal.refusal()
+    assert all(os.pread(fd, 100, 0) == name.encode() for name, fd in fds.items())
+
+    # The other descriptors are no obstacle, although their files have migrated.
+    for name in NAMES[::2]:
+        os.close(fds.pop(name))
+    removal.migrate()
+    removal.commit()
+    assert all(os.pread(fd, 100, 0) == name.encode() for name, fd in fds.items())
+
+
 def test_commit_needs_only_the_leaving_bricks(box):
     volume = Volume.create(box.node(), bricks=3)
     removal = Removal(volume, [2])

@@ -120,7 +120,8 @@ Result<Void> Rebalance::seal_bricks(Child child) {
 
 /// Seals the decommissioned subvolumes and counts their files. It finds them by their handles and
 /// asks no other subvolume, so it also finds those in directories that exist nowhere else.
-/// Suspends; cost 17 round trips for each subvolume, and 3 for each file
+/// Deleted files count while they are open.
+/// Suspends; cost 18 round trips for each subvolume, and 3 for each file
 Result<Void> Rebalance::examine_decommissioned() {
   Migrator migrator(migrator_parts_, call_, {});
   for (const Child child : all_) {
@@ -140,6 +141,11 @@ Result<Void> Rebalance::examine_decommissioned() {
                         fmt::format("it is still on {}", child_name(child)));
       }
     }
+    TRY(const std::vector<std::string> unlinked, ask_bricks(child, inventory_keys::unlinked));
+    for (const std::string& word : std::set(unlinked.begin(), unlinked.end()))
+      if (const std::optional<Gfid> gfid = Gfid::parse(word))
+        count_remaining(SkipReason::unlinked, child, Loc::of(inodes().intern(*gfid)), {},
+                        fmt::format("it was deleted, but is still open on {}", child_name(child)));
   }
   return Void{};
 }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/files.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
@@ -73,9 +74,28 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
   return fmt::format("{}", fmt::join(gfids, " "));
 }
 
+/// The retired source of a migration may also be open, but it is a linkto file and has no data.
+Result<std::string> list_unlinked(const Brick& brick) {
+  TRY(const std::vector<std::string> entries, list_directory(".", brick.unlink_dir()));
+  std::vector<std::string> gfids;
+  for (const std::string& entry : entries) {
+    const std::optional<Gfid> gfid = Gfid::parse(entry);
+    if (!gfid) continue;
+    const Node file = brick.unlinked(*gfid);
+    struct stat st{};
+    const Errno code = file.stat(st);
+    if (code == Errno::noent) continue;
+    if (code != Errno::ok) return fail(code);
+    if (is_linkto(st) && file.get_xattr(names::linkto)) continue;
+    if (gfids.size() < inventory_keys::gfids_max) gfids.push_back(entry);
+  }
+  return fmt::format("{}", fmt::join(gfids, " "));
+}
+
 }  // namespace
 
 Result<std::string> read_inventory(const Brick& brick, std::string_view query) {
+  if (query == inventory_keys::unlinked) return list_unlinked(brick);
   if (query == inventory_keys::count) return estimate_files(brick);
   if (!query.starts_with(inventory_keys::gfids) || query.size() != inventory_keys::gfids.size() + 1)
     return fail(Errno::nodata);
