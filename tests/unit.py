@@ -28,6 +28,7 @@ def later_seeds(*suites, first):
 # GoogleTest patterns of the cases that only the deep suite runs.
 SLOW_CASES = [
     # Each of these repeats a scenario with a fault or a race at every step, and takes a second or more.
+    "DistributeFailure.ADirectoryWhoseRenameIsInDoubtHasOneNameInTheEnd",
     "DistributeFailure.ANameThatIsRemovedAfterHalfARenameStaysSo",
     "DurabilityTest.OneBrickLosesPowerAndNoWriteIsLost",
     "DurabilityTest.SyncedDataIsReadAlthoughABrickDoesNotReturn",
@@ -45,10 +46,14 @@ SLOW_CASES = [
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce", "ConnectionsThatBreakLoseNothing",
         "Locks", "Link", "AnotherMover", "Xattrs", "Read", "Rename", "ModeOwnerAndTimes",
-        "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt")),
+        "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt", "ReadersSeeNoHoleWhileTheFileGrows", "RenameOverIt",
+        "Truncate", "Unlink")),
+    "Sets/ReplaceTest.AFileThatIsCreatedDuringTheRenameIsNeverReplaced/*",
     # These wait for seconds of real time, or create many files.
     "PosixCrashTest.AKilledBrickIsServedAgain",
     "IndexTest.StoreSaysThatABaseFileIsFull",
+    "RecoveryTest.ListsChangedObjectsInPages",
+    "S3Listing.EqualsThatOfASortedList",
     "Slow/S3Durability.*", "S3Limits.OneConnectionTooMany*", "S3Limits.AnUploadExpires*",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",

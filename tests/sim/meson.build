@@ -29,8 +29,8 @@ subdir('pool')
 subdir('capture')
 subdir('georep')
 subdir('s3')
-test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-3'], timeout: 300)
-test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '4-100'], suite: 'long', timeout: 900)
+test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-2'], timeout: 300)
+test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '3-100'], suite: 'long', timeout: 900)
 if not is_sanitized
   test('cluster-sim-mutants', find_program('mutants.py'), args: [meson.project_build_root()],
     depends: cluster_sim, suite: 'long', timeout: 7200)

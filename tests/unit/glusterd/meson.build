@@ -21,4 +21,4 @@ raft_test = executable('raft_test', 'raft_pool.cc', 'raft_sim_test.cc', 'raft_te
   override_options: jumbo, dependencies: [glusterd_dep, places_dep, gtest_main_dep])
 test('raft', raft_test, timeout: 120)
 test('raft-long', raft_test, args: ['--gtest_filter=RaftSimulation.*'],
-  env: {'ASHLAR_SEEDS': is_sanitized ? '61-200' : '61-6000'}, suite: 'long', timeout: 1800)
+  env: {'ASHLAR_SEEDS': is_sanitized ? '13-200' : '13-6000'}, suite: 'long', timeout: 1800)

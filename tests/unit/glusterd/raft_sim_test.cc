@@ -119,7 +119,7 @@ class History {
 };
 
 TEST(RaftSimulation, EveryHistoryIsOneHistory) {
-  std::uint64_t first = 1, last = 60;
+  std::uint64_t first = 1, last = 12;
   if (const char* seeds = std::getenv("ASHLAR_SEEDS")) {
     ASSERT_EQ(std::sscanf(seeds, "%lu-%lu", &first, &last), 2) << "ASHLAR_SEEDS=FIRST-LAST";
   }
