@@ -38,6 +38,8 @@ PROGRAMS = {
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
+    "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
+                           "--gtest_filter=WriteBehindTest.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }
@@ -107,7 +109,7 @@ def build_mutant(build, patch, scratch):
     changed = {str(ROOT / name) for name in names}
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
-    targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests")
+    targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
                else [CORE, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
     linked = []
