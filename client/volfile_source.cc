@@ -230,7 +230,8 @@ Result<std::string> VolfileSource::first() {
   return fail(last_error_.code, "glusterfs",
               fmt::format("no server gave the volfile of \"{}\"{}; the last one tried: {}; is "
                           "glusterd running there, and is its port open?",
-                          arguments_.volfile_id, tries_once_ ? "" : within, last_error_.detail));
+                          arguments_.volfile_id, tries_once_ ? "" : within,
+                          last_error_.detail.empty() ? "it did not answer" : last_error_.detail));
 }
 
 Result<Void> VolfileSource::fetch(Connection& connection) {
