@@ -74,14 +74,14 @@ Result<Migrator::Outcome> Migrator::migrate(const Loc& name) {
   TRY(Place seen, lookup_.find(call, name, {}));
   if (!seen.exists() || seen.is_dir()) return Outcome{};
   if (phase_of(seen.stat) == Phase::migrating) {
-    // An earlier migrator may have died just before the end.
+    // An earlier migrator may have died just before the end. Its migration is then completed, even
+    // if it leads away from where the file belongs, so the source is known only afterwards.
     const InodePtr inode = inodes().intern(seen.stat);
     TRY(const MigrationState end, steps_.read_state(call, inode, *seen.cached));
-    if (end.role == MigrationState::Role::target && end.peer) {
+    if (end.role == MigrationState::Role::target && end.peer)
       TRY_VOID(steps_.await_switch(call, inode, *seen.cached, *end.peer));
-      TRY(seen, lookup_.find(call, name, {}));
-      if (!seen.exists() || seen.is_dir()) return Outcome{};
-    }
+    TRY(seen, linkto_.repair(call, name, {}));
+    if (!seen.exists() || seen.is_dir()) return Outcome{};
   }
   return migrate_from(name, *seen.cached, seen.stat);
 }

@@ -1,4 +1,6 @@
 // What a task as a whole promises: shares of several nodes, and bricks that are empty when they leave.
+#include <fstream>
+
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
@@ -83,6 +85,25 @@ class WholeTask : public MoveTest {
 
 TEST_F(WholeTask, EachNodeMovesTheFilesOfItsBricks) {
   with(3, [&] { expect_shares_to_move_all({0, 1}); });
+}
+
+/// A client has died while it migrated a file away from its hashed subvolume, as for a clone.
+TEST_F(WholeTask, AFileReachesItsHashedSubvolumeAfterAMigrationAwayFromItIsCompleted) {
+  for (const std::string leaving : {"", "vol-client-0", "vol-client-1"})
+    with(3, [&] {
+      SCOPED_TRACE(leaving);
+      PathClient user = client();
+      const File file = make(user, "content", 0, 1);
+      std::ofstream(on_brick(1, file.name)) << file.content;
+      mark(1, file, "s 0640", "vol-client-0");
+      mark(0, file, "t 0640 7", "vol-client-1");
+      const auto task = process({{"decommissioned-bricks", leaving}});
+      task->run();
+      EXPECT_EQ(task->status(), Rebalance::Status::completed) << task->failure();
+      EXPECT_EQ(task->counters().failures + task->counters().skipped, 0U);
+      EXPECT_TRUE(is_data_on(hashed("", file.name), file.name));
+      check(file, file.name, client());
+    });
 }
 
 TEST_F(WholeTask, NodesOfAReplicaDivideItsFiles) {
