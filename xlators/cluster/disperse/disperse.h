@@ -147,6 +147,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<Void> complete_size(Call& call, const Lookup& op, const Known& known,
                              std::uint64_t asked_at, Lookup::Reply& reply);
   Result<Lookup::Reply> ask_all(Call& call, const Lookup& op);
+  Result<Void> settle_name(Call& call, const Loc& name, const Gfid& gfid);
   Result<ChildSet> choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers);
   Result<Lookup::Reply> merge_replies(Call& call, const Lookup& op, Answers<Lookup>& answers,
                                       std::uint64_t asked_at);

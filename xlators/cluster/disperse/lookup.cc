@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/read_key.h"
+#include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -280,11 +281,38 @@ std::uint32_t Disperse::count_links(const Call& call, const Loc& loc,
   return std::ranges::max_element(votes, {}, [](const auto& one) { return one.second; })->first;
 }
 
+/// Leaves the bricks behind on which the name does not lead to `gfid`, including those that are
+/// down (settled_name.h).
+/// cost  2 round trips, and 1 more unless all bricks agree. Suspends.
+/// errors  notconn: the other bricks are no quorum
+Result<Void> Disperse::settle_name(Call& call, const Loc& name, const Gfid& gfid) {
+  const Shield shield;
+  Result<HeldLockPtr> acquired = locks_.acquire(name.parent, {}, call, false);
+  if (!acquired) {
+    const bool is_gone = acquired.error() == Errno::noent || acquired.error() == Errno::stale;
+    if (is_gone && gfid.is_null()) return Void{};
+    return std::unexpected(acquired.error());
+  }
+  const LockRef held(locks_, *std::move(acquired));
+  const Turn turn(good_bricks_.state(*name.parent).names, Extent::of_names({name.name}));
+  const Answers<Lookup> answers = send_lookup(call, Lookup{.loc = Loc::of(name.parent, name.name)});
+  const ChildSet right = cluster::confirming(answers, gfid) & held->members();
+  if (!group_.is_quorum(right))
+    return raise(Errno::notconn,
+                 fmt::format("{}: too few up-to-date bricks agree on this name; start the bricks "
+                             "that are down, and let self-heal run",
+                             describe(name)));
+  return held->confirm(right, ChangeType::entry);
+}
+
 Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
   if (!group_.is_enough(group_.up())) return raise(Errno::notconn);
   if (op.loc.is_named() && op.loc.parent && is_private(*op.loc.parent, op.loc.name))
     return raise(Errno::noent);
   if (cluster::is_hidden_by_gfid(group_, call, op.loc)) return raise(Errno::noent);
+  if (cluster::settles_name(op))
+    return cluster::lookup_and_settle(
+        *this, call, op, [&](const Gfid& gfid) { return settle_name(call, op.loc, gfid); });
   if (is_known_absent(call, op)) return raise(Errno::noent);
   if (may_use_subset(call, op))
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);

@@ -3,6 +3,7 @@
 #include "core/reached.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
+#include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/replicate/replicate.h"
 #include "xlators/cluster/replicate/torn_layout.h"
 
@@ -275,6 +276,9 @@ Error Replicate::absence_error(Call& call, const Lookup& op, const Answers<Looku
 Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (is_hidden(op.loc, call)) return raise(Errno::noent);
   if (group_.up().empty()) return raise(Errno::notconn);
+  if (cluster::settles_name(op))
+    return cluster::lookup_and_settle(
+        *this, call, op, [&](const Gfid& gfid) { return healer_.settle_name(call, op.loc, gfid); });
   if (is_known_absent(call, op)) return raise(Errno::noent);
   if (may_use_subset(call, op))
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);

@@ -10,6 +10,7 @@ replicate_sources = files(
   'heal/events.cc',
   'transaction/copy_range.cc',
   'recheck.cc',
+  'heal/settle.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,

@@ -18,6 +18,7 @@
 
 #include "core/reached.h"
 #include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -144,10 +145,10 @@ Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
   // By gfid too, because the object may have neither name any more.
   const std::array asked = {loc_of(record.from), loc_of(record.to),
                             Loc::of(inodes().intern(record.gfid))};
-  // Self-heal must not complete a step after it was found not to have happened.
+  // Where the bricks of a subvolume differ in a name, this lets self-heal decide first.
   Dict wanted = with_own_keys({});
   wanted.set_int(lookup_keys::for_certain, 1);
-  std::vector<Answers<Lookup>> answers =
+  const std::vector<Answers<Lookup>> answers =
       parallel(asked, [&](const Loc& loc) { return ask_all(call, loc, wanted); });
   Found found;
   for (const Child child : all_) {
@@ -167,8 +168,12 @@ Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
       for (const auto& copy : copies) TRY_VOID(check_answered(copy));
     return Outcome::unknown;
   }
-  found.from = std::move(answers[0]);
-  found.to = std::move(answers[1]);
+  // A brick that is down may have taken a step. Self-heal must not complete that step after it was
+  // found not to have happened.
+  Dict settling = with_own_keys({});
+  settling.set_int(cluster::settle_name_key, 1);
+  found.to = ask_all(call, asked[1], settling);
+  found.from = ask_all(call, asked[0], settling);
   for (std::size_t i = 0; i < names.size(); ++i) {
     const bool is_old = RenameRecord::Name::of(names[i]) == record.from;
     (is_old ? found.from_hashed : found.to_hashed) = lock.hashed[i];

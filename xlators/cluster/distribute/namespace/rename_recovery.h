@@ -41,7 +41,7 @@ class RenameRecovery : Component {
   /// completes the rename if it has reached its commit point, and otherwise undoes it.
   /// order   the caller must hold no namespace lock
   /// errors  notconn: a subvolume that takes part is down · those of subvolumes
-  /// Suspends; cost 5 round trips if the rename has ended, else about 12
+  /// Suspends; cost 5 round trips if the rename has ended, else about 16
   Result<Outcome> resolve(const Call& caller, const RenameRecord& record);
   /// Calls `resolve` in the background, when all subvolumes are up. Does not suspend
   void resolve_later(const Call& caller, const RenameRecord& record);

@@ -61,6 +61,11 @@ class Healer final : public HealWork {
   /// errors  a child's
   Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry,
                            const HealRequest& request = {});
+  /// Blames the children on which the name does not lead to `gfid`, including those that are down.
+  /// A null `gfid` stands for a missing name.
+  /// cost  1 round trip if all children agree, else 7. Suspends.
+  /// errors  notconn: the other children are no quorum, or none of them is a source
+  Result<Void> settle_name(const Call& caller, const Loc& name, const Gfid& gfid);
   /// Heals the paths to an object that is known only by its gfid and that some children lack. The
   /// child `having` supplies the paths. This keeps open files usable when a volume gets more
   /// replicas. Returns the number of its names that other children may have missed and cannot get

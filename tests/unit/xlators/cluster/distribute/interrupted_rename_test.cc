@@ -4,11 +4,13 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "protocol/check/messages.h"
+#include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -267,6 +269,67 @@ TEST_F(InterruptedRename, NoBrickOfADispersedSubvolumeKeepsAStepOfAnUndoneRename
       EXPECT_FALSE(is_on_any_brick(is_done ? from : to)) << step;
     }
   });
+}
+
+TEST_F(InterruptedRename, HealDoesNotCompleteAStepThatOnlyAnAbsentBrickHasTaken) {
+  struct Case {
+    Bricks on;
+    std::string_view step;
+    bool is_directory = false;
+  };
+  constexpr std::array<Case, 6> cases = {{{{3, 0, 3, 3}, "rename"},
+                                          {{3, 0, 3, no_file}, "rename"},
+                                          {{0, 0, 3, 0}, "rename"},
+                                          {{0, 0, 0, 3}, "rename"},
+                                          {{0, 0, 3, no_file}, "link"},
+                                          {{0, 0, 3, no_file}, "rename", true}}};
+  replicas = 3;
+  for (const bool is_dispersed : {false, true})
+    for (const Case& one : cases)
+      with(6, [&] {
+        SCOPED_TRACE(testing::Message()
+                     << "case " << &one - cases.data() << ", dispersed " << is_dispersed);
+        group_type = is_dispersed ? "cluster/disperse" : "cluster/replicate";
+        group_options = {
+            {is_dispersed ? "redundancy" : "quorum-type", is_dispersed ? "1" : "auto"}};
+        PathClient user = client();
+        const Bricks& on = one.on;
+        const bool replaces = on.victim != no_file;
+        const std::string from =
+            one.is_directory ? new_name(on.old_name) : file_on(user, on.old_name, on.data, "new");
+        const std::string to =
+            replaces ? file_on(user, on.new_name, on.victim, "old") : new_name(on.new_name);
+        ASSERT_TRUE(!one.is_directory || user.mkdir(from));
+        const std::string object = xattr_on(on.data, from, "trusted.gfid");
+        const Gfid renamed = user.stat(from).value_or(Iatt{}).gfid;
+        this_fiber::sleep_for(3s);
+        std::optional<std::size_t> ahead;
+        ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t brick, std::string_view fop) {
+          if (fop == one.step && !ahead) ahead = brick;
+          return fop == one.step && brick != ahead;
+        }));
+        this_fiber::sleep_for(1s);
+        ASSERT_TRUE(xattr_on(*ahead, to, "trusted.gfid") == object);
+        bricks[*ahead]->stop();
+        this_fiber::sleep_for(1s);
+        EXPECT_TRUE(user.stat(from));
+        EXPECT_EQ(user.content(to).value_or("nothing"), replaces ? "old" : "nothing");
+        bricks[*ahead]->start();
+        this_fiber::sleep_for(20s);
+        // These bricks have no heal daemon, so the client heals the names on every subvolume.
+        for (const char* group : {"vol-replicate-0", "vol-replicate-1"})
+          for (const std::string& name : {to, from}) {
+            Call call;
+            Lookup look{.loc = Loc::of(user.root(), name)};
+            look.xdata.set_int(lookup_keys::for_certain, 1);
+            const auto found = graph_of_last_client().find(group)->fop(call, look);
+            EXPECT_TRUE(found || found.error() == Errno::noent) << name;
+            EXPECT_FALSE(name == to && found && found->stat.gfid == renamed);
+          }
+        this_fiber::sleep_for(5s);
+        EXPECT_EQ(user.content(to).value_or("nothing"), replaces ? "old" : "nothing");
+        EXPECT_TRUE(one.is_directory ? user.list(from).has_value() : user.content(from) == "new");
+      });
 }
 
 TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
