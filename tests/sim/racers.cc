@@ -31,6 +31,18 @@ std::vector<std::uint64_t> words_of(const std::string& bytes) {
   return words;
 }
 
+/// Where a file has several pieces, the counter is not in the one that has the lock.
+std::uint64_t counter_offset(const Shape& shape) {
+  if (shape.is_sharded) return Volume::shard_bytes;
+  return shape.is_striped ? Volume::chunk_bytes : 0;
+}
+
+Result<std::uint64_t> read_counter(Session& session, const OpenFile& file, std::uint64_t offset) {
+  TRY(const Read::Reply reply,
+      session.send(Read{.fd = file.fd, .offset = offset, .size = sizeof(std::uint64_t)}));
+  return reply.data.empty() ? 0 : words_of(reply.data.to_string()).at(0);
+}
+
 template <class R>
 Result<Void> status_of(const R& outcome) {
   return outcome ? Result<Void>() : std::unexpected(outcome.error());
@@ -119,12 +131,15 @@ Result<Void> Racers::count(Session& session, RandomStream& random) {
 }
 
 Result<Void> Racers::update_counter(Session& session, OpenFile& file) {
-  TRY(const std::string bytes, session.read_bytes(file.fd));
+  const std::uint64_t offset = counter_offset(cluster_.shape());
+  TRY(const std::uint64_t previous, read_counter(session, file, offset));
   const std::uint64_t number = ++events_;
-  Value& value = values_[number] = {.previous = bytes.empty() ? 0 : words_of(bytes).at(0)};
+  Value& value = values_[number] = {.previous = previous};
   cluster_.trace().add(Trace::operation, "{} changes the counter from {} to {}",
                        session.process().name, value.previous, number);
-  const Result<Void> written = status_of(session.send(write_of(file, number, 1)));
+  Write update = write_of(file, number, 1);
+  update.offset = offset;
+  const Result<Void> written = status_of(session.send(update));
   const Result<Void> flushed = session.flush(file);
   value.is_acknowledged = written && flushed;
   if (!value.is_acknowledged) reached("a change is in doubt");
@@ -133,9 +148,10 @@ Result<Void> Racers::update_counter(Session& session, OpenFile& file) {
 
 /// An acknowledged value that is no ancestor of the last one was overwritten unread.
 Result<Void> Racers::verify_counter(Session& session) {
-  TRY(const std::vector<std::uint64_t> words, read_words(session, "counter"));
+  TRY(const OpenFilePtr file, open(session, "counter", O_RDONLY));
+  TRY(const std::uint64_t last, read_counter(session, *file, counter_offset(cluster_.shape())));
   std::map<std::uint64_t, Value> others = values_;
-  for (std::uint64_t number = words.empty() ? 0 : words.front(); number != 0;) {
+  for (std::uint64_t number = last; number != 0;) {
     const auto value = others.extract(number);
     if (!value) return fail(Errno::proto, "sim", "the counter has a value that nobody wrote");
     number = value.mapped().previous;

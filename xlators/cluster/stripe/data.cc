@@ -125,6 +125,7 @@ Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan
 /// cost  1 round trip; 2 or 3 at the end of the file and in holes
 Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
+  TRY_VOID(await_last_holder(call, op.fd));
   TRY_VOID(check_locks(call, op.fd));
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
@@ -230,7 +231,6 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
   bool has_begun = false;
   const auto write_at_end = [&](Call& guarded) -> Result<Write::Reply> {
     Call call = as_root(guarded);
-    TRY_VOID(check_locks(guarded, op.fd));
     Fstat ask{.fd = op.fd};
     ask.xdata.set_int(cluster::after_lock_key, 1);
     TRY(const Fstat::Reply now, fop(call, ask));
@@ -241,17 +241,22 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
     reply.poststat.size = now.stat.size + reply.written;
     return reply;
   };
-  Result<Write::Reply> reply = with_file_lock(caller, op.fd, "append", write_at_end);
+  Result<Write::Reply> reply = with_file_lock(caller, op.fd, "append", [&](Call& locked) {
+    return with_guard(locked, op.fd, write_at_end);
+  });
   return append_keys::with_verdict(op, std::move(reply), has_begun);
 }
 
-/// cost  1 round trip; to append 4
+/// cost  1 round trip; to append 4; 2 more beyond the first chunk if the fd has POSIX locks
 Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
+  // The first chunk is on the child that has the POSIX locks, and is written through their fd.
+  if (op.offset + op.data.size() <= state->layout.chunk_size)
+    return write_at(call, op, *state, op.offset);
   return unless_lock_lost(call, op.fd,
                           [&](Call& own) { return write_at(own, op, *state, op.offset); });
 }

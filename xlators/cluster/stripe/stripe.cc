@@ -254,12 +254,29 @@ Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xat
 Result<Lk::Reply> Stripe::fop(Call& call, Lk& op) {
   TRY(Lk::Reply reply, group_.wind(0, call, op));
   if (cluster::OpenFd* open = group_.open_fd(*op.fd)) track_locks(open->has_locks, op, reply);
+  FileState* const state = op.fd->inode()->slots().get<FileState>(index());
+  const bool is_grant = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
+  if (state == nullptr || !is_grant || call.is_internal()) return reply;
+  ++state->grants;
+  // The grant cannot be taken back, because it may have replaced other locks of its owner.
+  if (const Result<Void> awaited = await_last_holder(call, op.fd); !awaited)
+    log_.debug("<gfid:{}>: the next read or change waits for the lock's last holder: {}",
+               op.fd->gfid().text(), describe(awaited.error()));
   return reply;
 }
 
+Result<Void> Stripe::await_last_holder(const Call& call, const FdPtr& fd) {
+  FileState* const state = fd->inode()->slots().get<FileState>(index());
+  if (state == nullptr || state->awaited_grants == state->grants) return Void{};
+  const std::uint64_t grants = state->grants;
+  return with_file_lock(call, fd, guard_purpose, [&](Call&) -> Result<Void> {
+    state->awaited_grants = std::max(state->awaited_grants, grants);
+    return Void{};
+  });
+}
+
 Result<Void> Stripe::check_locks(Call& call, const FdPtr& fd) {
-  const cluster::OpenFd* open = group_.open_fd(*fd);
-  if (open && open->has_locks) TRY_VOID(group_.wind(0, call, lock_probe(fd)));
+  if (has_locks(fd)) TRY_VOID(group_.wind(0, call, lock_probe(fd)));
   return Void{};
 }
 

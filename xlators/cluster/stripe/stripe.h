@@ -97,7 +97,11 @@ class Stripe final : public EveryFopXlator<Stripe> {
     /// The name and the length of every piece are known to be durable.
     bool are_pieces_synced = false;
     RecentWrites recent_writes;
+    /// The POSIX locks that this client was granted, and those that await_last_holder has covered.
+    std::uint64_t grants = 0, awaited_grants = 0;
   };
+  /// The purpose of the lock that covers changes under POSIX locks.
+  static constexpr const char* guard_purpose = "guard";
   struct SizeRule {
     std::string pattern;
     std::uint64_t bytes = 0;
@@ -107,13 +111,22 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<std::vector<SizeRule>> parse_sizes(const std::string& text) const;
   /// errors  badfd: the fd has lost a POSIX lock. May suspend; cost 0
   Result<Void> check_locks(Call& call, const FdPtr& fd);
-  /// Runs `change(Call&)`, which must be safe to repeat, unless the fd has lost a POSIX lock.
+  bool has_locks(const FdPtr& fd) {
+    const cluster::OpenFd* open = group_.open_fd(*fd);
+    return open != nullptr && open->has_locks;
+  }
+  /// Waits for the changes that the former holders of this client's POSIX locks have on their way.
+  /// Suspends; cost 0, or 2 round trips for the first call after a POSIX lock was granted
+  Result<Void> await_last_holder(const Call& call, const FdPtr& fd);
+  template <class Change>
+  std::invoke_result_t<Change, Call&> with_guard(Call& call, const FdPtr& fd, Change change);
+  /// As with_guard, for a change that is safe to repeat after a lost connection.
   template <class Change>
   std::invoke_result_t<Change, Call&> unless_lock_lost(Call& call, const FdPtr& fd, Change change) {
     if (!fd) return raise(Errno::badf);
-    const cluster::OpenFd* open = group_.open_fd(*fd);
-    if (open == nullptr || !open->has_locks) return change(call);
-    return cluster::with_probed_locks(lane(), call, [&] { return check_locks(call, fd); }, change);
+    const auto guarded = [&](Call& own) { return with_guard(own, fd, change); };
+    if (!has_locks(fd)) return guarded(call);
+    return cluster::with_probed_locks(lane(), call, [&] { return check_locks(call, fd); }, guarded);
   }
   ChildSet others() const { return group_.all() - ChildSet::of(0); }
   static bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
@@ -137,7 +150,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<std::vector<std::size_t>> lock_children(Send send);
   template <class Work>
   std::invoke_result_t<Work, Call&> with_file_lock(const Call& call, const FdPtr& fd,
-                                                   const char* purpose, Work work);
+                                                   const char* purpose, Work work,
+                                                   std::uint32_t mode = Flock::write);
 
   // repair.cc
   Loc parking_name(const Gfid& gfid) const;
@@ -207,18 +221,20 @@ Result<std::vector<std::size_t>> Stripe::lock_children(Send send) {
 }
 
 /// Runs `work` under a lock on the file, which excludes other clients with the same `purpose`.
+/// Locks with the `mode` Flock::read do not exclude each other.
 /// `work` gets the call for its requests, which fail on a child that has lost the lock.
 /// Suspends; cost 2 round trips
 template <class Work>
 std::invoke_result_t<Work, Call&> Stripe::with_file_lock(const Call& caller, const FdPtr& fd,
-                                                         const char* purpose, Work work) {
+                                                         const char* purpose, Work work,
+                                                         std::uint32_t mode) {
   using cluster::LockStep;
   Call guarded = cluster::relying_on_locks(caller, lane().now());
   const LkOwner owner = LkOwner::from_number(lane().random());
   const auto send = [&](std::size_t child, LockStep step) {
     Call call = as_root(guarded);
     call.lk_owner = owner;
-    const std::uint32_t type = step == LockStep::release ? Flock::unlock : Flock::write;
+    const std::uint32_t type = step == LockStep::release ? Flock::unlock : mode;
     return group_.wind(child, call,
                        Finodelk{.fd = fd,
                                 .volume = name() + ":" + purpose,
@@ -234,6 +250,21 @@ std::invoke_result_t<Work, Call&> Stripe::with_file_lock(const Call& caller, con
       log_.debug("cannot unlock <gfid:{}> for {}: {}", fd->gfid().text(), purpose,
                  describe(unlocked.error()));
   return outcome;
+}
+
+/// Runs `change(Call&)` unless the fd has lost a POSIX lock. Those are on the first child only, and
+/// can be lost while the change is on its way to another. The change therefore shares a lock on all
+/// children, the guard, for which the next holder waits.
+/// Suspends; cost 0, or 2 round trips if the fd has POSIX locks
+template <class Change>
+std::invoke_result_t<Change, Call&> Stripe::with_guard(Call& call, const FdPtr& fd, Change change) {
+  TRY_VOID(await_last_holder(call, fd));
+  if (!has_locks(fd)) return change(call);
+  const auto check_and_change = [&](Call& guarded) -> std::invoke_result_t<Change, Call&> {
+    TRY_VOID(check_locks(guarded, fd));
+    return change(guarded);
+  };
+  return with_file_lock(call, fd, guard_purpose, check_and_change, Flock::read);
 }
 
 }  // namespace ashlar::stripe

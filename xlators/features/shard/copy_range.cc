@@ -174,8 +174,7 @@ Result<CopyFileRange::Reply> Shard::handle(Call& call, CopyFileRange& op) {
   if (!from.state && !to.state) return next(call, op);
   if (!to.state || clones::ask(*children().front(), call) != clones::Support::shares)
     return raise(Errno::xdev);
-  TRY_VOID(check_locks(call, op.from));
-  TRY_VOID(check_locks(call, op.to));
+  TRY_VOID(admit_read(call, op.from, op.off_in + op.size));
   Result<CopyFileRange::Reply> reply = copy_range(call, op, from, to);
   if (!reply) after_failed_change(call, op.to);
   return reply;
@@ -203,8 +202,9 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
       TRY_VOID(sizes_.reach(call, to, last_block(end, to.block_size())));
       TRY_VOID(cover_growth(call, to, end));
       ChangedShards changed(state);
+      const Call guarded = held.guard_if_locked(call, to);
       TRY(const std::int64_t blocks,
-          RangeCopy(*this, call, from, to, held, changed, source_size).run(op));
+          RangeCopy(*this, guarded, from, to, held, changed, source_size).run(op));
       if (end > before.size || blocks != 0) TRY_VOID(sizes_.count(call, to, end, blocks, &held));
       TRY_VOID(sizes_.confirm(call, to, end, &held));
       TRY_VOID(cover_growth(call, to, end));

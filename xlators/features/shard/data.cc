@@ -237,11 +237,14 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   if (file.appends) return append(call, file, op);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
   TRY_VOID(clear_tail_before(call, file, op.offset));
+  const std::uint64_t end = op.offset + op.data.size();
+  const bool is_guarded = file.has_locks && end > file.block_size();
+  // The process may hold a POSIX lock through another fd.
+  if (!file.has_locks && end > file.block_size()) TRY_VOID(sizes_.await_last_holder(call, file));
   std::shared_lock shared(state.data);
-  if (op.offset + op.data.size() <= state.stat.size)
-    return write_at(call, file, op, op.offset, nullptr);
+  if (end <= state.stat.size && !is_guarded) return write_at(call, file, op, op.offset, nullptr);
   return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
-    return write_at(call, file, op, op.offset, &held);
+    return write_at(held.guard_if_locked(call, file), file, op, op.offset, &held);
   });
 }
 
@@ -253,7 +256,6 @@ Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op
   std::optional<std::uint64_t> doubtful_offset;
   bool has_begun = false;
   const auto write_at_end = [&](const SizeKeeper::Hold& held) -> Result<Write::Reply> {
-    TRY_VOID(check_locks(call, op.fd));
     TRY_VOID(sizes_.ensure_size_known(call, file));
     const std::uint64_t offset = state.stat.size, updates = state.sent_size_updates;
     if (doubtful_offset.value_or(offset) != offset)

@@ -84,6 +84,7 @@ struct FileState {
   /// The attributes of the whole file, as last seen.
   Iatt stat;
   std::uint64_t truncations = 0;
+  Nanos posix_locked_at{0};  ///< When this client was last granted a POSIX lock on the file.
   /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;
   /// The size on which the replicas are known to agree. A size that was only read may come from an
@@ -209,6 +210,7 @@ struct File {
   FdPtr fd;            ///< The fd of block 0; anonymous if the request has none.
   FileStatePtr state;  ///< Null if the file is not sharded.
   bool appends = false;
+  bool has_locks = false;  ///< The fd has POSIX locks, which are on block 0.
 
   const Gfid& gfid() const { return inode->gfid(); }
   std::uint64_t block_size() const { return state->block_size; }

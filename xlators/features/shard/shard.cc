@@ -159,13 +159,13 @@ bool Shard::has_locks(const FdPtr& fd) const {
   return open != nullptr && open->has_locks;
 }
 
-/// Shards are reached through anonymous fds, which would not notice that a lock is lost.
-/// errors  badfd: the fd has lost a POSIX lock · notconn: it may have. May suspend; cost 0
-Result<Void> Shard::check_locks(Call& call, const FdPtr& fd) {
-  if (!has_locks(fd)) return Void{};
-  Lk probe = lock_probe(below(fd));
-  TRY_VOID(next(call, probe));
-  return Void{};
+/// Precedes a request that reads the file up to `end`. The caller does not hold the size lock.
+/// errors  as SizeKeeper::check_posix_locks. Suspends; cost as SizeKeeper::await_last_holder
+Result<Void> Shard::admit_read(const Call& call, const FdPtr& fd, std::uint64_t end) {
+  TRY(const File file, file_of(call, fd));
+  if (!file.state) return Void{};
+  if (end > file.block_size()) TRY_VOID(sizes_.await_last_holder(call, file));
+  return sizes_.check_posix_locks(call, file);
 }
 
 Result<File> Shard::file_of(const Call& call, const FdPtr& fd) {
@@ -174,7 +174,8 @@ Result<File> Shard::file_of(const Call& call, const FdPtr& fd) {
   return File{.inode = fd->inode(),
               .fd = below(fd),
               .state = std::move(state),
-              .appends = (fd->flags() & O_APPEND) != 0};
+              .appends = (fd->flags() & O_APPEND) != 0,
+              .has_locks = has_locks(fd)};
 }
 
 Result<File> Shard::file_of(const Call& call, const InodePtr& inode) {
@@ -218,9 +219,10 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
     Result<Lk::Reply> reply = pass(call, op);
     if (OpenFile* open = reply ? op.fd->slots().template get<OpenFile>(index()) : nullptr)
       track_locks(open->has_locks, op, *reply);
+    if (!reply || op.cmd == LockCmd::getlk || op.flock.type == Flock::unlock) return reply;
     // As after an open: a replica of a shard may have missed the writes of the lock's last holder.
-    if (reply && op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock)
-      store_.forget_all(op.fd->gfid());
+    store_.forget_all(op.fd->gfid());
+    if (const FileStatePtr state = known(op.fd->gfid())) state->posix_locked_at = lane().now();
     return reply;
   } else {
     // The reply has the attributes of a file that may never have been looked up.

@@ -3,7 +3,6 @@
 
 #include "core/reply_attributes.h"
 #include "core/xlator.h"
-#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/features/shard/file_state.h"
 #include "xlators/features/shard/removals.h"
 #include "xlators/features/shard/size_keeper.h"
@@ -48,13 +47,8 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (call.pid == pids::gsyncd) return next(call, op);  // geo-replication copies the raw shards
     TRY_VOID(refuse_own_names(op));
-    // An append cannot be repeated from here, and checks the locks by itself.
-    if constexpr (AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>)
-      if (has_locks(op.fd) && (!std::same_as<F, Write> || (op.fd->flags() & O_APPEND) == 0))
-        return cluster::with_probed_locks(
-            lane(), call, [&] { return check_locks(call, op.fd); },
-            [&](Call& guarded) { return handle(guarded, op); });
-    if constexpr (std::same_as<F, Read>) TRY_VOID(check_locks(call, op.fd));
+    if constexpr (std::same_as<F, Read>) TRY_VOID(admit_read(call, op.fd, op.offset + op.size));
+    if constexpr (std::same_as<F, Seek>) TRY_VOID(admit_read(call, op.fd, UINT64_MAX));
     return handle(call, op);
   }
 
@@ -74,7 +68,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Void> refuse_own_names(const F& op) const;
   Result<Void> refuse_own(const Loc& loc) const;
   bool has_locks(const FdPtr& fd) const;
-  Result<Void> check_locks(Call& call, const FdPtr& fd);
+  Result<Void> admit_read(const Call& call, const FdPtr& fd, std::uint64_t end);
   FdPtr below(const FdPtr& fd) const;
   Result<File> file_of(const Call& call, const FdPtr& fd);
   Result<File> file_of(const Call& call, const InodePtr& inode);

@@ -7,8 +7,8 @@
 #include <mutex>
 
 #include "protocol/inode_keys.h"
+#include "protocol/lock_keys.h"
 #include "protocol/quota/client_keys.h"
-#include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/features/shard/store.h"
 
 namespace ashlar::shard {
@@ -91,6 +91,27 @@ void SizeKeeper::await_release(FileState& state) {
   SizeLock& lock = state.size_lock;
   const Shield shield;
   lock.changed.wait_until([&] { return !lock.is_held || !lock.is_due; });
+}
+
+Result<Void> SizeKeeper::check_posix_locks(const Call& caller, const File& file) {
+  if (!file.has_locks) return Void{};
+  Call call = caller;
+  Lk probe = lock_probe(file.fd);
+  TRY_VOID(owner_.next(call, probe));
+  return Void{};
+}
+
+/// A cached lock from before the grant proves nothing, because it may have been lost.
+Result<Void> SizeKeeper::await_last_holder(const Call& caller, const File& file) {
+  FileState& state = *file.state;
+  if (state.size_lock.since >= state.posix_locked_at) return Void{};
+  if (state.size_lock.is_held) {
+    request_release(state);
+    await_release(state);
+  }
+  TRY_VOID(hold(caller, file));
+  store_.forget_all(file.gfid());  // a replica may have missed those changes
+  return Void{};
 }
 
 /// Returns the call for a request that relies on the size lock, if this client has it.

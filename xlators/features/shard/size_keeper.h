@@ -16,6 +16,9 @@ namespace ashlar::shard {
 /// kept while it is in use and briefly afterwards, and is released early when another client waits.
 /// It is held on every subvolume, so that no change can outlive it (on_all_children.h).
 /// GlusterFS clients take no such lock, so while one is writing, only one client may extend a file.
+///
+/// The lock also covers every change of a shard through an fd that has POSIX locks. Those are on
+/// the bricks of block 0 only, and can be lost while the change is on its way to another brick.
 class SizeKeeper {
  public:
   SizeKeeper(Xlator& owner, Store& store, const Log& log)
@@ -41,6 +44,10 @@ class SizeKeeper {
     Call guard(const Call& call) const {
       return cluster::relying_on_locks(call, state_->size_lock.requested_at);
     }
+    /// As guard(), for a change that relies on the size lock only if its fd has POSIX locks.
+    Call guard_if_locked(const Call& call, const File& file) const {
+      return file.has_locks ? guard(call) : call;
+    }
 
    private:
     FileStatePtr state_;
@@ -49,14 +56,17 @@ class SizeKeeper {
   /// Acquires the size lock. Suspends; cost 0 while the lock is cached, else 1 round trip
   Result<Hold> hold(const Call& caller, const File& file);
   /// Runs `work(const Hold&)` under the size lock. If `work` fails with notconn, the lock may be
-  /// lost, so `work` starts again under a new one. Suspends; cost that of hold and `work`
+  /// lost, so `work` starts again under a new one.
+  /// errors  as `work` and check_posix_locks. Suspends; cost that of hold and `work`
   template <class Work>
   std::invoke_result_t<Work, const Hold&> with_lock(const Call& caller, const File& file,
                                                     Work work) {
     constexpr int attempts_max = 3;
     for (int attempt = 1;; ++attempt) {
       TRY(std::optional<Hold> held, hold(caller, file));
-      auto outcome = work(*held);
+      // Only now, because the POSIX locks may have gone to the last holder of the size lock.
+      const Result<Void> checked = check_posix_locks(caller, file);
+      auto outcome = checked ? work(*held) : std::unexpected(checked.error());
       if (outcome || outcome.error() != Errno::notconn) return outcome;
       held.reset();
       request_release(*file.state);
@@ -65,6 +75,13 @@ class SizeKeeper {
       await_release(*file.state);
     }
   }
+  /// Shards are reached through anonymous fds, which would not notice that a POSIX lock is lost.
+  /// errors  badfd: the fd has lost a POSIX lock · notconn: it may have. May suspend; cost 0
+  Result<Void> check_posix_locks(const Call& caller, const File& file);
+  /// Waits for the changes that the former holders of this client's POSIX locks have on their way.
+  /// The caller does not hold the size lock.
+  /// Suspends; cost 0, or up to 2 round trips for the first call after a POSIX lock was granted
+  Result<Void> await_last_holder(const Call& caller, const File& file);
   /// Reads the size and the attributes from the bricks.
   /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);

@@ -196,7 +196,7 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   const std::shared_lock shared(file.state->data);
   // A missing shard does not reveal a truncation by another client, so read the size under lock.
   return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
-    return change_locked_range(call, op, file, keeps_size, held);
+    return change_locked_range(held.guard_if_locked(call, file), op, file, keeps_size, held);
   });
 }
 

@@ -509,6 +509,54 @@ TEST_F(StripeLostLocks, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
   });
 }
 
+/// Only the connection to the first child breaks, so the delayed request still reaches its piece.
+TEST_F(StripeLostLocks, AChangeOfAPiecePrecedesTheNextHolderOfItsPosixLock) {
+  for (const std::string_view kind : {"write", "append", "discard"})
+    for (const bool overwrites : {true, false})
+      with_volume([&] {
+        SimClient other = client(), user = gated_client();
+        const FdPtr fd = create(other, "f");
+        ASSERT_TRUE(other.write(fd, 0, pattern(kind == "append" ? chunk : chunk + 5)));
+        const FdPtr locked = open(user, "f", kind == "append" ? O_RDWR | O_APPEND : O_RDWR);
+        ASSERT_TRUE(user.lock(locked, Flock::write));
+        std::string last = "other";
+        Interruption loss(*lane, {"one"}, [&] {
+          EXPECT_TRUE(other.lock(fd, Flock::write));
+          if (overwrites)
+            EXPECT_TRUE(other.write(fd, chunk, last));
+          else
+            last = read(other, fd, chunk);
+        });
+        gate(1).before = loss.at(kind == "discard" ? Discard::name : Write::name);
+        // The change lands in any case, and may or may not be acknowledged.
+        if (kind == "discard")
+          (void)user.send(Discard{.fd = locked, .offset = chunk, .size = 5});
+        else
+          (void)user.write(locked, chunk, "stale");
+        EXPECT_TRUE(loss.finish());
+        EXPECT_FALSE(user.write(locked, chunk, "later"));
+        EXPECT_EQ(read(other, fd, chunk), last) << kind;
+      });
+}
+
+TEST_F(StripeLostLocks, OnlyAWriteBeyondTheFirstChunkUnderAPosixLockTakesTheGuard) {
+  with_volume([&] {
+    SimClient user = gated_client();
+    const FdPtr fd = create(user, "f");
+    const auto lock_requests = [&](std::uint64_t offset) {
+      gate(1).seen.clear();
+      EXPECT_TRUE(user.write(fd, offset, "data"));
+      return std::ranges::count(gate(1).seen, Finodelk::name);
+    };
+    EXPECT_EQ(lock_requests(chunk), 0);
+    ASSERT_TRUE(user.lock(fd, Flock::write));
+    EXPECT_EQ(lock_requests(0), 0);
+    EXPECT_EQ(lock_requests(chunk), 2);
+    ASSERT_TRUE(user.lock(fd, Flock::unlock));
+    EXPECT_EQ(lock_requests(chunk), 0);
+  });
+}
+
 TEST_F(StripeLostLocks, ADelayedUnlinkRemovesNoPieceOfTheNextFile) {
   for (const std::vector<std::string>& hosts : losses)
     with_volume([&] {

@@ -1,4 +1,5 @@
 // A client loses the size lock in the middle of a change, and another client takes it.
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -214,6 +215,65 @@ TEST_F(LostSizeLock, AWriteIsNotSentAgainAfterItsPosixLockIsLost) {
     EXPECT_FALSE(race.user.write(fd, block, "user"));
     EXPECT_TRUE(loss.finish());
     EXPECT_EQ(read(race.other, race.fd, block, 5), "other");
+  });
+}
+
+/// Only the connection to block 0 breaks, so the delayed request still reaches the shard.
+TEST_F(LostSizeLock, AChangeOfAShardPrecedesTheNextHolderOfItsPosixLock) {
+  for (const std::string_view fop : {Write::name, Discard::name})
+    for (const bool overwrites : {true, false})
+      with_volume([&] {
+        SimClient other = client(), user = gated_client();
+        const auto is_on_first = [&](const std::string& path) {
+          return path.starts_with(bricks[0]->path() + "/");
+        };
+        std::string name;
+        FdPtr fd;
+        for (int i = 0; !fd || is_on_first(on_brick(name)) || !is_on_first(shard_of(fd, 1)); ++i) {
+          name = "f" + std::to_string(i);
+          fd = create(other, name);
+          write(other, fd, block, "first");
+        }
+        const FdPtr locked = open(user, name);
+        ASSERT_TRUE(user.lock(locked, Flock::write));
+        std::string last = "other";
+        Interruption loss(*lane, {"two"}, [&] {
+          EXPECT_TRUE(other.lock(fd, Flock::write));
+          if (overwrites)
+            write(other, fd, block, last);
+          else
+            last = read(other, fd, block, 5);
+        });
+        gate(0).before = loss.at(fop);
+        // The change lands in any case, and may or may not be acknowledged.
+        if (fop == Write::name)
+          (void)user.write(locked, block, "stale");
+        else
+          (void)user.send(Discard{.fd = locked, .offset = block, .size = 5});
+        EXPECT_TRUE(loss.finish());
+        EXPECT_EQ(read(other, fd, block, 5), last) << fop;
+        EXPECT_FALSE(user.write(locked, block, "later"));
+        EXPECT_EQ(read(other, fd, block, 5), last) << fop;
+      });
+}
+
+TEST_F(LostSizeLock, OnlyAWriteToAShardUnderAPosixLockTakesTheSizeLock) {
+  with_volume([&] {
+    SimClient user = gated_client();
+    const FdPtr fd = create(user, "log");
+    write(user, fd, 0, pattern(block + 10));
+    const auto lock_requests = [&](std::uint64_t offset) {
+      this_fiber::sleep_for(std::chrono::seconds(5));
+      gate(0).seen.clear();
+      for (int i = 0; i < 3; ++i) write(user, fd, offset, "again");
+      return std::ranges::count(gate(0).seen, Entrylk::name);
+    };
+    EXPECT_EQ(lock_requests(block), 0);
+    ASSERT_TRUE(user.lock(fd, Flock::write));
+    EXPECT_EQ(lock_requests(0), 0);
+    EXPECT_EQ(lock_requests(block), 1);
+    ASSERT_TRUE(user.lock(fd, Flock::unlock));
+    EXPECT_EQ(lock_requests(block), 0);
   });
 }
 
