@@ -7,13 +7,10 @@
 #include <cstddef>
 
 #include "core/xlator.h"
+#include "protocol/cluster/settle_name_key.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {
-
-/// In a LOOKUP by name: every brick that does not confirm the answer is to be treated as if it had
-/// missed a change of the name. The lookup fails unless a quorum confirms the answer.
-inline constexpr KeyName settle_name_key{"ashlar.settle-name"};
 
 inline bool settles_name(const Lookup& op) {
   return op.loc.is_named() && op.loc.parent && op.xdata.contains(settle_name_key);

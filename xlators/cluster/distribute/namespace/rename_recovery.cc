@@ -17,8 +17,8 @@
 #include <array>
 
 #include "core/reached.h"
+#include "protocol/cluster/settle_name_key.h"
 #include "protocol/lookup_keys.h"
-#include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/durability.h"

@@ -40,7 +40,8 @@ Result<Void> Healer::settle_name(const Call& caller, const Loc& name, const Gfid
       blame.xdata.set_text(index_keys::entry_create, name.name);
     const Answers<Xattrop> answers = group_.wind_all(right, call, blame);
     replicas_.forget(*name.parent);
-    if (!group_.quorum().is_met(succeeded(answers))) return unconfirmed();
+    if (!group_.quorum().is_met(succeeded(answers)))
+      return std::unexpected(most_relevant_error(answers));
     reached("replicate: a brick that does not confirm a name is blamed for it");
     return Void{};
   }();
