@@ -10,8 +10,8 @@
 #include "core/check.h"
 #include "core/daemon.h"
 #include "core/log_settings.h"
-#include "glusterd/commands/events/state_events.h"
 #include "glusterd/health/report_metrics.h"
+#include "glusterd/notifications/state_events.h"
 #include "glusterd/server/pool_metrics.h"
 #include "volfiles/option_value.h"
 

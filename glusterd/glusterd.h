@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "core/real_lane.h"
-#include "glusterd/commands/spares/spares.h"
 #include "glusterd/console/console.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/events/event_log.h"
@@ -13,6 +12,7 @@
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/pool/pool.h"
+#include "glusterd/recycle/daemon.h"
 #include "glusterd/s3/gateway.h"
 #include "glusterd/server/cli_server.h"
 #include "glusterd/server/listener.h"
@@ -22,9 +22,9 @@
 #include "glusterd/services/handshake_program.h"
 #include "glusterd/services/hooks.h"
 #include "glusterd/services/portmap_program.h"
-#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/services/server_quorum.h"
-#include "glusterd/services/snapshot_daemon.h"
+#include "glusterd/snapshots/snapshot_daemon.h"
+#include "glusterd/spares/spares.h"
 #include "glusterd/store/cluster.h"
 #include "glusterd/store/file_ops.h"
 

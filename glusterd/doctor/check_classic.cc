@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "glusterd/doctor/check_inherited.h"
-#include "glusterd/monitor/disk_watch.h"
 #include "glusterd/quota/classic.h"
 #include "glusterd/rebalance/task.h"
+#include "glusterd/services/disk_watch.h"
 #include "glusterd/store/store.h"
 #include "volfiles/option_support.h"
 #include "volfiles/volume_options.h"

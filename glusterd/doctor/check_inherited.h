@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "glusterd/doctor/findings.h"
+#include "glusterd/report/findings.h"
 #include "glusterd/state/state.h"
 
 namespace ashlar::glusterd {

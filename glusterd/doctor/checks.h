@@ -2,7 +2,7 @@
 #pragma once
 
 #include "glusterd/commands/operation.h"
-#include "glusterd/doctor/findings.h"
+#include "glusterd/report/findings.h"
 
 namespace ashlar::glusterd {
 

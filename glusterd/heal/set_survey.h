@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/heal/copy_reader.h"
+#include "glusterd/services/copy_reader.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {

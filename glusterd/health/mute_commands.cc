@@ -8,7 +8,7 @@
 #include "core/manual.h"
 #include "core/units.h"
 #include "glusterd/commands/operation.h"
-#include "glusterd/doctor/problem_kinds.h"
+#include "glusterd/report/problem_kinds.h"
 #include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "core/result.h"
-#include "glusterd/doctor/findings.h"
 #include "glusterd/health/load.h"
-#include "glusterd/monitor/node_facts.h"
+#include "glusterd/report/findings.h"
+#include "glusterd/report/node_facts.h"
 #include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::glusterd {

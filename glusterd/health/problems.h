@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "glusterd/doctor/problem_kinds.h"
+#include "glusterd/report/problem_kinds.h"
 
 namespace ashlar::glusterd {
 

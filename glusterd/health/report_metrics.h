@@ -3,7 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "glusterd/monitor/metrics_text.h"
+#include "glusterd/report/metrics_text.h"
 
 namespace ashlar::glusterd {
 

@@ -4,7 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "glusterd/monitor/metrics_text.h"
+#include "glusterd/report/metrics_text.h"
 
 namespace ashlar::glusterd {
 

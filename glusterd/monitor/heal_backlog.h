@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "glusterd/monitor/node_facts.h"
+#include "glusterd/report/node_facts.h"
 #include "glusterd/services/self_heal.h"
 #include "volfiles/volume.h"
 

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "glusterd/georep/supervisor.h"
-#include "glusterd/monitor/disk_watch.h"
 #include "glusterd/monitor/http_server.h"
-#include "glusterd/monitor/metrics_text.h"
-#include "glusterd/monitor/node_facts.h"
 #include "glusterd/quota/quotas.h"
 #include "glusterd/rebalance/rebalance.h"
+#include "glusterd/report/metrics_text.h"
+#include "glusterd/report/node_facts.h"
 #include "glusterd/services/bricks.h"
+#include "glusterd/services/disk_watch.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
 

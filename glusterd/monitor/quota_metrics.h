@@ -3,8 +3,8 @@
 
 #include <vector>
 
-#include "glusterd/monitor/metrics_text.h"
 #include "glusterd/quota/survey.h"
+#include "glusterd/report/metrics_text.h"
 
 namespace ashlar::glusterd {
 

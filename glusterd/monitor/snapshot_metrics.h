@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/monitor/metrics_text.h"
+#include "glusterd/report/metrics_text.h"
 
 namespace ashlar::glusterd {
 

@@ -3,8 +3,8 @@
 
 #include <vector>
 
-#include "glusterd/monitor/metrics_text.h"
-#include "glusterd/monitor/node_facts.h"
+#include "glusterd/report/metrics_text.h"
+#include "glusterd/report/node_facts.h"
 
 namespace ashlar::glusterd {
 

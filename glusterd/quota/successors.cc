@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "glusterd/quota/quotas.h"
-#include "glusterd/services/recycle_daemon.h"
+#include "glusterd/recycle/daemon.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

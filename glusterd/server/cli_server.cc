@@ -7,10 +7,10 @@
 #include <mutex>
 
 #include "glusterd/commands/checks/brick_names.h"
-#include "glusterd/commands/events/command_events.h"
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"
+#include "glusterd/notifications/command_events.h"
 #include "glusterd/pool/frames.h"
 #include "glusterd/state/json_text.h"
 

@@ -1,7 +1,7 @@
 // The metrics of spares, of nodes in maintenance, and of what glusterd posts over HTTP.
 #pragma once
 
-#include "glusterd/monitor/metrics_text.h"
+#include "glusterd/report/metrics_text.h"
 
 namespace ashlar::glusterd {
 

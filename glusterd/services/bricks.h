@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "glusterd/heal/copy_reader.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
+#include "glusterd/services/copy_reader.h"
 #include "glusterd/services/portmap.h"
 #include "glusterd/services/process_supervisor.h"
 #include "glusterd/store/cluster.h"

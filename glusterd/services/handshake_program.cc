@@ -6,7 +6,7 @@
 #include <cerrno>
 
 #include "glusterd/s3/gateway.h"
-#include "glusterd/services/snapshot_daemon.h"
+#include "glusterd/snapshots/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/mount/getspec_keys.h"

@@ -8,8 +8,8 @@
 #include <algorithm>
 
 #include "glusterd/heal/giving_up.h"
+#include "glusterd/recycle/daemon.h"
 #include "glusterd/services/brick_directory.h"
-#include "glusterd/services/recycle_daemon.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"

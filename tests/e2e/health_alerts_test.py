@@ -177,7 +177,7 @@ def test_the_console_describes_events_and_follows_the_color_scheme(box):
 
 
 def test_the_console_has_a_sentence_for_each_event_of_a_command(box):
-    table = (ROOT / "glusterd/commands/events/command_events.cc").read_text()
+    table = (ROOT / "glusterd/notifications/command_events.cc").read_text()
     sentences = set(re.findall(r"^  ([A-Z_]+): ", (ROOT / "glusterd/console/web/events.js").read_text(), re.M))
     events = set(re.findall(r'"([A-Z]+_[A-Z_]+)"', table))
     assert "VOLUME_START" in events and events - sentences == set()

@@ -136,6 +136,6 @@ def test_the_alert_rules_follow_mutes_and_maintenance(box):
     file = box.local("promtool") / "test.json"
     file.write_text(json.dumps({"rule_files": [str(SHIPPED / "alerts.yml")], "tests": tests}))
     run(["promtool", "test", "rules", file])
-    known = set(re.findall(r'^ +\{"([\w-]+)"', (ROOT / "glusterd/doctor/problem_kinds.h").read_text(), re.M))
+    known = set(re.findall(r'^ +\{"([\w-]+)"', (ROOT / "glusterd/report/problem_kinds.h").read_text(), re.M))
     used = re.findall(r'code=~?"([\w|-]+)"', (SHIPPED / "alerts.yml").read_text())
     assert used and {code for one in used for code in one.split("|")} <= known

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "glusterd/services/recycle_daemon.h"
+#include "glusterd/recycle/daemon.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"

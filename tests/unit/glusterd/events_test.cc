@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "glusterd/commands/events/command_events.h"
 #include "glusterd/events/report_program.h"
+#include "glusterd/notifications/command_events.h"
 #include "operations_fixture.h"
 
 namespace ashlar::glusterd {

@@ -4,8 +4,8 @@
 
 #include "fixtures.h"
 #include "glusterd/monitor/http_message.h"
-#include "glusterd/monitor/metrics_text.h"
-#include "glusterd/monitor/node_facts.h"
+#include "glusterd/report/metrics_text.h"
+#include "glusterd/report/node_facts.h"
 
 namespace ashlar::glusterd {
 namespace {

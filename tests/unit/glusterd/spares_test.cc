@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "fixtures.h"
-#include "glusterd/commands/spares/safety.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/spares/safety.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 #include "operations_fixture.h"

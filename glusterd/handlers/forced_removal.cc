@@ -1,0 +1,29 @@
+// Tells the removal of replicas from that of whole subvolumes, whose files the command discards.
+#include "glusterd/handlers/forced_removal.h"
+
+#include <algorithm>
+
+#include "glusterd/georep/losses.h"
+#include "glusterd/heal/giving_up.h"
+
+namespace ashlar::glusterd {
+
+Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBricks& command) {
+  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
+  const Volume volume = record->volume;
+  const auto is_leaving = [&](const Brick& brick) {
+    return std::ranges::count(command.bricks, brick_name(brick)) > 0;
+  };
+  const auto leaves_whole = [&](const auto& set) { return std::ranges::all_of(set, is_leaving); };
+  std::string warning;
+  if (std::ranges::none_of(brick_sets(volume), leaves_whole)) {
+    TRY(const LossWarning loss,
+        check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+    warning = loss.text;
+    if (!loss.is_evident) return warning;
+  }
+  TRY(const std::string sessions, record_loss_of_files(services, command.volume));
+  return warning + (warning.empty() || sessions.empty() ? "" : "; ") + sessions;
+}
+
+}  // namespace ashlar::glusterd

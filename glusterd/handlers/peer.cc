@@ -1,0 +1,152 @@
+// Handlers of peer probe, accept, detach, replace, recover and status, and of pool list.
+#include "glusterd/handlers/peer.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "glusterd/commands/new_bricks.h"
+#include "glusterd/commands/operation.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// Peers from an adopted GlusterFS working directory are listed too, although this node is
+// standalone until it has probed them.
+Json peers_json(const Services& services) {
+  Json peers = Json::array();
+  for (const Peer& peer : services.cluster.state().peers) {
+    const std::optional<Pool::Node> node = services.pool.find(peer.uuid);
+    peers.push_back({{"uuid", peer.uuid.text()},
+                     {"hostname", peer.hostnames.empty() ? "" : peer.hostnames.front()},
+                     {"hostnames", peer.hostnames},
+                     {"connected", node && node->is_connected},
+                     {"state", peer.state},
+                     {"state_str", peer_state_text(peer.state)}});
+  }
+  return peers;
+}
+
+Outcome<Json> peer_status(Services& services, const Fields&) {
+  return Json{{"peers", peers_json(services)}};
+}
+
+Outcome<Json> pool(Services& services, const Fields&) {
+  const Gfid node = services.cluster.state().node;
+  return Json{{"peers", peers_json(services)}, {"local", {{"uuid", node.text()}}}};
+}
+
+Outcome<Json> probe(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  const std::string token = fields.text("token").value_or("");
+  if (offload([&] { return services.node.is_local(host); }))
+    return Json{{"message", "Probe on localhost not needed"}, {"op_errno", 1}};
+  for (const Pool::Node& node : services.pool.others()) {
+    if (!has_name(node.contact, host)) continue;
+    if (services.pool.is_reinstalled(node)) return not_connected(host, true);
+    return Json{{"message", fmt::format("Host {} port {} already in peer list", host,
+                                        cli_protocol::management_port)},
+                {"op_errno", 2}};
+  }
+  TRY(std::string message, services.pool.probe(host, token));
+  return Json{{"message", std::move(message)}};
+}
+
+Outcome<Json> accept(Services& services, const Fields& fields) {
+  if (const std::string host = fields.text("hostname").value_or(""); !host.empty()) {
+    TRY_VOID(services.pool.accept_probe_from(host));
+    return Json{{"hostname", host}};
+  }
+  TRY(std::string token, services.pool.issue_join_token());
+  return Json{{"token", std::move(token)}};
+}
+
+Outcome<Json> replace_peer(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  if (offload([&] { return services.node.is_local(host); }))
+    return refuse(fmt::format("{} is localhost; run the command on another node of the pool", host),
+                  1);
+  TRY(const Gfid uuid, services.pool.replace(host, fields.text("token").value_or("")));
+  Json empty = Json::array();
+  const auto volumes = services.cluster.state().volumes;
+  for (const auto& [name, record] : volumes) {
+    for (const Brick& brick : record.volume.bricks) {
+      if (brick.node != uuid || is_claimed(services, brick)) continue;
+      empty.push_back({{"volume", name},
+                       {"brick", brick_name(brick)},
+                       {"is_started", record.volume.status == VolumeStatus::started}});
+    }
+  }
+  return Json{{"empty_bricks", std::move(empty)}};
+}
+
+Outcome<Json> detach(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  const bool force = fields.boolean("force").value_or(false);
+  if (offload([&] { return services.node.is_local(host); }))
+    return refuse(fmt::format("{} is localhost", host), 1);
+  const std::optional<Pool::Node> node = services.pool.find_host(host);
+  if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);
+  TRY_VOID(services.pool.detach(*node, force));
+  const PoolSettings& settings = services.cluster.state().settings;
+  // A pool with older nodes has neither, and would refuse the command.
+  if (settings.nodes.empty() && settings.spares.empty()) return Json::object();
+  if (const auto dropped = services.cluster.commit(ForgetNode{node->contact.uuid}); !dropped)
+    return refuse(fmt::format("{} is detached, but its labels and spares are still listed: {}",
+                              host, dropped.error().text));
+  return Json::object();
+}
+
+Outcome<Json> recover(Services& services, const Fields& fields) {
+  TRY(const std::vector<std::string> lost, fields.texts("lost"));
+  TRY(const bool forgets, fields.boolean("forget"));
+  if (forgets) {
+    TRY_VOID(services.pool.forget());
+  } else {
+    TRY_VOID(services.pool.recover(lost));
+  }
+  return Json::object();
+}
+
+}  // namespace
+
+std::unexpected<CommandError> not_connected(const std::string& host, bool is_reinstalled) {
+  if (!is_reinstalled)
+    return refuse(fmt::format("Host {} not connected", host), cli_protocol::op_errno::node_down);
+  return refuse(fmt::format("Host {} not connected: the glusterd there is not the node that joined "
+                            "the pool. {}",
+                            host, replace_advice(host)),
+                cli_protocol::op_errno::node_down);
+}
+
+std::string peer_state_text(std::uint32_t state) {
+  static constexpr std::array<std::string_view, 11> texts = {"Establishing Connection",
+                                                             "Probe Sent to Peer",
+                                                             "Probe Received from Peer",
+                                                             "Peer in Cluster",
+                                                             "Accepted peer request",
+                                                             "Sent and Received peer request",
+                                                             "Peer Rejected",
+                                                             "Peer detach in progress",
+                                                             "Probe Received from peer",
+                                                             "Connected to Peer",
+                                                             "Peer is connected and Accepted"};
+  return std::string(state < texts.size() ? texts[state] : "Invalid State");
+}
+
+std::span<const Operation> peer_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::peer_status, peer_status, Access::read, false},
+      {cli_protocol::op::pool_list, pool, Access::read, false},
+      {cli_protocol::op::peer_probe, probe, Access::change, true},
+      {cli_protocol::op::peer_accept, accept, Access::change, true},
+      {cli_protocol::op::peer_detach, detach, Access::change, true},
+      {cli_protocol::op::peer_replace, replace_peer, Access::change, true},
+      {cli_protocol::op::peer_recover, recover, Access::change, true},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,205 @@
+// Handlers of volume set, volume reset and volume set help, and of option groups.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+
+#include "glusterd/commands/checks/encryption.h"
+#include "glusterd/commands/checks/option_rules.h"
+#include "glusterd/commands/checks/taken_names.h"
+#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/shared_storage.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/spares/safety.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/store/file_ops.h"
+#include "volfiles/option_input.h"
+#include "volfiles/option_support.h"
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+// --- set, reset --------------------------------------------------------------------------------
+
+bool is_forced(const SetOptions&) { return false; }
+bool is_forced(const ResetOptions& command) { return command.force; }
+
+/// Refuses to disable sharding while shards exist: clients would see only a file's first shard.
+Outcome<Void> check_shards(Services& services, const Volume& before, const Volume& after) {
+  constexpr const char* key = "features.shard";
+  if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
+  TRY(const std::vector<Json> others,
+      services.bricks.run_on_peers(brick_action::has_shards, before, before.bricks));
+  const bool is_used =
+      offload([&] { return has_shards(services.bricks.local_bricks(before)); }) ||
+      std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });
+  if (!is_used) return Void{};
+  return refuse(
+      fmt::format("Volume {0} has files in shards: without {1} they would look cut off after the "
+                  "first shard. Copy them to another volume, or remove them, first. 'gluster "
+                  "volume reset {0} {1} force' switches it off all the same.",
+                  before.name, key));
+}
+
+/// Commits a change of options, for one volume or for "all", and runs the hooks of `event` around
+/// it.
+template <class Command>
+Outcome<Change> change_options(Services& services, const Command& command, const char* event,
+                               const std::vector<std::string>& hook_arguments) {
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const ClusterState& state = services.cluster.state();
+  if (const VolumeRecord* record = state.find(command.volume)) {
+    const Volume before = record->volume, after = next.find(command.volume)->volume;
+    TRY_VOID(services.graph_check.check_change(before, after));
+    TRY_VOID(check_spare_after(services, before, after));
+    if (is_enabled(after, "features.quota") && is_enabled(before, "storage.gfid2path") &&
+        !is_enabled(after, "storage.gfid2path"))
+      return refuse(
+          "quota needs storage.gfid2path to find a file's directory; disable quota first");
+    TRY_VOID(check_taken_names(services, before, after));
+    TRY_VOID(check_encryption_option(services, before, after));
+    if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
+  }
+  services.hooks.before(event, hook_arguments);
+  TRY(Change change, services.cluster.commit(command));
+  services.hooks.after(event, hook_arguments);
+  return change;
+}
+
+/// Takes cluster.granular-entry-heal out of the command if the volume has never been started. Such
+/// a volume has no pending heals, so the option needs no check by `volume heal`.
+std::optional<SwitchGranularHeal> take_granular_heal(const ClusterState& state,
+                                                     SetOptions& command) {
+  const VolumeRecord* record = state.find(command.volume);
+  if (record == nullptr || record->volume.status != VolumeStatus::created ||
+      !has_type(record->volume, VolumeType::replicate))
+    return std::nullopt;
+  std::optional<SwitchGranularHeal> taken;
+  std::erase_if(command.options, [&](const auto& pair) {
+    const std::optional<bool> is_on = parse_boolean(pair.second);
+    if (!is_on || find_option(pair.first) != find_option("cluster.granular-entry-heal"))
+      return false;
+    taken = SwitchGranularHeal{.volume = command.volume, .is_on = *is_on};
+    return true;
+  });
+  return taken;
+}
+
+Json notes_on(const ClusterState& state, const SetOptions& command) {
+  const VolumeRecord* record = state.find(command.volume);
+  Json notes = Json::array();
+  for (const auto& [key, value] : command.options) {
+    const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
+    if (option == nullptr) continue;
+    std::string note = option_note(*option, record == nullptr ? nullptr : &record->volume);
+    if (!note.empty()) notes.push_back(std::move(note));
+  }
+  return notes;
+}
+
+Outcome<Json> set_option(Services& services, const Fields& fields) {
+  SetOptions command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(const KeyValues typed, fields.pairs("options"));
+  std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
+  for (const auto& [key, value] : typed) {
+    TRY(OptionSetting setting, admit_setting(key, value));
+    arguments.push_back(fmt::format("{}={}", setting.key, setting.value));
+    command.options.emplace_back(std::move(setting.key), std::move(setting.value));
+  }
+  arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+  const auto granular_heal = take_granular_heal(services.cluster.state(), command);
+  TRY_VOID(apply_shared_storage(services, command));
+  TRY(Change change, change_options(services, command, "set", arguments));
+  if (granular_heal) TRY_VOID(services.cluster.commit(*granular_heal));
+  Json data = Json::object();
+  if (!change.message.empty()) data["message"] = std::move(change.message);
+  if (Json notes = notes_on(services.cluster.state(), command); !notes.empty())
+    data["notes"] = std::move(notes);
+  return data;
+}
+
+/// `quota enable` turns this option on, so that is its default for as long as quota is enabled.
+Outcome<Void> restore_quota_statfs(Services& services, const ResetOptions& command) {
+  constexpr const char* key = "features.quota-deem-statfs";
+  const VolumeRecord* record = services.cluster.state().find(command.volume);
+  const bool was_reset = command.key.empty() || find_option(command.key) == find_option(key);
+  if (record != nullptr && was_reset && is_enabled(record->volume, "features.quota"))
+    TRY_VOID(
+        services.cluster.commit(SetOptions{.volume = command.volume, .options = {{key, "on"}}}));
+  return Void{};
+}
+
+Outcome<Json> reset_option(Services& services, const Fields& fields) {
+  ResetOptions command;
+  TRY(command.volume, fields.text("volname"));
+  TRY(command.key, fields.text("key"));
+  TRY(command.force, fields.boolean("force"));
+  const std::vector<std::string> arguments = {
+      "--volname=" + command.volume, "--version=1", "--volume-op=reset",
+      "--gd-workdir=" + services.settings.working_directory};
+  TRY(Change change, change_options(services, command, "reset", arguments));
+  TRY_VOID(restore_quota_statfs(services, command));
+  return Json{{"message", std::move(change.message)}};
+}
+
+Outcome<Json> set_help(Services&, const Fields&) {
+  Json options = Json::array();
+  for (const VolumeOption& option : volume_options()) {
+    if (!option.is_in_help) continue;
+    Json one = {{"name", option.key}, {"default", nullptr}, {"description", option.help}};
+    if (option.default_value) one["default"] = *option.default_value;
+    options.push_back(std::move(one));
+  }
+  return Json{{"options", std::move(options)}};
+}
+
+// --- Groups -------------------------------------------------------------------------------------
+
+std::unexpected<CommandError> bad_group(const std::string& path) {
+  return refuse(fmt::format("'{}' file format not valid.", path));
+}
+
+// The operator's file, else the one that came with this release.
+Result<std::string> read_group(const Settings& settings, const std::string& name,
+                               const std::string& path) {
+  Result<std::string> text = read_file(path);
+  if (text || text.error() != Errno::noent) return text;
+  Result<std::string> shipped = read_file(settings.groups_directory + "/" + name);
+  return shipped ? shipped : text;
+}
+
+Outcome<Json> option_group(Services& services, const Fields& fields) {
+  TRY(const std::string group, fields.text("group"));
+  const std::string path = services.settings.working_directory + "/groups/" + group;
+  if (group.find('/') != std::string::npos) return bad_group(path);
+  const Result<std::string> text =
+      offload([&] { return read_group(services.settings, group, path); });
+  if (!text) {
+    return refuse(fmt::format("Unable to open file '{}'. Error: {}", path,
+                              std::strerror(static_cast<int>(text.error().code))));
+  }
+  TRY(const std::vector<OptionSetting> pairs, or_refuse(parse_option_group(*text, path)));
+  Json options = Json::array();
+  for (const auto& [key, value] : pairs) options.push_back({{"key", key}, {"value", value}});
+  return Json{{"options", std::move(options)}};
+}
+
+}  // namespace
+
+std::span<const Operation> volume_option_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::volume_set, set_option, Access::change, true},
+      {cli_protocol::op::volume_reset, reset_option, Access::change, true},
+      {cli_protocol::op::volume_set_help, set_help, Access::read, false},
+      {cli_protocol::op::option_group, option_group, Access::read, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,69 @@
+// Decides where the recycle daemon runs. It is a client without a mount point.
+#include "glusterd/recycle/daemon.h"
+
+#include <fmt/format.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "core/options.h"
+#include "protocol/recycle.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+/// Whether this local brick has a recycle bin. Suspends.
+bool has_recycle_bin(const Brick& brick) {
+  const std::string path = fmt::format("{}/{}", brick.path, recycle::root_name);
+  return offload([&] {
+    Gfid gfid;
+    return ::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), gfid.bytes.size()) > 0 &&
+           recycle::is_bin(gfid);
+  });
+}
+
+}  // namespace
+
+bool keeps_deletions(const Volume& volume) {
+  const auto days = volume.options.find("features.recycle-days");
+  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
+}
+
+bool uses_recycle_bin(const Volume& volume, const Brick& brick) {
+  return keeps_deletions(volume) || has_recycle_bin(brick);
+}
+
+VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
+  const auto names = [&settings](const std::string& volume) -> ServiceNames {
+    const std::string name(recycle::daemon_name);
+    const std::string pid_file = fmt::format("{}/{}/{}.pid", settings.run_directory, name, volume);
+    return {.label = "the recycle daemon of volume " + volume,
+            .name = name,
+            .pid_file = pid_file,
+            .socket = service_socket(settings.run_directory, pid_file),
+            .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
+            .identity = {{"--volfile-id", volume}, {"--process-name", name}},
+            .daemon_of = volume};
+  };
+  const auto command_line = [&settings](const Volume&, const ServiceNames& service) {
+    std::vector<std::string> words = daemon_command_line(settings, service);
+    words.push_back(fmt::format("--client-pid={}", pids::translator));
+    return words;
+  };
+  const auto is_wanted = [&bricks](const Volume& volume) {
+    // The bin of a geo-replication secondary follows that of its primary.
+    if (is_enabled(volume, "features.read-only")) return false;
+    // A brick that was down may lack the bin, so each node with a part of it helps to empty it.
+    if (volume.options.contains("features.recycle-days") && !keeps_deletions(volume))
+      return std::ranges::any_of(bricks.local_bricks(volume), has_recycle_bin);
+    const std::vector<Brick> reachable = bricks.reachable_bricks(volume);
+    return !reachable.empty() && bricks.is_local(reachable.front()) &&
+           (keeps_deletions(volume) || has_recycle_bin(reachable.front()));
+  };
+  return {.names = names, .command_line = command_line, .is_wanted = is_wanted, .is_polled = true};
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,210 @@
+// Reads heal indices, gfid handles and xattrs as docs/internals/on-disk-format.md describes them.
+#include "glusterd/services/copy_reader.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <linux/limits.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/files.h"
+#include "core/log.h"
+#include "glusterd/services/brick_directory.h"
+#include "glusterd/services/disk_watch.h"
+#include "glusterd/state/json_text.h"
+#include "glusterd/store/file_ops.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr Nanos copy_read_timeout = std::chrono::seconds(30);
+
+/// The directory of a brick or of its copy. All members block.
+class StoredCopy {
+ public:
+  explicit StoredCopy(std::string root) : root_(std::move(root)) {}
+
+  Result<Json> answer(const Json& args) const {
+    if (::lgetxattr(root_.c_str(), "trusted.gfid", nullptr, 0) < 0) {
+      const bool is_blank = errno == ENODATA && !has_volume_id(root_);
+      return answer_with(is_blank ? CopyState::blank : CopyState::lost);
+    }
+    const std::string question = text_in(args, "question");
+    Json answer = answer_with(CopyState::present);
+    if (question == copy_question::state) {
+      answer["is_unverified"] = is_unverified_brick(root_);
+    } else if (question == copy_question::index) {
+      TRY(answer["gfids"], index_after(text_in(args, "after")));
+    }
+    const std::vector<Json> names = list_in(args, "names");
+    for (const Json& text : list_in(args, "gfids")) {
+      TRY(const Gfid gfid, value_of_json<Gfid>(text, "gfid"));
+      if (question == copy_question::paths) {
+        answer["paths"].push_back(path_of(gfid));
+        continue;
+      }
+      Result<Json> counters = counters_of(gfid, names);
+      if (!counters && counters.error() != Errno::noent && counters.error() != Errno::notdir)
+        return counters;
+      answer["objects"].push_back(std::move(counters).value_or(nullptr));
+    }
+    return answer;
+  }
+
+ private:
+  using Components = std::deque<std::string>;
+
+  std::string handle_of(const Gfid& gfid) const {
+    return fmt::format("{}/.glusterfs/{:02x}/{:02x}/{}", root_, gfid.bytes[0], gfid.bytes[1],
+                       gfid.text());
+  }
+
+  Result<std::vector<std::string>> index_after(const std::string& after) const {
+    std::set<std::string> gfids;
+    for (const char* index : {"xattrop", "dirty"}) {
+      TRY(std::vector<std::string> names, list_directory(root_ + "/.glusterfs/indices/" + index));
+      for (std::string& name : names) {
+        if (name > after && Gfid::parse(name)) gfids.insert(std::move(name));
+        if (gfids.size() > copy_question::index_page) gfids.erase(std::prev(gfids.end()));
+      }
+    }
+    return std::vector<std::string>(gfids.begin(), gfids.end());
+  }
+
+  /// Follows the handles up to the root. The kernel would stop after 40 symbolic links.
+  Result<Components> path_of_directory(Gfid gfid) const {
+    constexpr std::size_t depth_max = 1 << 16, parent_at = std::string_view("../../00/00/").size();
+    Components names;
+    while (!gfid.is_root()) {
+      const std::string handle = handle_of(gfid);
+      std::string target(PATH_MAX, '\0');
+      const ssize_t size = ::readlink(handle.c_str(), target.data(), target.size());
+      if (size < 0) return fail_errno("readlink", handle);
+      target.resize(static_cast<std::size_t>(size));
+      const std::size_t name_at = parent_at + Gfid::text_length + 1;
+      const std::optional<Gfid> parent =
+          target.size() > name_at ? Gfid::parse(target.substr(parent_at, Gfid::text_length))
+                                  : std::nullopt;
+      if (!parent || names.size() == depth_max) return fail(Errno::noent, "glusterd", handle);
+      names.push_front(target.substr(name_at));
+      gfid = *parent;
+    }
+    return names;
+  }
+
+  Result<Descriptor> open_directory(const Gfid& gfid) const {
+    TRY(Components names, path_of_directory(gfid));
+    names.push_front(root_);
+    Descriptor at;
+    for (const std::string& name : names) {
+      const int next =
+          ::openat(at ? at.get() : AT_FDCWD, name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+      if (next < 0) return fail_errno("open", handle_of(gfid));
+      at = Descriptor(next);
+    }
+    return at;
+  }
+
+  /// The handle of a directory is a symbolic link to it; that of any other object is a hard link.
+  Result<bool> is_directory_handle(const Gfid& gfid) const {
+    if (gfid.is_root()) return true;
+    const std::string handle = handle_of(gfid);
+    struct stat status{};
+    if (::lstat(handle.c_str(), &status) != 0) return fail_errno("lstat", handle);
+    return S_ISLNK(status.st_mode) && status.st_nlink == 1;
+  }
+
+  /// Replicate's xattrs have three big-endian counters of 32 bits, and disperse's have 64 bits.
+  Result<Json> counters_of(const Gfid& gfid, const std::vector<Json>& names) const {
+    const std::string handle = handle_of(gfid);
+    TRY(const bool is_directory, is_directory_handle(gfid));
+    Descriptor directory;
+    if (is_directory) {
+      TRY(directory, open_directory(gfid));
+    }
+    Json all = Json::array();
+    for (const Json& text : names) {
+      TRY(const std::string name, value_of_json<std::string>(text, "xattr"));
+      std::array<unsigned char, 64> value{};
+      const ssize_t size =
+          is_directory ? ::fgetxattr(directory.get(), name.c_str(), value.data(), value.size())
+                       : ::lgetxattr(handle.c_str(), name.c_str(), value.data(), value.size());
+      if (size < 0 && errno != ENODATA) return fail_errno("getxattr", handle);
+      const std::size_t width = size == 12 ? 4 : 8;
+      std::array<std::uint64_t, 3> counters{};
+      for (std::size_t i = 0; std::cmp_less(i, size) && i / width < counters.size(); ++i)
+        counters[i / width] = counters[i / width] << 8 | value[i];
+      all.push_back(counters);
+    }
+    return all;
+  }
+
+  /// Returns "PARENT-GFID/NAME" for one name of a file, or an empty text.
+  std::string back_reference_of(const Gfid& gfid) const {
+    const std::string handle = handle_of(gfid);
+    std::string names(XATTR_LIST_MAX, '\0'), value(PATH_MAX, '\0');
+    const ssize_t listed = ::llistxattr(handle.c_str(), names.data(), names.size());
+    const std::size_t at = listed < 0 ? std::string::npos : names.find("trusted.gfid2path.");
+    if (at == std::string::npos) return "";
+    const ssize_t size = ::lgetxattr(handle.c_str(), &names[at], value.data(), value.size());
+    return value.substr(0, size < 0 ? 0 : static_cast<std::size_t>(size));
+  }
+
+  std::string path_of(const Gfid& gfid) const {
+    const bool is_directory = is_directory_handle(gfid).value_or(false);
+    const std::string reference = is_directory ? "" : back_reference_of(gfid);
+    const std::optional<Gfid> directory =
+        is_directory ? gfid : Gfid::parse(reference.substr(0, Gfid::text_length));
+    Result<Components> names = directory ? path_of_directory(*directory) : fail(Errno::noent);
+    if (!names) return "";
+    if (reference.size() > Gfid::text_length)
+      names->push_back(reference.substr(Gfid::text_length + 1));
+    return fmt::format("/{}", fmt::join(*names, "/"));
+  }
+
+  const std::string root_;
+};
+
+}  // namespace
+
+Json answer_with(CopyState state) { return {{"state", static_cast<int>(state)}}; }
+
+CopyState state_in(const Json& answer) {
+  const std::uint64_t state = number_in(answer, "state");
+  return state > static_cast<std::uint64_t>(CopyState::unknown) ? CopyState::unknown
+                                                                : static_cast<CopyState>(state);
+}
+
+Json CopyReader::read(const std::string& directory, const Json& args) {
+  if (nursery_.is_closing()) return answer_with(CopyState::unreachable);
+  if (hung_.contains(directory)) return answer_with(CopyState::lost);
+  const auto result = std::make_shared<std::optional<Result<Json>>>();
+  nursery_.spawn([this, directory, args, result] {
+    result->emplace(offload([&] { return StoredCopy(directory).answer(args); }));
+    hung_.erase(directory);
+    answered_.notify_all();
+  });
+  const Wake wake = answered_.wait_until([&] { return result->has_value(); },
+                                         Lane::current().now() + copy_read_timeout);
+  if (wake == Wake::canceled) return answer_with(CopyState::unreachable);
+  if (*result && **result) return std::move(***result);
+  if (!*result) hung_.insert(directory);
+  Log("management")
+      .warning("cannot read the heal state of {}: {}", directory,
+               *result ? describe((*result)->error()) : "its disk does not respond");
+  return answer_with(CopyState::lost);
+}
+
+}  // namespace ashlar::glusterd

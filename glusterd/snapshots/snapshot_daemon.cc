@@ -1,0 +1,64 @@
+// The names, command line and volfile of the snapshot daemon. The names are GlusterFS's.
+#include "glusterd/snapshots/snapshot_daemon.h"
+
+#include <fmt/format.h>
+
+#include <vector>
+
+#include "glusterd/state/snapshot.h"
+#include "volfiles/generate.h"
+#include "volfiles/option_support.h"
+#include "volfiles/volfile.h"
+#include "volfiles/volume_options.h"
+
+namespace ashlar::glusterd {
+
+VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& portmap) {
+  const auto names = [&settings](const std::string& volume) -> ServiceNames {
+    const std::string name = snapshot_daemon_name(volume);
+    const std::string pid_file =
+        fmt::format("{0}/vols/{1}/{1}-snapd.pid", settings.run_directory, volume);
+    return {.label = "the snapshot daemon of volume " + volume,
+            .name = name,
+            .pid_file = pid_file,
+            .socket = service_socket(settings.run_directory, pid_file),
+            .log_file = fmt::format("{}/snaps/{}/snapd.log", settings.log_directory, volume),
+            .identity = {{"--volfile-id", "snapd/" + volume}, {"--brick-name", name}},
+            .daemon_of = volume};
+  };
+  const auto command_line = [&settings, &portmap](const Volume& volume,
+                                                  const ServiceNames& service) {
+    const std::uint64_t start = Lane::current().random();
+    const std::vector<std::uint16_t> taken = portmap.ports();
+    // Without a free port the daemon fails, and its log names the port.
+    const std::uint16_t port =
+        offload([&] {
+          return free_port(settings.base_port, settings.max_port, start, taken);
+        }).value_or(settings.base_port);
+    const auto option = [&](std::string_view xlator, std::string_view key, const auto& value) {
+      return fmt::format("--xlator-option={}-{}.{}={}", volume.name, xlator, key, value);
+    };
+    std::vector<std::string> words = daemon_command_line(settings, service);
+    words.insert(words.end(),
+                 {"--process-name=snapd", fmt::format("--brick-port={}", port),
+                  option("server", "listen-port", port), option("server", "transport-type", "tcp"),
+                  option("snapview-server", "volfile-server",
+                         settings.bind_address.empty() ? "localhost" : settings.bind_address),
+                  option("snapview-server", "volfile-server-port", settings.listen_port)});
+    return words;
+  };
+  return {.names = names, .command_line = command_line, .is_wanted = [](const Volume& volume) {
+            return is_enabled(volume, "features.uss");
+          }};
+}
+
+std::string snapshot_daemon_volfile(const ClusterState& state, const Volume& volume) {
+  Volfile volfile = snapd_volfile(with_effective_options(volume));
+  std::string list;
+  for (const Snapshot* snapshot : active_snapshots(state, volume.name))
+    list += fmt::format("{}{}:{}", list.empty() ? "" : ",", snapshot->id.text(), snapshot->name);
+  if (!list.empty()) volfile.volumes.front().set("snapshots", list);
+  return print_volfile(volfile);
+}
+
+}  // namespace ashlar::glusterd
