@@ -187,6 +187,7 @@ Settings built_in_settings() {
   settings.client_program = from_environment("ASHLAR_GLUSTERFS", ASHLAR_SBINDIR "/glusterfs");
   settings.xlator_path = ASHLAR_XLATOR_DIR;
   settings.groups_directory = ASHLAR_GROUPS_DIR;
+  settings.hooks_directory = ASHLAR_HOOKS_DIR;
   return settings;
 }
 

@@ -44,6 +44,7 @@ struct Settings {
   std::string client_program;    // glusterfs
   std::string xlator_path;       // as for XlatorLoader
   std::string groups_directory;  // option groups that came with this release
+  std::string hooks_directory;   // hook scripts that came with this release
   /// Allow volumes whose translators are not built.
   bool allows_every_type = false;
 };
@@ -65,5 +66,10 @@ Result<ParsedArguments> parse_arguments(const std::vector<std::string>& argument
 /// errors  inval: an invalid value · opnotsupp: the option requests a feature that is not built
 Result<Void> set_management_option(Settings& settings, const std::string& key,
                                    const std::string& value);
+
+/// The PEM file with this node's key and certificate chain. glusterd creates it if it is missing.
+inline std::string console_certificate_path(const Settings& settings) {
+  return settings.working_directory + "/console.pem";
+}
 
 }  // namespace ashlar::glusterd

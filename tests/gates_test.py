@@ -63,6 +63,16 @@ class Tidy(unittest.TestCase):
         for header in ("glusterd/x.h", "xlators/features/y/y.h"):
             self.assertEqual(len(problems(f'#include "{header}"')), 1)
 
+    def test_keeps_the_order_of_glusterds_folders(self):
+        def found(path, header):
+            files = {"glusterd/README.md": "| `low/` | x |\n| `high/` | x |\n", path: f'#include "glusterd/{header}"\n'}
+            return len(list(tidy.violations(files, {})))
+
+        self.assertEqual(found("glusterd/high/x.cc", "low/y.h"), 0)
+        self.assertEqual(found("glusterd/low/x.cc", "high/y.h"), 1)
+        self.assertEqual(found("glusterd/low/x.cc", "glusterd.h"), 1)
+        self.assertEqual(found("glusterd/unlisted/x.cc", "low/y.h"), 1)
+
     def test_finds_retired_words(self):
         for line in ("TenurePtr t;", "int start_patience_ms;", "// It mends this.", 'log("an errand");',
                      "SecondLook x;", "bool has_whole_writes_;", "RPCHurry h;"):

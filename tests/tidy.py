@@ -152,6 +152,21 @@ def check_includes(path, text):
             yield f"{path}: {part} must not include {included}"
 
 
+def check_glusterd_folders(files):
+    """A folder of glusterd may include only the folders that its README lists before it."""
+    order = re.findall(r"^\| `(\w+)/` \|", files.get("glusterd/README.md", ""), re.M)
+    for path, text in product_sources(files).items():
+        if not (found := re.match(r"glusterd/(\w+)/", path)):
+            continue
+        if (own := found.group(1)) not in order:
+            yield f"{path}: glusterd/README.md does not list the folder {own}/"
+            continue
+        allowed = (*order[:order.index(own) + 1], "settings.h", "this_node.h", "interface_addresses.h")
+        for used in re.findall(r'^#include "glusterd/([^/"]+)', text, re.M):
+            if used not in allowed:
+                yield f"{path}: {own}/ must not include {used}, which glusterd/README.md does not list before it"
+
+
 def check_runtime(path, code):
     if path.startswith(THREADED):
         return
@@ -225,6 +240,7 @@ def violations(files, allowed_functions):
     yield from check_functions(codes, allowed_functions)
     for path in filter(is_product, files):
         yield from check_words(path, files[path])
+    yield from check_glusterd_folders(files)
     yield from check_tree(files)
 
 

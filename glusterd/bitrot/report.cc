@@ -1,19 +1,37 @@
-// Doctor checks of the block checksums and the scrubbers of this node's bricks.
+// Collects, checks and exports the state of the checksums and the scrubbers of this node's bricks.
 #include <fmt/format.h>
 
 #include <string>
 
-#include "glusterd/doctor/checks.h"
+#include "glusterd/bitrot/bitrot.h"
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 
-void check_checksums(const NodeFacts& facts, Findings& all) {
+void Bitrot::collect(Services& services, NodeFacts& facts) {
+  bricks_.collect(facts, [&](const BrickFacts& brick) -> std::optional<ChecksumFacts> {
+    if (!has_option(services, brick, "features.bitrot")) return std::nullopt;
+    const auto status = ask_brick(services, brick, msg::node_bitrot, {{"action", "status"}});
+    if (!status) return std::nullopt;
+    return ChecksumFacts{.is_enabled = number_in(*status, "enabled") != 0,
+                         .is_paused = number_in(*status, "paused") != 0,
+                         .is_renewing = number_in(*status, "renewing") != 0,
+                         .is_overdue = number_in(*status, "overdue") != 0,
+                         .damaged_files = number_in(*status, "damaged_files"),
+                         .unprotected_files = number_in(*status, "unprotected_files"),
+                         .found_blocks = number_in(*status, "found_blocks"),
+                         .repaired_blocks = number_in(*status, "repaired_blocks"),
+                         .last_scrub_s = number_in(*status, "last_end_s")};
+  });
+}
+
+void Bitrot::check(Services&, const NodeFacts& facts, Findings& all) {
   bool has_any = false;
   for (const BrickFacts& brick : facts.bricks) {
-    if (!brick.checksums) continue;
+    if (bricks_.find(brick) == nullptr) continue;
     has_any = true;
     Findings findings = all.about(brick.volume);
-    const ChecksumFacts& found = *brick.checksums;
+    const ChecksumFacts& found = *bricks_.find(brick);
     const auto run = [&](const char* words) {
       return fmt::format("'gluster volume bitrot {} {}'", brick.volume, words);
     };
@@ -55,6 +73,21 @@ void check_checksums(const NodeFacts& facts, Findings& all) {
                        "Its log has the reason. Remove that, then run " + run("scrub ondemand"));
   }
   if (has_any) all.otherwise_good("checksums", "no brick knows of a corrupted block");
+}
+
+void Bitrot::add_metrics(Services&, const NodeFacts& facts, MetricsText& out) const {
+  bricks_.add_metric(out, facts, "ashlar_brick_corrupted_files",
+                     "Files with a corrupted block that is not repaired.",
+                     &ChecksumFacts::damaged_files);
+  bricks_.add_metric(out, facts, "ashlar_brick_corrupted_blocks_total",
+                     "Corrupted blocks that the brick has found.", &ChecksumFacts::found_blocks);
+  bricks_.add_metric(out, facts, "ashlar_brick_repaired_blocks_total",
+                     "Corrupted blocks that were rewritten.", &ChecksumFacts::repaired_blocks);
+  bricks_.add_metric(out, facts, "ashlar_brick_computing_checksums",
+                     "Whether the brick is computing missing checksums.",
+                     &ChecksumFacts::is_renewing);
+  bricks_.add_metric(out, facts, "ashlar_brick_last_scrub_timestamp_seconds",
+                     "When the last scrub ended; 0 if none has.", &ChecksumFacts::last_scrub_s);
 }
 
 }  // namespace ashlar::glusterd

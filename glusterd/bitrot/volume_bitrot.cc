@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/bitrot/bitrot.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"

@@ -5,8 +5,9 @@
 #include <map>
 
 #include "core/name_text.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/classes/classes.h"
 #include "glusterd/health/health.h"
+#include "glusterd/quota/quotas.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/classes/policy.h"
 #include "protocol/names/reserved_names.h"
@@ -58,7 +59,7 @@ Outcome<Gfid> gfid_of_directory(Services& services, const Volume& volume, const 
   if (path == "/") return Gfid::root();
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("Volume {} is not started", volume.name));
-  TRY(auto gfids, services.quotas.resolve(volume, {path}));
+  TRY(auto gfids, services.feature<Quotas>().resolve(volume, {path}));
   const std::optional<Gfid> gfid = Gfid::parse(gfids[path]);
   if (gfid && !gfid->is_null()) return *gfid;
   return refuse(fmt::format(
@@ -121,7 +122,7 @@ Outcome<Json> change_directory_class(Services& services, const Volume& volume,
                   is_up.error().op_errno);
   bool has_layout = is_up && class_names(volume).size() > 1;
   if (has_layout && command.verb == "unset" && !command.directory.is_root()) {
-    TRY(const auto paths, services.quotas.resolve(volume, {command.directory.text()}));
+    TRY(const auto paths, services.feature<Quotas>().resolve(volume, {command.directory.text()}));
     has_layout = !paths.empty();
   }
   const auto change = [&]() -> Outcome<Void> {
@@ -211,7 +212,8 @@ class ClassPaths {
       if (!rule.path.empty()) names.insert(names.end(), {rule.directory.text(), rule.path});
     if (names.empty() || volume.status != VolumeStatus::started) return;
     // While no brick answers, the list shows the paths that the commands have recorded.
-    if (auto resolved = services.quotas.resolve(volume, names)) paths_ = *std::move(resolved);
+    if (auto resolved = services.feature<Quotas>().resolve(volume, names))
+      paths_ = *std::move(resolved);
   }
 
   Json of(const Gfid& directory, const std::string& recorded) const {
@@ -241,7 +243,7 @@ Json class_rule_json(const classes::Rule& rule, const ClassPaths& paths) {
 /// Takes the space of each class from the pool's health report. Suspends.
 Json classes_with_space(Services& services, const Volume& volume, Health::Age age) {
   std::map<std::string, Json> reported;
-  for (const Json& one : list_in(services.health.pool(age), "volumes"))
+  for (const Json& one : list_in(services.feature<Health>().pool(age), "volumes"))
     if (text_in(one, "name") == volume.name)
       for (const Json& entry : list_in(one, "classes")) reported[text_in(entry, "name")] = entry;
   Json list = Json::array();

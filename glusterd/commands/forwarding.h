@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/pool/state_machine.h"
 
 namespace ashlar::glusterd {

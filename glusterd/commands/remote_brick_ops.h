@@ -2,7 +2,7 @@
 // coordinates. See docs/internals/pool-commands.md.
 #pragma once
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

@@ -13,8 +13,7 @@
 #include <vector>
 
 #include "core/units.h"
-#include "glusterd/commands/operation.h"
-#include "glusterd/health/health.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "protocol/monitoring/console_operations.h"
@@ -171,7 +170,8 @@ Outcome<Json> await_console_snapshot(Services& services, const Json& created) {
   const Nanos end = services.lane.now() + std::chrono::seconds(20);
   const Json args = {{"uuid", text_in(created, "uuid")}};
   for (;;) {
-    TRY(Json progress, find_operation(op::snapshot_progress)->handler(services, Fields(args)));
+    TRY(Json progress,
+        services.find_operation(op::snapshot_progress)->handler(services, Fields(args)));
     if (flag_in(progress, "is_done") || services.lane.now() >= end) return progress;
   }
 }

@@ -10,10 +10,8 @@
 #include <vector>
 
 #include "glusterd/commands/checks/service_port.h"
-#include "glusterd/commands/operation.h"
 #include "glusterd/console/access.h"
 #include "glusterd/console/listener.h"
-#include "glusterd/health/health.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/monitoring/console_operations.h"
 #include "rpc/tls/https_identity.h"
@@ -34,8 +32,10 @@ Json unserved_console(const std::string& reason) {
 
 /// Suspends.
 Json own_console(Services& services, std::int64_t port) {
-  if (!services.console.failure().empty()) return unserved_console(services.console.failure());
-  if (services.console.port() != port) return unserved_console("it is still starting");
+  if (!services.feature<ConsoleListener>().failure().empty())
+    return unserved_console(services.feature<ConsoleListener>().failure());
+  if (services.feature<ConsoleListener>().port() != port)
+    return unserved_console("it is still starting");
   const Result<std::string> fingerprint =
       offload([&] { return certificate_fingerprint(console_certificate_path(services.settings)); });
   if (!fingerprint) return unserved_console(describe(fingerprint.error()));

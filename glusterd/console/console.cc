@@ -149,8 +149,8 @@ HttpReply Console::web_file(std::string_view name) const {
 HttpReply Console::read(std::string_view resource, const HttpRequest& request,
                         const ConsoleUser& user) {
   constexpr std::string_view history = "/history";
-  LoadHistory& loads = services_.health.history;
-  if (resource == "health") return api_reply(services_.health.pool(Health::Age::recent));
+  LoadHistory& loads = services_.feature<Health>().history;
+  if (resource == "health") return api_reply(services_.feature<Health>().pool(Health::Age::recent));
   if (resource == "history") return api_reply(loads.of_pool("", ""));
   if (resource == "session")
     return api_reply({{"name", user.name},

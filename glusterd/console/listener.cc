@@ -12,8 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
-#include "glusterd/health/health.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/interface_addresses.h"
 #include "glusterd/store/file_ops.h"
 #include "rpc/tls/https_identity.h"
@@ -104,6 +103,13 @@ Result<Void> ConsoleListener::create_certificate() const {
     DiskOps disk;
     return replace_file(disk, path, identity.certificate + identity.key);
   });
+}
+
+void ConsoleListener::check(Services&, const NodeFacts&, Findings& all) {
+  if (failure_.empty()) return;
+  all.warning(coded("console-down"), "the console is not served: " + failure_,
+              "Remove the cause, or choose another port with 'gluster console enable port "
+              "PORT'. glusterd retries every few seconds");
 }
 
 }  // namespace ashlar::glusterd

@@ -7,22 +7,20 @@
 
 #include "core/log.h"
 #include "core/sync.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/monitor/http_server.h"
-#include "glusterd/settings.h"
 
 namespace ashlar::glusterd {
 
-struct Services;
+std::span<const Operation> console_operations();
 
-/// The PEM file with this node's key and certificate chain. glusterd creates it if it is missing.
-inline std::string console_certificate_path(const Settings& settings) {
-  return settings.working_directory + "/console.pem";
-}
-
-class ConsoleListener {
+class ConsoleListener final : public Feature {
  public:
   /// `services` must outlive this object. The constructor does not use it.
   explicit ConsoleListener(Services& services) : services_(services) {}
+
+  OperationGroups operations() const override { return {console_operations()}; }
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
 
   /// Follows the pool's settings in the background, and retries after a failure.
   void start(HttpServer::Answer answer);

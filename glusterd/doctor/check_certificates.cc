@@ -10,7 +10,6 @@
 #include <optional>
 
 #include "core/manual.h"
-#include "glusterd/console/listener.h"
 #include "glusterd/doctor/checks.h"
 #include "rpc/tls/default_files.h"
 

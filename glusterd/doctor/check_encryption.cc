@@ -7,6 +7,7 @@
 
 #include "glusterd/doctor/checks.h"
 #include "glusterd/services/disk_encryption.h"
+#include "glusterd/spares/spares.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -20,7 +21,7 @@ std::vector<Brick> responsive_directories(Services& services, const NodeFacts& f
       found.push_back(*brick);
   const std::vector<Brick> spares = services.cluster.state().settings.spares_of(volume.name);
   for (const Brick& spare : spares)
-    if (services.bricks.is_local(spare) && services.spares.examine(spare.path))
+    if (services.bricks.is_local(spare) && services.feature<Spares>().examine(spare.path))
       found.push_back(spare);
   return found;
 }

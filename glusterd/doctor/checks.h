@@ -1,7 +1,7 @@
 // The checks of `gluster doctor`. Each suspends, takes a few seconds at most, and changes nothing.
 #pragma once
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/report/findings.h"
 
 namespace ashlar::glusterd {
@@ -22,36 +22,12 @@ void check_brick_directories(Services& services, const NodeFacts& facts, Finding
 void check_bricks(Services& services, const NodeFacts& facts, Findings& findings);
 /// Checks the free space for bricks, the configuration and logs.
 void check_space(Services& services, const NodeFacts& facts, Findings& findings);
-/// Checks that local bricks have no corrupted files, and that their scrubbers keep up.
-void check_checksums(const NodeFacts& facts, Findings& findings);
-/// Checks that local bricks can write their change journals, and that these are large enough.
-void check_journals(const NodeFacts& facts, Findings& findings);
-/// Checks that the usage of volumes with quota is known and below the soft limits.
-void check_quota(Services& services, Findings& findings);
-/// Checks that snapshot schedules keep up, and that local bricks serve and remove snapshots.
-void check_snapshots(Services& services, Findings& findings);
-/// Checks that the recycle bins expire, and only by age.
-void check_recycle(const NodeFacts& facts, Findings& findings);
-/// Checks that the S3 gateways accept connections.
-void check_s3_gateways(const NodeFacts& facts, Findings& findings);
-/// Checks that geo-replication sessions run and keep up, and that local receivers run.
-void check_georep(Services& services, Findings& findings);
 /// Checks that no rack or zone holds too many bricks of a set.
 void check_failure_domains(const ClusterState& state, Findings& findings);
-/// Checks that volumes have spares left, and that this node's spares are usable.
-void check_spares(Services& services, Findings& findings);
 /// Checks that local bricks and spares are on dm-crypt if their volumes require that.
 void check_encryption(Services& services, const NodeFacts& facts, Findings& findings);
-/// Checks that the class runs which this node starts do not keep failing.
-void check_class_runs(const Services& services, Findings& findings);
 /// Checks that the tasks and class runs which have ended on this node have left no files behind.
 void check_remaining_files(const Services& services, Findings& findings);
-/// Checks that the last post to each webhook has succeeded.
-void check_webhooks(const Services& services, Findings& findings);
-/// Checks that the last post to the collector of each traced volume has succeeded.
-void check_trace_collectors(const Services& services, Findings& findings);
-/// Checks that glusterd listens at all of its monitoring addresses, and serves the console.
-void check_monitoring(const Services& services, Findings& findings);
 /// Checks that peers are connected and form a majority.
 void check_connections(Services& services, Findings& findings);
 /// Checks that peers run this release and that their clocks agree.

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/georep/config.h"
 #include "glusterd/georep/receiver_calls.h"
 #include "glusterd/georep/status.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -33,8 +33,9 @@ Outcome<std::string> accept_georep(Services& services, const Fields& fields, Cha
   if (!consists_of_word_characters(command.value, ".-_*?,@") || command.value.starts_with(','))
     return refuse("give the common names of the primary's certificates, separated by commas");
   TRY_VOID(services.cluster.commit(command));
-  services.georep.reconcile();
-  if (const std::string problem = services.georep.receiver_problem(command.volume);
+  services.feature<GeorepSupervisor>().reconcile();
+  if (const std::string problem =
+          services.feature<GeorepSupervisor>().receiver_problem(command.volume);
       !problem.empty())
     return refuse(fmt::format("volume {} is a secondary now, but its receiver does not run: {}",
                               command.volume, problem));
@@ -54,7 +55,7 @@ Outcome<std::string> promote_georep(Services& services, const VolumeRecord& reco
         "cannot write to volume {}: {}. Start it and its bricks, or use 'promote force'",
         command.volume, closed.error().text));
   TRY_VOID(services.cluster.commit(command));
-  services.georep.reconcile();
+  services.feature<GeorepSupervisor>().reconcile();
   const Outcome<std::string> found =
       closed ? salvage_secondary(services.settings, record) : std::unexpected(closed.error());
   return fmt::format(
@@ -106,7 +107,7 @@ Outcome<std::string> change_georep_session(Services& services, const Fields& fie
   TRY_VOID(services.cluster.commit(command));
   if (command.verb == "create")
     store_secondary_hosts(services.cluster, volume.name, url, probed.hosts);
-  services.georep.reconcile();
+  services.feature<GeorepSupervisor>().reconcile();
   return std::string();
 }
 
@@ -166,7 +167,7 @@ Outcome<Json> show_georep_status(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> list_georep_workers(Services& services, const Fields&) {
-  return Json{{"workers", services.georep.workers()}};
+  return Json{{"workers", services.feature<GeorepSupervisor>().workers()}};
 }
 
 }  // namespace

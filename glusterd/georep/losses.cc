@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
@@ -30,7 +31,7 @@ Outcome<std::string> record_loss_of_files(Services& services, const std::string&
   const std::string older = peers_older_than(state, required_pool_version(command));
   if (older.empty()) {
     TRY_VOID(services.cluster.commit(command));
-    services.georep.reconcile();
+    services.feature<GeorepSupervisor>().reconcile();
   } else if (std::ranges::count(sessions, "Started", &GeorepSession::state) > 0) {
     return refuse(fmt::format(
         "geo-replication would remove the lost files from the secondary. Stop the sessions of "

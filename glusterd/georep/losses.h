@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

@@ -1,20 +1,47 @@
-// Doctor checks of geo-replication: sessions that fail or lag, and receivers that do not run.
+// Checks the sessions and receivers, and presents the sessions as metrics and in the console.
 #include <fmt/format.h>
 
 #include <string>
 #include <vector>
 
-#include "glusterd/doctor/checks.h"
+#include "glusterd/commands/reporting.h"
 #include "glusterd/georep/status.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
+namespace {
 
-void check_georep(Services& services, Findings& all) {
+using Json = nlohmann::json;
+
+Json shown_session(const Json& row) {
+  return with_members(
+      row, {"volume", "secondary", "node", "state", "fault", "last_synced", "lag", "failures"});
+}
+
+Outcome<Json> georep_section(Services& services, const VolumeRecord& record) {
+  TRY(const Json listed,
+      listed_by(services, cli_protocol::op::georep_status,
+                {{"volname", record.volume.name}, {"host", ""}, {"secondary", ""}}));
+  Json sessions = Json::array();
+  for (const Json& one : list_in(listed, "sessions")) sessions.push_back(shown_session(one));
+  return Json{{"sessions", std::move(sessions)}, {"is_secondary", record.georep.is_secondary()}};
+}
+
+Json sessions_of_node(Services& services, const std::string& uuid) {
+  Json sessions = Json::array();
+  for (const Json& one : georep_status(services))
+    if (text_in(one, "node_uuid") == uuid) sessions.push_back(shown_session(one));
+  return Json{{"sessions", std::move(sessions)}};
+}
+
+}  // namespace
+
+void GeorepSupervisor::check(Services& services, const NodeFacts&, Findings& all) {
   constexpr const char* topic = "geo-replication";
   constexpr std::uint64_t lag_max_s = 900;
-  const std::vector<nlohmann::json> rows = georep_status(services);
-  for (const nlohmann::json& row : rows) {
+  const std::vector<Json> rows = georep_status(services);
+  for (const Json& row : rows) {
     Findings findings = all.about(text_in(row, "volume"));
     const std::string state = text_in(row, "state");
     const std::string words = text_in(row, "volume") + ' ' + text_in(row, "secondary");
@@ -38,12 +65,45 @@ void check_georep(Services& services, Findings& all) {
                        fmt::format("{} is {} s behind", session, number_in(row, "lag")), see);
   }
   for (const auto& [name, record] : services.cluster.state().volumes)
-    if (const std::string problem = services.georep.receiver_problem(name); !problem.empty())
+    if (const std::string problem = receiver_problem(name); !problem.empty())
       all.about(name).problem(
           coded("georep-receiver-down"),
           fmt::format("the receiver of volume {} does not run: {}", name, problem),
           fmt::format("See {}/georep-{}.receiver.log", services.settings.log_directory, name));
   if (!rows.empty()) all.otherwise_good(topic, "all sessions are running");
+}
+
+void GeorepSupervisor::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
+  const std::vector<Json> all = workers();
+  if (all.empty()) return;
+  const auto add = [&](const std::string& name, const char* help, auto value) {
+    out.family("ashlar_georep_" + name, help);
+    for (const Json& one : all)
+      out.sample({{"volume", text_in(one, "volume")}, {"secondary", text_in(one, "secondary")}},
+                 static_cast<double>(value(one)));
+  };
+  const auto field = [](const char* key) {
+    return [key](const Json& one) { return number_in(one, key); };
+  };
+  add("active", "Whether the worker reaches the journals and the secondary.",
+      [](const Json& one) { return text_in(one, "state") == "Active"; });
+  add("last_synced_timestamp_seconds", "All earlier changes are on the secondary; 0 if unknown.",
+      field("last_synced"));
+  add("pending_items", "Names and objects that were read from the journals and are not finished.",
+      [](const Json& one) {
+        return number_in(one, "entry") + number_in(one, "data") + number_in(one, "meta");
+      });
+  add("failed_items", "Items that fail or cannot finish, and are retried.", field("failures"));
+  add("items_total", "Items that were made equal.", field("finished"));
+  add("sent_bytes_total", "File data that was sent to the secondary.", field("bytes_sent"));
+}
+
+void GeorepSupervisor::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
+  page["geo_replication"] = section_or_error(georep_section(services, record));
+}
+
+void GeorepSupervisor::describe_node(Services& services, const NodeName& node, Json& page) {
+  page["geo_replication"] = sessions_of_node(services, node.uuid);
 }
 
 }  // namespace ashlar::glusterd

@@ -9,6 +9,7 @@
 #include "core/units.h"
 #include "glusterd/georep/config.h"
 #include "glusterd/georep/receiver_calls.h"
+#include "glusterd/georep/supervisor.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -21,7 +22,7 @@ std::vector<Json> georep_workers_of_pool(Services& services) {
       .op = std::string(pool_op::run_local),
       .args = {{"op", cli_protocol::op::georep_workers}, {"args", Json::object()}},
       .command = ""};
-  std::vector<Json> workers = services.georep.workers();
+  std::vector<Json> workers = services.feature<GeorepSupervisor>().workers();
   const auto ask = [&](const Pool::Node& node) {
     if (!node.is_connected) return std::vector<Json>();
     const auto reply = services.pool.ask(node, request, std::chrono::seconds(5));

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

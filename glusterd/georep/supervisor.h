@@ -10,26 +10,32 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/pool/pool.h"
-#include "glusterd/services/portmap.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/services/process_supervisor.h"
-#include "glusterd/settings.h"
-#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 
+std::span<const Operation> georep_operations();
+
 /// The key of a process is the base name of its files. Each pass also asks the workers for their
 /// status.
-class GeorepSupervisor : public ProcessSupervisor {
+class GeorepSupervisor final : public Feature, public ProcessSupervisor {
  public:
-  /// The arguments must outlive this object.
-  GeorepSupervisor(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool,
-                   Portmap& portmap)
-      : ProcessSupervisor(lane),
-        settings_(settings),
-        cluster_(cluster),
-        pool_(pool),
-        portmap_(portmap) {}
+  /// `services` must outlive this object.
+  explicit GeorepSupervisor(Services& services)
+      : ProcessSupervisor(services.lane),
+        settings_(services.settings),
+        cluster_(services.cluster),
+        pool_(services.pool),
+        portmap_(services.portmap) {}
+
+  std::vector<Component*> components() override { return {this}; }
+  OperationGroups operations() const override { return {georep_operations()}; }
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+  void describe_volume(Services& services, const VolumeRecord& record,
+                       nlohmann::json& page) override;
+  void describe_node(Services& services, const NodeName& node, nlohmann::json& page) override;
 
   /// Also stores the hosts that the workers have learned from their secondaries.
   void supervise() override;

@@ -1,7 +1,7 @@
 // system:: export-classic: writes a working directory with which GlusterFS can take over again.
 #include <fmt/format.h>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/quota/classic.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"

@@ -3,8 +3,8 @@
 #include <time.h>
 
 #include "core/private_file.h"
-#include "glusterd/commands/operation.h"
 #include "glusterd/georep/status.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/peer.h"
 #include "glusterd/handlers/volume_get.h"
 #include "glusterd/services/brick_directory.h"

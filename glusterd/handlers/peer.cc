@@ -6,7 +6,7 @@
 #include <array>
 
 #include "glusterd/commands/new_bricks.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {

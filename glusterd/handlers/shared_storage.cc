@@ -18,7 +18,7 @@ namespace {
 Outcome<Void> run_on_shared_storage(Services& services, std::string_view operation,
                                     nlohmann::json arguments) {
   arguments["volname"] = shared_storage_volume;
-  auto done = find_operation(operation)->handler(services, Fields(arguments));
+  auto done = services.find_operation(operation)->handler(services, Fields(arguments));
   if (done) return Void{};
   done.error().text = fmt::format("volume {}: {}", shared_storage_volume, done.error().text);
   return std::unexpected(std::move(done).error());

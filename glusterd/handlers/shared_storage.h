@@ -1,7 +1,7 @@
 // Creates and deletes the shared storage volume. See docs/guide/pools.md.
 #pragma once
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

@@ -1,7 +1,7 @@
 // Handlers of the `system::` commands, which scripts and tools use.
 #include <fmt/format.h>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -12,7 +12,7 @@ std::unexpected<CommandError> unknown() { return refuse(""); }
 
 Outcome<Json> getspec(Services& services, const Fields& fields) {
   TRY(const std::string key, fields.text("key"));
-  const Spec spec = find_volfile(services.cluster, key, !fields.is_remote(), {0, op_version_max});
+  const Spec spec = services.handshake.find_volfile(key, !fields.is_remote(), {0, op_version_max});
   if (!spec && spec.error() == EACCES) {
     return refuse(
         fmt::format("The volfile {} contains credentials; ask for it as root on the server.", key),

@@ -9,6 +9,7 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/georep/losses.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/peer.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/services/brick_directory.h"

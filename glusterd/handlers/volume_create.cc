@@ -4,6 +4,7 @@
 #include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/new_bricks.h"
+#include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

@@ -1,5 +1,5 @@
 // Handlers of volume list and volume info.
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

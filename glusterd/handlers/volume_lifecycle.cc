@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/georep/losses.h"
+#include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <cstring>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/services/process.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"

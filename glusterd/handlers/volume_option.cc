@@ -8,7 +8,7 @@
 #include "glusterd/commands/checks/encryption.h"
 #include "glusterd/commands/checks/option_rules.h"
 #include "glusterd/commands/checks/taken_names.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/safety.h"

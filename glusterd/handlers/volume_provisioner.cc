@@ -5,7 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
+#include "glusterd/quota/quotas.h"
 #include "rpc/tls/tls.h"
 
 namespace ashlar::glusterd {
@@ -20,7 +21,7 @@ Outcome<Void> check_provisioned_directory(Services& services, const std::string&
   const Volume volume = record->volume;
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("volume {} is not started; start it first", name));
-  TRY(auto gfids, services.quotas.resolve(volume, {path}));
+  TRY(auto gfids, services.feature<Quotas>().resolve(volume, {path}));
   if (Gfid::parse(gfids[path]).value_or(Gfid::null()).is_null())
     return refuse(
         fmt::format("volume {} has no directory {}; create it through a mount first", name, path));

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "glusterd/commands/new_bricks.h"
-#include "glusterd/commands/operation.h"
 #include "glusterd/handlers/forced_removal.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/classes/policy.h"

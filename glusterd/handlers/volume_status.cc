@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/client_kinds.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/handlers/handlers.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/snapshots/snapshot_daemon.h"
 #include "volfiles/volume_options.h"

@@ -1,20 +1,20 @@
-// The Prometheus metrics of heal's progress.
+// Heal: the commands of self-heal, and its progress on this node.
 #pragma once
 
-#include <string>
-#include <vector>
-
-#include "glusterd/heal/progress.h"
-#include "glusterd/report/metrics_text.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 
-/// What this node's self-heal daemon reports on a volume.
-struct HealFacts {
-  std::string volume;
-  VolumeHealProgress sets;
-};
+std::span<const Operation> volume_heal_operations();
+std::span<const Operation> heal_progress_operations();
 
-void add_heal_metrics(MetricsText& out, const std::vector<HealFacts>& volumes);
+class Heal final : public Feature {
+ public:
+  OperationGroups operations() const override {
+    return {volume_heal_operations(), heal_progress_operations()};
+  }
+  void collect(Services& services, NodeFacts& facts) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+};
 
 }  // namespace ashlar::glusterd

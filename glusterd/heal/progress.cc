@@ -10,7 +10,7 @@
 #include <tuple>
 #include <utility>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/heal/heal.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

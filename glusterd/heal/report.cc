@@ -3,18 +3,29 @@
 #include <cstdint>
 #include <optional>
 
+#include "glusterd/commands/reporting.h"
 #include "glusterd/heal/heal.h"
+#include "glusterd/heal/progress.h"
 
 namespace ashlar::glusterd {
 
-void add_heal_metrics(MetricsText& out, const std::vector<HealFacts>& volumes) {
-  if (volumes.empty()) return;
+void Heal::collect(Services& services, NodeFacts& facts) {
+  for (const VolumeFacts& volume : facts.volumes)
+    if (volume.is_self_heal_up.value_or(false)) facts.heals.push_back({volume.name, {}});
+  parallel(facts.heals, [&](HealFacts& heal) {
+    heal.sets = local_heal_progress(services.self_heal, heal.volume, collect_timeout);
+    return Void{};
+  });
+}
+
+void Heal::add_metrics(Services&, const NodeFacts& facts, MetricsText& out) const {
+  if (facts.heals.empty()) return;
   const auto add = [&](const char* name, const char* help, std::uint64_t HealProgress::* field) {
     out.family(name, "gauge", help);
-    for (const HealFacts& facts : volumes)
-      for (std::size_t set = 0; set < facts.sets.size(); ++set)
-        if (const std::optional<HealProgress>& progress = facts.sets[set])
-          out.sample({{"volume", facts.volume}, {"set", std::to_string(set)}},
+    for (const HealFacts& heal : facts.heals)
+      for (std::size_t set = 0; set < heal.sets.size(); ++set)
+        if (const std::optional<HealProgress>& progress = heal.sets[set])
+          out.sample({{"volume", heal.volume}, {"set", std::to_string(set)}},
                      static_cast<double>((*progress).*field));
   };
   add("ashlar_heal_files_left", "Files and directories that need heal.", &HealProgress::files);

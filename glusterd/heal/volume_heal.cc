@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/heal/heal.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
 

@@ -11,9 +11,10 @@
 #include <span>
 #include <utility>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/health/pool_report.h"
+#include "glusterd/monitor/monitor.h"
+#include "glusterd/monitor/node_metrics.h"
 #include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
@@ -53,15 +54,6 @@ TaskReport task_report(const RebalanceTask& task) {
           .time_left_s = total.time_left_s};
 }
 
-/// A standalone node has no name but that in its bricks.
-std::string own_node_name(const Services& services) {
-  const Contact contact = services.pool.own_contact();
-  if (!contact.hostnames.empty()) return Pool::Node{.contact = contact}.name();
-  for (const auto& [name, record] : services.cluster.state().volumes)
-    for (const Brick& brick : services.bricks.local_bricks(record.volume)) return brick.host;
-  return "localhost";
-}
-
 Outcome<Health::Age> age_asked(const Fields& fields) {
   TRY(const bool is_fresh, fields.boolean("fresh"));
   return is_fresh ? Health::Age::fresh : Health::Age::recent;
@@ -69,28 +61,20 @@ Outcome<Health::Age> age_asked(const Fields& fields) {
 
 Outcome<Json> serve_health(Services& services, const Fields& fields) {
   TRY(const Health::Age age, age_asked(fields));
-  return services.health.pool(age);
+  return services.feature<Health>().pool(age);
 }
 
 Outcome<Json> serve_health_node(Services& services, const Fields& fields) {
   TRY(const Health::Age age, age_asked(fields));
-  return node_report_json(services.health.node(age));
+  return node_report_json(services.feature<Health>().node(age));
 }
 
 Outcome<Json> serve_health_history(Services& services, const Fields& fields) {
   TRY(const std::string volume, fields.text("volname"));
-  return services.health.history.of_this_node(volume);
+  return services.feature<Health>().history.of_this_node(volume);
 }
 
 }  // namespace
-
-std::vector<Pool::Node> all_nodes(const Services& services) {
-  std::vector<Pool::Node> nodes = services.pool.others();
-  nodes.push_back(
-      {.contact = {.uuid = services.cluster.state().node, .hostnames = {own_node_name(services)}},
-       .is_connected = true});
-  return nodes;
-}
 
 Json Health::pool(Age age) {
   const std::vector<Pool::Node> nodes = all_nodes(services_);
@@ -140,7 +124,7 @@ Result<NodeReport> Health::ask(const Pool::Node& member, Age age) {
 
 NodeReport Health::node(Age age) {
   const Nanos until = services_.lane.now() + (age == Age::fresh ? checks_wait : polled_checks_wait);
-  const NodeFacts facts = services_.monitor.collect(unless_fresh(age, seconds(1)));
+  const NodeFacts facts = services_.feature<Monitor>().node_facts(unless_fresh(age, seconds(1)));
   NodeReport report = report_of(facts);
   for (const Pool::Node& other : services_.pool.others())
     if (!other.is_connected) report.lost_peers.push_back(other.contact.uuid.text());

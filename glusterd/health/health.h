@@ -10,21 +10,20 @@
 #include <vector>
 
 #include "core/sync.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/health/load.h"
 #include "glusterd/health/load_history.h"
 #include "glusterd/health/node_report.h"
 #include "glusterd/monitor/cached.h"
 #include "glusterd/monitor/heal_backlog.h"
-#include "glusterd/pool/pool.h"
 
 namespace ashlar::glusterd {
 
-struct Services;
+std::span<const Operation> health_operations();
+std::span<const Operation> mute_operations();
+std::span<const Operation> doctor_operations();
 
-/// The nodes of the pool, including this one.
-std::vector<Pool::Node> all_nodes(const Services& services);
-
-class Health {
+class Health final : public Feature {
  public:
   /// fresh   repeat all checks, for a command that runs once
   /// recent  reuse results for a while, for callers that poll
@@ -32,6 +31,10 @@ class Health {
 
   /// `services` must outlive this object. The constructor does not use it.
   explicit Health(Services& services) : history(services), services_(services) {}
+
+  OperationGroups operations() const override {
+    return {health_operations(), mute_operations(), doctor_operations()};
+  }
 
   /// Returns the report of docs/reference/health-report.md within three seconds. Suspends.
   nlohmann::json pool(Age age);

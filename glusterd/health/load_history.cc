@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/health/health.h"
+#include "glusterd/monitor/monitor.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/monitoring/console_operations.h"
 
@@ -58,7 +58,7 @@ void LoadHistory::start() {
 }
 
 void LoadHistory::record(std::int64_t time_s) {
-  const NodeFacts facts = services_.monitor.collect();
+  const NodeFacts facts = services_.feature<Monitor>().node_facts();
   std::erase_if(meters_, [&](const auto& entry) {
     return std::ranges::find(facts.bricks, entry.first, &BrickFacts::name) == facts.bricks.end();
   });

@@ -7,7 +7,7 @@
 
 #include "core/manual.h"
 #include "core/units.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/health/health.h"
 #include "glusterd/report/problem_kinds.h"
 #include "protocol/monitoring/console_operations.h"
 

@@ -1,11 +1,7 @@
 // Defines the Prometheus metrics and the conditions that /healthz reports.
-#include <fmt/format.h>
+#include "glusterd/monitor/node_metrics.h"
 
-#include "glusterd/monitor/georep_metrics.h"
-#include "glusterd/monitor/quota_metrics.h"
-#include "glusterd/monitor/traffic_metrics.h"
-#include "glusterd/report/metrics_text.h"
-#include "glusterd/report/node_facts.h"
+#include <fmt/format.h>
 
 #ifndef ASHLAR_VERSION
 #define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
@@ -95,89 +91,17 @@ void add_disks(MetricsText& out, const NodeFacts& facts) {
       of_disk(&DiskFacts::heals_pending));
 }
 
-void add_checksums(MetricsText& out, const NodeFacts& facts) {
-  const auto add = [&](std::string_view name, std::string_view help, auto number) {
-    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
-    add_bricks(out, facts, [&](const BrickFacts& brick) -> std::optional<double> {
-      if (!brick.checksums) return std::nullopt;
-      return static_cast<double>((*brick.checksums).*number);
-    });
-  };
-  add("ashlar_brick_corrupted_files", "Files with a corrupted block that is not repaired.",
-      &ChecksumFacts::damaged_files);
-  add("ashlar_brick_corrupted_blocks_total", "Corrupted blocks that the brick has found.",
-      &ChecksumFacts::found_blocks);
-  add("ashlar_brick_repaired_blocks_total", "Corrupted blocks that were rewritten.",
-      &ChecksumFacts::repaired_blocks);
-  add("ashlar_brick_computing_checksums", "Whether the brick is computing missing checksums.",
-      &ChecksumFacts::is_renewing);
-  add("ashlar_brick_last_scrub_timestamp_seconds", "When the last scrub ended; 0 if none has.",
-      &ChecksumFacts::last_scrub_s);
-}
-
-void add_journals(MetricsText& out, const NodeFacts& facts) {
-  const auto add = [&](std::string_view name, std::string_view help, auto number) {
-    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
-    add_bricks(out, facts, [&](const BrickFacts& brick) -> std::optional<double> {
-      if (!brick.journal) return std::nullopt;
-      return static_cast<double>((*brick.journal).*number);
-    });
-  };
-  add("ashlar_brick_journal_failing", "Whether the change journal cannot be written.",
-      &JournalFacts::is_failing);
-  add("ashlar_brick_journal_records_total", "Records that the brick has added to its journal.",
-      &JournalFacts::records);
-  add("ashlar_brick_journal_gaps_total", "Gaps in the journal since the brick started.",
-      &JournalFacts::gaps);
-  add("ashlar_brick_journal_bytes", "Size of the change journal.", &JournalFacts::bytes);
-  add("ashlar_brick_journal_age_seconds", "How far the change journal reaches back.",
-      &JournalFacts::age_s);
-}
-
-void add_profiles(MetricsText& out, const NodeFacts& facts) {
-  const auto add_fops = [&](std::string_view name, std::string_view help, auto number) {
-    out.family(name, "counter", help);
-    for (const BrickFacts& brick : facts.bricks) {
-      if (!brick.profile) continue;
-      for (const FopFacts& fop : brick.profile->fops)
-        out.sample({{"volume", brick.volume}, {"brick", brick.name}, {"fop", fop.name}},
-                   static_cast<double>(fop.*number));
-    }
-  };
-  const auto add_bytes = [&](std::string_view name, std::string_view help, auto number) {
-    out.family(name, "counter", help);
-    add_bricks(out, facts, [&](const BrickFacts& brick) -> std::optional<double> {
-      if (!brick.profile) return std::nullopt;
-      return static_cast<double>((*brick.profile).*number);
-    });
-  };
-  add_fops("ashlar_brick_fops_total", "Calls that the brick has served.", &FopFacts::calls);
-  add_fops("ashlar_brick_fop_seconds_total", "Time that they took.", &FopFacts::seconds);
-  add_bytes("ashlar_brick_read_bytes_total", "Bytes read from the brick.",
-            &ProfileFacts::read_bytes);
-  add_bytes("ashlar_brick_written_bytes_total", "Bytes written to the brick.",
-            &ProfileFacts::written_bytes);
-}
-
 }  // namespace
 
-std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max) {
-  MetricsText out(bytes_max);
+void add_node_metrics(MetricsText& out, const NodeFacts& facts) {
   add_node(out, facts);
   add_volumes(out, facts);
   add_disks(out, facts);
   add_rebalances(out, facts);
-  add_checksums(out, facts);
-  add_journals(out, facts);
-  add_recycle_metrics(out, facts.recycle_bins);
-  add_s3_metrics(out, facts.s3_gateways);
-  add_profiles(out, facts);
-  add_quota_metrics(out, facts.quotas);
-  add_snapshot_metrics(out, facts.snapshots);
-  add_georep_metrics(out, facts.georep_workers);
-  add_heal_metrics(out, facts.heals);
-  add_qos_metrics(out, facts.qos);
-  add_traffic_metrics(out, facts.bricks);  // last, because many clients can fill the page
+}
+
+std::string finish_metrics(MetricsText out, const NodeFacts& facts) {
+  add_traffic_metrics(out, facts.bricks);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

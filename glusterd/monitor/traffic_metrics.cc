@@ -1,6 +1,4 @@
 // Turns the bricks' Traffic into histograms and counters.
-#include "glusterd/monitor/traffic_metrics.h"
-
 #include <fmt/format.h>
 
 #include <cstddef>
@@ -11,6 +9,7 @@
 #include <utility>
 
 #include "core/traffic.h"
+#include "glusterd/monitor/node_metrics.h"
 
 namespace ashlar::glusterd {
 namespace {

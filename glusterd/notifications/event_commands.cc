@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
 #include "glusterd/events/http_client.h"
+#include "glusterd/notifications/notifications.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

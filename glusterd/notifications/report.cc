@@ -1,14 +1,14 @@
-// Doctor checks of webhooks, trace collectors, the monitoring port and the console.
+// Checks the posts to webhooks and trace collectors, and presents them as metrics.
 #include <fmt/format.h>
 
 #include <string>
 #include <vector>
 
-#include "glusterd/console/listener.h"
-#include "glusterd/doctor/checks.h"
 #include "glusterd/events/http_client.h"
+#include "glusterd/notifications/notifications.h"
 
 namespace ashlar::glusterd {
+namespace {
 
 void check_webhooks(const Services& services, Findings& findings) {
   const std::vector<Webhook>& webhooks = services.cluster.state().settings.webhooks;
@@ -38,15 +38,32 @@ void check_trace_collectors(const Services& services, Findings& findings) {
   if (has_any) findings.otherwise_good("tracing", "no post is failing");
 }
 
-void check_monitoring(const Services& services, Findings& findings) {
-  for (const std::string& failure : services.monitor.listen_failures())
-    findings.warning(coded("monitoring-port"), "metrics are not served: " + failure,
-                     "Stop the program that uses the port, or correct monitoring-port and "
-                     "monitoring-address in glusterd.vol. glusterd retries every few seconds");
-  if (const std::string& failure = services.console.failure(); !failure.empty())
-    findings.warning(coded("console-down"), "the console is not served: " + failure,
-                     "Remove the cause, or choose another port with 'gluster console enable port "
-                     "PORT'. glusterd retries every few seconds");
+}  // namespace
+
+void Notifications::check(Services& services, const NodeFacts&, Findings& all) {
+  check_webhooks(services, all);
+  check_trace_collectors(services, all);
+}
+
+void Notifications::add_metrics(Services& services, const NodeFacts&, MetricsText& out) const {
+  const ReportProgram& reports = services.reports;
+  const auto add = [&](std::string_view name, const char* help, std::uint64_t value) {
+    out.family(name, help);
+    out.sample(static_cast<double>(value));
+  };
+  add("ashlar_webhook_events_sent_total", "Events that a webhook has accepted.",
+      services.webhooks.counts().sent);
+  add("ashlar_webhook_events_dropped_total",
+      "Events that were rejected, given up, or found the queue full.",
+      services.webhooks.counts().dropped);
+  add("ashlar_webhook_events_queued", "Events that wait for a webhook.",
+      services.webhooks.queued());
+  add("ashlar_reports_dropped_total", "Events and spans of other processes that were discarded.",
+      reports.dropped());
+  add("ashlar_trace_posts_sent_total", "Batches of spans that a collector has accepted.",
+      reports.trace_posts().sent);
+  add("ashlar_trace_posts_dropped_total", "Batches of spans that reached no collector.",
+      reports.trace_posts().dropped);
 }
 
 }  // namespace ashlar::glusterd

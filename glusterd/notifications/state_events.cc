@@ -1,6 +1,4 @@
 // Derives events from the differences between two observations of the node.
-#include "glusterd/notifications/state_events.h"
-
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -9,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "glusterd/georep/supervisor.h"
+#include "glusterd/notifications/notifications.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -59,14 +59,14 @@ EventFields fields_of_worker(const Services& services, const nlohmann::json& wor
 
 Observed georep_workers(const Services& services, const char* state) {
   Observed found;
-  for (const nlohmann::json& worker : services.georep.workers())
+  for (const nlohmann::json& worker : services.feature<GeorepSupervisor>().workers())
     if (text_in(worker, "state") == state) found.insert(fields_of_worker(services, worker));
   return found;
 }
 
 Observed reached_checkpoints(const Services& services) {
   Observed found;
-  for (const nlohmann::json& worker : services.georep.workers()) {
+  for (const nlohmann::json& worker : services.feature<GeorepSupervisor>().workers()) {
     const VolumeRecord* record = services.cluster.state().find(text_in(worker, "volume"));
     const std::uint64_t reached_s = number_in(worker, "checkpoint_reached");
     if (record == nullptr || reached_s == 0) continue;

@@ -1,7 +1,7 @@
 // Handlers of volume profile and volume top.
 #include <fmt/format.h>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/profile/profile.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

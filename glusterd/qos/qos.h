@@ -1,17 +1,15 @@
-// The Prometheus metrics of the quality-of-service rules.
+// Qos: the commands for the quality-of-service rules, and the metrics of the rules.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "core/fiber.h"
-#include "glusterd/report/metrics_text.h"
+#include "glusterd/commands/reporting.h"
 
 namespace ashlar::glusterd {
 
-class Bricks;
-class Cluster;
+std::span<const Operation> volume_qos_operations();
 
 /// The counters of one rule on one brick.
 struct QosFacts {
@@ -19,8 +17,14 @@ struct QosFacts {
   std::uint64_t requests = 0, bytes = 0, delayed = 0;
 };
 
-/// Asks this node's bricks of the volumes that have rules. Suspends.
-std::vector<QosFacts> collect_qos_facts(const Cluster& cluster, Bricks& bricks, Nanos wait);
-void add_qos_metrics(MetricsText& out, const std::vector<QosFacts>& rules);
+class Qos final : public Feature {
+ public:
+  OperationGroups operations() const override { return {volume_qos_operations()}; }
+  void collect(Services& services, NodeFacts& facts) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+
+ private:
+  std::vector<QosFacts> rules_;
+};
 
 }  // namespace ashlar::glusterd

@@ -1,43 +1,34 @@
 // Collects the counters of the rules from this node's bricks, and turns them into metrics.
-#include <utility>
-
 #include "glusterd/qos/qos.h"
-#include "glusterd/services/bricks.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
-#include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
 
-std::vector<QosFacts> collect_qos_facts(const Cluster& cluster, Bricks& bricks, Nanos wait) {
-  std::vector<std::pair<std::string, Brick>> asked;
-  for (const auto& [name, record] : cluster.state().volumes)
-    if (!qos_rules_text(record.volume).empty())
-      for (const Brick& brick : bricks.local_bricks(record.volume)) asked.emplace_back(name, brick);
-  const auto answers = parallel(asked, [&](const std::pair<std::string, Brick>& one) {
-    BrickProcess* process = bricks.find(one.first, one.second);
-    if (process == nullptr) return nlohmann::json::object();
-    return object_in(
-        process->ask(msg::brick_status, {{"what", "qos"}}, wait).value_or(nlohmann::json()),
-        "rules");
+void Qos::collect(Services& services, NodeFacts& facts) {
+  const auto answers = parallel(facts.bricks, [&](const BrickFacts& brick) {
+    const VolumeRecord* record = services.cluster.state().find(brick.volume);
+    if (record == nullptr || qos_rules_text(record->volume).empty())
+      return nlohmann::json::object();
+    const auto status = ask_brick(services, brick, msg::brick_status, {{"what", "qos"}});
+    return object_in(status.value_or(nlohmann::json()), "rules");
   });
-  std::vector<QosFacts> facts;
-  for (std::size_t i = 0; i < asked.size(); ++i)
+  rules_.clear();
+  for (std::size_t i = 0; i < answers.size(); ++i)
     for (const auto& rule : answers[i].items())
-      facts.push_back({.volume = asked[i].first,
-                       .brick = brick_name(asked[i].second),
-                       .who = rule.key(),
-                       .requests = number_in(rule.value(), "requests"),
-                       .bytes = number_in(rule.value(), "bytes"),
-                       .delayed = number_in(rule.value(), "delayed")});
-  return facts;
+      rules_.push_back({.volume = facts.bricks[i].volume,
+                        .brick = facts.bricks[i].name,
+                        .who = rule.key(),
+                        .requests = number_in(rule.value(), "requests"),
+                        .bytes = number_in(rule.value(), "bytes"),
+                        .delayed = number_in(rule.value(), "delayed")});
 }
 
-void add_qos_metrics(MetricsText& out, const std::vector<QosFacts>& rules) {
-  if (rules.empty()) return;
+void Qos::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
+  if (rules_.empty()) return;
   const auto add = [&](const char* name, const char* help, std::uint64_t QosFacts::* field) {
     out.family(name, "counter", help);
-    for (const QosFacts& rule : rules)
+    for (const QosFacts& rule : rules_)
       out.sample({{"volume", rule.volume}, {"brick", rule.brick}, {"who", rule.who}},
                  static_cast<double>(rule.*field));
   };

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/units.h"
-#include "glusterd/commands/operation.h"
+#include "glusterd/qos/qos.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/qos/rules.h"

@@ -93,7 +93,7 @@ void Quotas::supervise() {
 void Quotas::run_due_exchange(const std::string& volume) {
   const Nanos start = lane_.now();
   Nanos interval = std::chrono::seconds(1);
-  if (Outcome<Survey> survey = collect(volume, {}, Caller::timer)) {
+  if (Outcome<Survey> survey = take_survey(volume, {}, Caller::timer)) {
     distribute(*survey, Caller::timer);
     post_alerts(*survey);
     interval = exchange_interval(survey->volume);
@@ -129,7 +129,7 @@ void Quotas::close() {
 }
 
 Outcome<Survey> Quotas::survey(const std::string& volume, const quota::UsageTable& more_accounts) {
-  TRY(Survey collected, collect(volume, more_accounts, Caller::command));
+  TRY(Survey collected, take_survey(volume, more_accounts, Caller::command));
   distribute(collected, Caller::command);
   return collected;
 }
@@ -139,8 +139,8 @@ Outcome<Void> Quotas::exchange(const std::string& volume) {
   return Void{};
 }
 
-Outcome<Survey> Quotas::collect(const std::string& volume, quota::UsageTable accounts,
-                                Caller caller) {
+Outcome<Survey> Quotas::take_survey(const std::string& volume, quota::UsageTable accounts,
+                                    Caller caller) {
   TRY(VolumeRecord record, record_of(volume));
   Survey survey{
       .volume = std::move(record.volume), .limits = std::move(record.quota_limits), .bricks = {}};

@@ -9,21 +9,33 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/events/event_log.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/quota/soft_limit_alerts.h"
 #include "glusterd/quota/survey.h"
-#include "glusterd/services/bricks.h"
 
 namespace ashlar::glusterd {
+
+std::span<const Operation> volume_quota_operations();
 
 /// An exchange depends on no earlier one, so any node may run one at any time. All methods that
 /// take a volume suspend. They fail if it does not exist, is stopped or has quota disabled, or if
 /// none of its bricks answers.
-class Quotas : public Component {
+class Quotas final : public Feature, public Component {
  public:
-  /// The arguments must outlive this object.
-  Quotas(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks, EventLog& events)
-      : lane_(lane), cluster_(cluster), pool_(pool), bricks_(bricks), events_(events) {}
+  /// `services` must outlive this object.
+  explicit Quotas(Services& services)
+      : lane_(services.lane),
+        cluster_(services.cluster),
+        pool_(services.pool),
+        bricks_(services.bricks),
+        events_(services.events) {}
+
+  std::vector<Component*> components() override { return {this}; }
+  OperationGroups operations() const override { return {volume_quota_operations()}; }
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+  void describe_volume(Services& services, const VolumeRecord& record,
+                       nlohmann::json& page) override;
 
   /// Runs the periodic exchanges of the volumes whose first reachable brick is on this node.
   /// Suspends until close().
@@ -48,9 +60,6 @@ class Quotas : public Component {
   Outcome<std::map<std::string, std::string>> resolve(const Volume& volume,
                                                       const std::vector<std::string>& names);
 
-  /// The last survey of each volume that this node supervises. Does not suspend.
-  const std::map<std::string, Survey>& latest() const { return latest_; }
-
  private:
   using Answers = std::vector<Result<nlohmann::json>>;
   /// A command waits longer for bricks, and for a count in progress.
@@ -59,7 +68,7 @@ class Quotas : public Component {
   bool is_supervised(const Volume& volume) const;
   void run_due_exchange(const std::string& volume);
   void post_alerts(const Survey& survey);
-  Outcome<Survey> collect(const std::string& volume, quota::UsageTable accounts, Caller caller);
+  Outcome<Survey> take_survey(const std::string& volume, quota::UsageTable accounts, Caller caller);
   Outcome<Survey> ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller);
   std::vector<QuotaLimit> moves_to_successors(const Survey& survey, Caller caller);
   bool move_to_successors(Survey& survey, Caller caller);
@@ -75,7 +84,7 @@ class Quotas : public Component {
   Bricks& bricks_;
   EventLog& events_;
   const Log log_{"management"};
-  std::map<std::string, Survey> latest_;
+  std::map<std::string, Survey> latest_;           ///< Of the volumes that this node supervises.
   std::map<std::string, SoftLimitAlerts> alerts_;  ///< By volume.
   std::map<std::string, Nanos> due_;  ///< The next exchange; `never` while one is running.
   /// Bricks with an overdue request. They are not asked again, so that they delay nothing else.

@@ -1,15 +1,21 @@
-// Doctor checks of quota: usage that is uncertain, and limits that are reached.
+// Checks the usage of quotas, and presents it as metrics and in the console.
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "glusterd/doctor/checks.h"
+#include "glusterd/commands/reporting.h"
+#include "glusterd/quota/quotas.h"
+#include "glusterd/state/json_text.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
+
+using Json = nlohmann::json;
 
 /// "9 of 10 objects", or "9.2MB of 10.0MB".
 std::string quota_usage_text(const QuotaLimit& limit, std::int64_t used) {
@@ -53,17 +59,44 @@ bool has_online_brick(Services& services, const std::string& name) {
       bricks, [&](const Brick& brick) { return services.bricks.is_online(name, brick); });
 }
 
+Outcome<Json> quotas_section(Services& services, const VolumeRecord& record) {
+  std::set<std::pair<std::string, bool>> lists;
+  for (const QuotaLimit& limit : record.quota_limits)
+    lists.emplace(kind_name(account_of(limit)), limit.is_objects);
+  Json limits = Json::array();
+  std::set<std::string> warnings;
+  for (const auto& [kind, is_objects] : lists) {
+    TRY(const Json listed, listed_by(services, cli_protocol::op::volume_quota_list,
+                                     {{"volname", record.volume.name},
+                                      {"kind", kind},
+                                      {"objects", is_objects},
+                                      {"names", Json::array()}}));
+    for (const Json& row : list_in(listed, "rows")) {
+      if (!row.contains("hard")) continue;  // removed meanwhile
+      Json& limit = limits.emplace_back(with_members(row, {"name", "hard", "soft"}));
+      limit["kind"] = kind;
+      limit["unit"] = is_objects ? "objects" : "bytes";
+      limit["used"] = is_objects ? Json(number_in(row, "files") + number_in(row, "directories"))
+                                 : row.at("bytes");
+    }
+    for (const Json& warning : list_in(listed, "warnings"))
+      warnings.insert(warning.get<std::string>());
+  }
+  return Json{{"is_enabled", is_enabled(record.volume, "features.quota")},
+              {"limits", std::move(limits)},
+              {"warnings", warnings}};
+}
+
 }  // namespace
 
-void check_quota(Services& services, Findings& all) {
+void Quotas::check(Services& services, const NodeFacts&, Findings& all) {
   std::vector<std::string> names;
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (record.volume.status == VolumeStatus::started &&
         is_enabled(record.volume, "features.quota"))
       names.push_back(name);
   if (names.empty()) return;
-  const auto surveys =
-      parallel(names, [&](const std::string& name) { return services.quotas.survey(name); });
+  const auto surveys = parallel(names, [&](const std::string& name) { return survey(name); });
   for (std::size_t i = 0; i < names.size(); ++i) {
     Findings findings = all.about(names[i]);
     if (surveys[i])
@@ -74,8 +107,50 @@ void check_quota(Services& services, Findings& all) {
           fmt::format("the usage of volume {} is unknown: {}", names[i], surveys[i].error().text),
           "Bricks enforce their last known limits until this is fixed");
   }
-  if (std::ranges::all_of(surveys, [](const auto& survey) { return survey.has_value(); }))
+  if (std::ranges::all_of(surveys, [](const auto& one) { return one.has_value(); }))
     all.otherwise_good("quota", "usage is known, and below the soft limits");
+}
+
+void Quotas::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
+  if (latest_.empty()) return;
+  const auto add_limits = [&](const std::string& name, const char* help, auto value) {
+    for (const bool is_objects : {false, true}) {
+      out.family(name + (is_objects ? "_objects" : "_bytes"), "gauge", help);
+      for (const Survey& survey : std::views::values(latest_)) {
+        const SoftLimits soft(survey.volume);
+        for (const QuotaLimit& limit : survey.limits)
+          if (limit.is_objects == is_objects && !survey.is_on_removed_directory(limit))
+            out.sample(
+                {{"volume", survey.volume.name},
+                 {"kind", kind_name(account_of(limit))},
+                 {"name", limit.name},
+                 {"account", limit.account}},
+                static_cast<double>(value(limit, soft.value(limit), survey.usage_of(limit))));
+      }
+    }
+  };
+  add_limits("ashlar_quota_used", "Usage of a directory, user or group that has a limit.",
+             [](const QuotaLimit& limit, std::int64_t, const quota::Usage& usage) {
+               return amount_for(limit, usage);
+             });
+  add_limits("ashlar_quota_soft_limit", "Usage beyond this is logged.",
+             [](const QuotaLimit&, std::int64_t soft, const quota::Usage&) { return soft; });
+  add_limits("ashlar_quota_hard_limit", "Usage beyond this is refused.",
+             [](const QuotaLimit& limit, std::int64_t, const quota::Usage&) { return limit.hard; });
+  out.family("ashlar_quota_exact", "gauge", "Whether all subvolumes report exact usage.");
+  for (const Survey& survey : std::views::values(latest_))
+    out.sample({{"volume", survey.volume.name}}, survey.caveats().empty());
+  out.family("ashlar_quota_refusals_total", "counter",
+             "Requests that a brick refused with EDQUOT.");
+  for (const Survey& survey : std::views::values(latest_))
+    for (std::size_t i = 0; i < survey.bricks.size(); ++i)
+      if (const std::optional<BrickUsage>& brick = survey.bricks[i])
+        out.sample({{"volume", survey.volume.name}, {"brick", brick_name(survey.volume.bricks[i])}},
+                   static_cast<double>(brick->refusals));
+}
+
+void Quotas::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
+  page["quotas"] = section_or_error(quotas_section(services, record));
 }
 
 }  // namespace ashlar::glusterd

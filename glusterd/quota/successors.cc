@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "glusterd/quota/quotas.h"
-#include "glusterd/recycle/daemon.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -63,7 +62,7 @@ bool Quotas::move_to_successors(Survey& survey, Caller caller) {
 
 Outcome<Void> Quotas::follow_restores(const std::string& volume) {
   TRY(const VolumeRecord* record, cluster_.state().get(volume));
-  if (keeps_deletions(record->volume)) TRY_VOID(collect(volume, {}, Caller::command));
+  if (keeps_deletions(record->volume)) TRY_VOID(take_survey(volume, {}, Caller::command));
   return Void{};
 }
 

@@ -9,8 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
-#include "glusterd/recycle/daemon.h"
+#include "glusterd/quota/quotas.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/option_input.h"
 #include "volfiles/volume_options.h"
@@ -58,7 +57,7 @@ Outcome<std::vector<QuotaTarget>> named_targets(Services& services, const Volume
   const auto is_absolute = [](const std::string& name) { return name.starts_with('/'); };
   if (kind != "directory" || !std::ranges::all_of(names, is_absolute))
     return refuse("a limit is for a user, a group, or a directory given by its absolute path");
-  TRY(auto gfids, services.quotas.resolve(volume, names));
+  TRY(auto gfids, services.feature<Quotas>().resolve(volume, names));
   for (const std::string& name : names) {
     const std::optional<Account> account = Account::parse(gfids[name]);
     const bool is_file = account && account->gfid.is_null();
@@ -75,7 +74,7 @@ Outcome<std::vector<QuotaTarget>> limited_targets(Services& services, const Volu
   std::vector<std::string> gfids;
   for (const QuotaLimit& limit : limits)
     if (account_of(limit).kind == Account::Kind::directory) gfids.push_back(limit.account);
-  TRY(auto paths, services.quotas.resolve(volume, gfids));
+  TRY(auto paths, services.feature<Quotas>().resolve(volume, gfids));
   std::vector<QuotaTarget> targets;
   for (const QuotaLimit& limit : limits) {
     const Account account = account_of(limit);
@@ -148,7 +147,7 @@ Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fi
 /// the recycle bin on, the directories may come back.
 Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record,
                              std::vector<std::string>& warnings) {
-  TRY(warnings, services.quotas.recount(record.volume));
+  TRY(warnings, services.feature<Quotas>().recount(record.volume));
   if (!warnings.empty() || keeps_deletions(record.volume)) return Void{};
   TRY(const auto targets, limited_targets(services, record.volume, record.quota_limits));
   std::vector<QuotaLimit> removed;
@@ -160,7 +159,7 @@ Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record,
 Outcome<Void> change_enabled_quota(Services& services, const std::string& name,
                                    const std::string& action, const Fields& fields,
                                    std::vector<std::string>& warnings) {
-  TRY(const VolumeRecord record, services.quotas.record_of(name));
+  TRY(const VolumeRecord record, services.feature<Quotas>().record_of(name));
   if (action == "limit") return set_limit(services, record, fields);
   if (action == "recount") return recount_bricks(services, record, warnings);
   if (action != "alert-time" && action != "soft-timeout" && action != "hard-timeout" &&
@@ -184,7 +183,7 @@ Outcome<Json> change_quota(Services& services, const Fields& fields) {
   std::vector<std::string> warnings;
   TRY_VOID(action == "enable" ? enable_quota(services, name)
                               : change_enabled_quota(services, name, action, fields, warnings));
-  if (const Outcome<Void> sent = services.quotas.exchange(name); !sent)
+  if (const Outcome<Void> sent = services.feature<Quotas>().exchange(name); !sent)
     warnings.push_back("the change takes effect when the bricks answer: " + sent.error().text);
   return warnings.empty() ? Json::object() : Json{{"warnings", warnings}};
 }
@@ -192,7 +191,7 @@ Outcome<Json> change_quota(Services& services, const Fields& fields) {
 /// `quota enable` includes object limits. Only a volume from an old GlusterFS can lack the option.
 Outcome<Json> enable_inode_quota(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord record, services.quotas.record_of(name));
+  TRY(const VolumeRecord record, services.feature<Quotas>().record_of(name));
   if (is_enabled(record.volume, "features.inode-quota"))
     return refuse("Inode Quota is already enabled");
   TRY_VOID(services.cluster.commit(SwitchQuota{.volume = name, .is_on = true}));
@@ -218,13 +217,13 @@ Outcome<std::vector<QuotaTarget>> listed_targets(Services& services, const Volum
 Outcome<Json> list_quota(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const bool is_objects, fields.boolean("objects"));
-  TRY_VOID(services.quotas.follow_restores(name));
-  TRY(const VolumeRecord record, services.quotas.record_of(name));
+  TRY_VOID(services.feature<Quotas>().follow_restores(name));
+  TRY(const VolumeRecord record, services.feature<Quotas>().record_of(name));
   TRY(const auto targets, listed_targets(services, record, fields, is_objects));
   quota::UsageTable accounts;
   for (const QuotaTarget& target : targets)
     if (target.account) accounts[*target.account] = {};
-  TRY(const Survey survey, services.quotas.survey(name, accounts));
+  TRY(const Survey survey, services.feature<Quotas>().survey(name, accounts));
   const SoftLimits soft(survey.volume);
   Json rows = Json::array();
   for (const auto& [label, account, error] : targets) {

@@ -1,6 +1,4 @@
 // Decides where the recycle daemon runs. It is a client without a mount point.
-#include "glusterd/recycle/daemon.h"
-
 #include <fmt/format.h>
 #include <sys/xattr.h>
 
@@ -8,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/options.h"
+#include "glusterd/recycle/recycle.h"
 #include "protocol/recycle.h"
 #include "volfiles/volume_options.h"
 
@@ -26,11 +24,6 @@ bool has_recycle_bin(const Brick& brick) {
 }
 
 }  // namespace
-
-bool keeps_deletions(const Volume& volume) {
-  const auto days = volume.options.find("features.recycle-days");
-  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
-}
 
 bool uses_recycle_bin(const Volume& volume, const Brick& brick) {
   return keeps_deletions(volume) || has_recycle_bin(brick);

@@ -1,15 +1,21 @@
-// The state of this node's recycle daemons, and their Prometheus metrics.
+// RecycleBins: runs and reports on the daemons that expire the entries of the recycle bins.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "glusterd/report/metrics_text.h"
+#include "glusterd/commands/services.h"
+#include "glusterd/services/volume_daemons.h"
 
 namespace ashlar::glusterd {
 
-class VolumeDaemons;
+/// It runs on the node of the first reachable brick, while the bin is on or still exists. A bin
+/// that is to be emptied has a daemon on each of its nodes. The arguments must outlive the result.
+VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks);
+
+/// Whether the volume keeps deleted files, or its local brick still has a bin. Suspends.
+bool uses_recycle_bin(const Volume& volume, const Brick& brick);
 
 struct RecycleFacts {
   std::string volume;
@@ -19,9 +25,20 @@ struct RecycleFacts {
   bool was_short_of_space = false;  // within the last day
 };
 
-/// Asks the daemons. Takes a second at most. Suspends.
-std::vector<RecycleFacts> collect_recycle_facts(const VolumeDaemons& daemons);
-/// Adds nothing if there are no daemons.
-void add_recycle_metrics(MetricsText& out, const std::vector<RecycleFacts>& bins);
+class RecycleBins final : public Feature {
+ public:
+  explicit RecycleBins(Services& services)
+      : daemons_(services.lane, services.cluster,
+                 recycle_daemon(services.settings, services.bricks)) {}
+
+  std::vector<Component*> components() override { return {&daemons_}; }
+  void collect(Services& services, NodeFacts& facts) override;
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+
+ private:
+  VolumeDaemons daemons_;
+  std::vector<RecycleFacts> bins_;
+};
 
 }  // namespace ashlar::glusterd

@@ -18,6 +18,10 @@ class MetricsText {
 
   /// Begins a family; its samples follow. `type`: gauge, counter or histogram.
   void family(std::string_view name, std::string_view type, std::string_view help);
+  /// Begins a counter if the name ends in "_total", and otherwise a gauge.
+  void family(std::string_view name, std::string_view help) {
+    family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+  }
   /// `suffix` follows the family's name: "_bucket", "_sum" or "_count" in a histogram.
   void sample(double value, Labels labels = {}, std::string_view suffix = {});
   void sample(std::initializer_list<std::pair<std::string_view, std::string>> labels,

@@ -1,49 +1,17 @@
-// NodeFacts: a snapshot of this node's state, and pure functions that turn it into metrics and a
-// health report.
+// NodeFacts: a snapshot of the state of this node's volumes, bricks and peers.
 #pragma once
 
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/traffic.h"
-#include "glusterd/heal/heal.h"
-#include "glusterd/monitor/snapshot_metrics.h"
-#include "glusterd/qos/qos.h"
-#include "glusterd/quota/survey.h"
-#include "glusterd/recycle/recycle.h"
-#include "glusterd/s3/s3.h"
 #include "glusterd/services/disk_watch.h"
 #include "glusterd/services/restarts.h"
+#include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::glusterd {
-
-struct FopFacts {
-  std::string name;
-  std::uint64_t calls = 0;
-  double seconds = 0;
-};
-
-/// Available only while `volume profile` is started.
-struct ProfileFacts {
-  std::uint64_t read_bytes = 0, written_bytes = 0;
-  std::vector<FopFacts> fops;
-};
-
-/// Available only while bitrot is enabled.
-struct ChecksumFacts {
-  bool is_enabled = false, is_paused = false, is_renewing = false, is_overdue = false;
-  std::uint64_t damaged_files = 0, unprotected_files = 0, found_blocks = 0, repaired_blocks = 0;
-  std::uint64_t last_scrub_s = 0;
-};
-
-/// Available only while the change journal is on.
-struct JournalFacts {
-  bool is_failing = false;
-  std::uint64_t records = 0, gaps = 0, bytes = 0, bytes_max = 0, age_s = 0;
-};
 
 /// A brick of this node whose volume is started.
 struct BrickFacts {
@@ -56,9 +24,6 @@ struct BrickFacts {
   bool is_out_of_space = false, is_out_of_inodes = false;
   std::optional<DiskFacts> disk;
   std::optional<Traffic> traffic;
-  std::optional<ProfileFacts> profile;
-  std::optional<ChecksumFacts> checksums;
-  std::optional<JournalFacts> journal;
   RestartFacts restarts;
 };
 
@@ -81,25 +46,19 @@ struct PeerFacts {
   bool is_connected = false;
 };
 
+/// What this node's self-heal daemon reports on a volume.
+struct HealFacts {
+  std::string volume;
+  std::vector<std::optional<HealProgress>> sets;
+};
+
 struct NodeFacts {
   std::string uuid;
   bool has_majority = true;
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
-  std::vector<RecycleFacts> recycle_bins;
-  std::vector<S3Facts> s3_gateways;
-  std::vector<nlohmann::json> georep_workers;
-  std::vector<Survey> quotas;  // of the volumes whose quota this node supervises
-  std::vector<SnapshotFacts> snapshots;
   std::vector<HealFacts> heals;
-  std::vector<QosFacts> qos;
 };
-
-/// Returns the Prometheus text. `bytes_max` limits its size; see MetricsText.
-std::string metrics_of(const NodeFacts& facts, std::size_t bytes_max = std::size_t{8} << 20);
-
-/// Returns one sentence for each problem. An empty list means that the node is healthy.
-std::vector<std::string> problems_of(const NodeFacts& facts);
 
 }  // namespace ashlar::glusterd

@@ -2,7 +2,8 @@
 // alert rules select it, so a code never changes.
 //
 // To add a kind, add a line to the table and pass coded("CODE") to Findings in place of a topic.
-// tools/generate-docs writes the table to docs/reference/problems.md.
+// tools/generate-docs writes the table to docs/reference/problems.md. The findings of the features
+// appear in the order of their topics in this table.
 #pragma once
 
 #include <algorithm>
@@ -48,11 +49,6 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"self-heal-down", "heals", "self-heal daemons do not run", of_volume, true},
     {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
-    {"task-failed", "tasks", "rebalances or brick removals have failed", of_volume},
-    {"files-remain", "tasks", "rebalances, brick removals or class runs have left files behind", of_volume},
-    {"class-full", "classes", "storage classes are full", of_volume},
-    {"class-runs-failing", "classes", "class runs keep failing", of_volume},
-    {"brick-unencrypted", "encryption", "bricks or spares lack the required encryption", of_volume},
     {"checksums-off", "checksums", "bricks do not keep checksums", of_volume},
     {"checksums-incomplete", "checksums", "files have no checksums yet", of_volume},
     {"corrupted-files", "checksums", "bricks have corrupted files", of_volume},
@@ -82,6 +78,11 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"node-maintenance", "spares", "nodes are in maintenance", of_pool},
     {"no-spare", "spares", "volumes have no spare left", of_volume},
     {"spare-unusable", "spares", "spares are unusable", of_volume, true},
+    {"brick-unencrypted", "encryption", "bricks or spares lack the required encryption", of_volume},
+    {"class-full", "classes", "storage classes are full", of_volume},
+    {"class-runs-failing", "classes", "class runs keep failing", of_volume},
+    {"task-failed", "tasks", "rebalances or brick removals have failed", of_volume},
+    {"files-remain", "tasks", "rebalances, brick removals or class runs have left files behind", of_volume},
     {"webhook-failing", "webhooks", "posts to webhooks fail", of_pool},
     {"tracing-failing", "tracing", "posts of traces fail", of_pool},
     {"monitoring-port", "monitoring", "metrics are not served", of_pool},

@@ -1,11 +1,10 @@
 // The names, command line and volfile of the S3 gateway.
-#include "glusterd/s3/gateway.h"
-
 #include <fmt/format.h>
 
 #include <string>
 #include <utility>
 
+#include "glusterd/s3/s3.h"
 #include "protocol/s3/status.h"
 #include "volfiles/generate.h"
 #include "volfiles/option_support.h"
@@ -14,6 +13,7 @@
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
+namespace {
 
 VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster) {
   const std::string name(s3::daemon_name);
@@ -41,6 +41,8 @@ VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster)
           .pid_directory = pid_directory};
 }
 
+/// A trusted client's graph with protocol/s3 on top. The text contains the secret keys, so it is
+/// never stored in a file.
 std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
   Volume served = with_effective_options(volume);
   // The gateway acknowledges a change only when the bricks have it.
@@ -64,6 +66,21 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
     block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
   volfile.volumes.push_back(std::move(block));
   return print_volfile(volfile);
+}
+
+Spec find_s3_volfile(const ClusterState& state, const std::string& volume, bool is_trusted) {
+  if (!is_trusted) return std::unexpected(EACCES);
+  const VolumeRecord* record = state.find(volume);
+  const S3Gateway gateway = state.settings.s3_gateway_of(volume);
+  if (record == nullptr || !gateway.is_enabled()) return std::unexpected(ENOENT);
+  return s3_gateway_volfile(record->volume, gateway);
+}
+
+}  // namespace
+
+S3Gateways::S3Gateways(Services& services)
+    : daemons_(services.lane, services.cluster, s3_gateway(services.settings, services.cluster)) {
+  services.handshake.generate(VolfileKind::s3_gateway, find_s3_volfile);
 }
 
 }  // namespace ashlar::glusterd

@@ -1,13 +1,17 @@
-// Asks the S3 gateways for their status, and turns it into metrics.
+// Asks the S3 gateways for their status, checks it, and presents it as metrics and in the console.
+#include <fmt/format.h>
+
 #include <chrono>
 #include <memory>
 
+#include "glusterd/commands/reporting.h"
 #include "glusterd/s3/s3.h"
-#include "glusterd/services/volume_daemons.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 namespace {
+
+using Json = nlohmann::json;
 
 /// The control socket returns the reply's dictionary as a JSON object.
 s3::GatewayStatus s3_status_of(const nlohmann::json& answer) {
@@ -28,13 +32,41 @@ std::string why_not_running(const RestartFacts& restarts) {
                               : "the process is not running";
 }
 
+// The ids of the keys are left out, because they are half of a credential.
+Outcome<Json> s3_section(Services& services, const VolumeRecord& record) {
+  const Json args = {{"volname", record.volume.name}};
+  TRY(Json section, listed_by(services, cli_protocol::op::volume_s3_status, args));
+  TRY(const Json listed, listed_by(services, cli_protocol::op::volume_s3_list_keys, args));
+  section["keys"] = Json::array();
+  for (const Json& key : list_in(listed, "keys"))
+    section["keys"].push_back(with_members(key, {"name", "uid", "gid", "read_only"}));
+  return section;
+}
+
+Outcome<Json> gateways_of_node(Services& services, const std::string& node) {
+  std::vector<std::string> volumes;
+  const ClusterState& state = services.cluster.state();
+  for (const auto& [name, record] : state.volumes)
+    if (state.settings.s3_gateway_of(name).is_enabled()) volumes.push_back(name);
+  const std::vector<Outcome<Json>> statuses = parallel(volumes, [&](const std::string& volume) {
+    return listed_by(services, cli_protocol::op::volume_s3_status, {{"volname", volume}});
+  });
+  Json gateways = Json::array();
+  for (std::size_t i = 0; i < volumes.size(); ++i) {
+    if (!statuses[i]) return statuses[i];
+    for (const Json& one : list_in(*statuses[i], "gateways"))
+      if (text_in(one, "node") == node) gateways.emplace_back(one)["volume"] = volumes[i];
+  }
+  return Json{{"gateways", std::move(gateways)}};
+}
+
 }  // namespace
 
-S3Facts ask_s3_gateway(const VolumeDaemons& gateways, const std::string& volume) {
+S3Facts S3Gateways::ask(const std::string& volume) const {
   S3Facts facts{.volume = volume};
-  const std::shared_ptr<ServiceProcess> process = gateways.find(volume);
+  const std::shared_ptr<ServiceProcess> process = daemons_.find(volume);
   if (process == nullptr || !process->is_online()) {
-    facts.status.failure = why_not_running(gateways.restart_facts(volume));
+    facts.status.failure = why_not_running(daemons_.restart_facts(volume));
     return facts;
   }
   facts.pid = offload([&] { return process->find_pid(); }).value_or(-1);
@@ -49,24 +81,25 @@ S3Facts ask_s3_gateway(const VolumeDaemons& gateways, const std::string& volume)
   return facts;
 }
 
-std::vector<S3Facts> collect_s3_facts(const ClusterState& state, const VolumeDaemons& gateways) {
+void S3Gateways::collect(Services& services, NodeFacts&) {
+  const ClusterState& state = services.cluster.state();
   std::vector<std::string> volumes;
   for (const auto& [name, gateway] : state.settings.s3_gateways) {
     const VolumeRecord* record = state.find(name);
     if (gateway.is_enabled() && record != nullptr && record->volume.status == VolumeStatus::started)
       volumes.push_back(name);
   }
-  return parallel(volumes, [&](const std::string& name) { return ask_s3_gateway(gateways, name); });
+  gateways_ = parallel(volumes, [this](const std::string& name) { return ask(name); });
 }
 
-void add_s3_metrics(MetricsText& out, const std::vector<S3Facts>& gateways) {
-  if (gateways.empty()) return;
+void S3Gateways::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
+  if (gateways_.empty()) return;
   out.family("ashlar_s3_up", "gauge", "Whether the S3 gateway accepts connections.");
-  for (const S3Facts& one : gateways) out.sample({{"volume", one.volume}}, one.is_online());
+  for (const S3Facts& one : gateways_) out.sample({{"volume", one.volume}}, one.is_online());
   const auto add = [&](const char* name, const char* type, const char* help,
                        std::uint64_t s3::GatewayStatus::* member) {
     out.family(name, type, help);
-    for (const S3Facts& one : gateways)
+    for (const S3Facts& one : gateways_)
       if (one.has_answered)
         out.sample({{"volume", one.volume}}, static_cast<double>(one.status.*member));
   };
@@ -77,12 +110,34 @@ void add_s3_metrics(MetricsText& out, const std::vector<S3Facts>& gateways) {
   add("ashlar_s3_sent_bytes_total", "counter", "Bytes sent to S3 clients.",
       &s3::GatewayStatus::bytes_sent);
   out.family("ashlar_s3_requests_total", "counter", "S3 requests, by operation and HTTP status.");
-  for (const S3Facts& one : gateways)
+  for (const S3Facts& one : gateways_)
     for (const auto& [kind, count] : one.status.requests)
       out.sample({{"volume", one.volume},
                   {"operation", kind.operation},
                   {"status", std::to_string(kind.http_status)}},
                  static_cast<double>(count));
+}
+
+void S3Gateways::check(Services&, const NodeFacts&, Findings& all) {
+  for (const S3Facts& gateway : gateways_) {
+    if (gateway.is_online()) continue;
+    all.about(gateway.volume)
+        .problem(coded("s3-down"),
+                 fmt::format("the S3 gateway of volume {} is offline: {}", gateway.volume,
+                             gateway.status.failure),
+                 fmt::format("Run 'gluster volume s3 {0} status', and read {0}-s3.log in the log "
+                             "directory of the node",
+                             gateway.volume));
+  }
+  if (!gateways_.empty()) all.otherwise_good("s3", "the S3 gateways are online");
+}
+
+void S3Gateways::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
+  page["s3"] = section_or_error(s3_section(services, record));
+}
+
+void S3Gateways::describe_node(Services& services, const NodeName& node, Json& page) {
+  page["s3"] = section_or_error(gateways_of_node(services, node.name));
 }
 
 }  // namespace ashlar::glusterd

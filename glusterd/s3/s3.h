@@ -1,17 +1,17 @@
-// The state of this node's S3 gateways, and their Prometheus metrics.
+// S3Gateways: runs this node's S3 gateways, and reports on them.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "glusterd/report/metrics_text.h"
+#include "glusterd/commands/services.h"
+#include "glusterd/services/volume_daemons.h"
 #include "protocol/s3/status.h"
 
 namespace ashlar::glusterd {
 
-class VolumeDaemons;
-struct ClusterState;
+std::span<const Operation> volume_s3_operations();
 
 struct S3Facts {
   std::string volume;
@@ -23,11 +23,26 @@ struct S3Facts {
   bool is_online() const { return status.failure.empty(); }
 };
 
-/// Asks the gateway of one volume. Takes a second at most. Suspends.
-S3Facts ask_s3_gateway(const VolumeDaemons& gateways, const std::string& volume);
-/// Asks all gateways that should run. Takes a second at most. Suspends.
-std::vector<S3Facts> collect_s3_facts(const ClusterState& state, const VolumeDaemons& gateways);
-/// Adds nothing if there are no gateways.
-void add_s3_metrics(MetricsText& out, const std::vector<S3Facts>& gateways);
+class S3Gateways final : public Feature {
+ public:
+  /// A gateway runs on every node of the pool while S3 is enabled.
+  explicit S3Gateways(Services& services);
+
+  std::vector<Component*> components() override { return {&daemons_}; }
+  OperationGroups operations() const override { return {volume_s3_operations()}; }
+  void collect(Services& services, NodeFacts& facts) override;
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+  void describe_volume(Services& services, const VolumeRecord& record,
+                       nlohmann::json& page) override;
+  void describe_node(Services& services, const NodeName& node, nlohmann::json& page) override;
+
+  /// Asks the gateway of one volume. Takes a second at most. Suspends.
+  S3Facts ask(const std::string& volume) const;
+
+ private:
+  VolumeDaemons daemons_;
+  std::vector<S3Facts> gateways_;  // those that should run
+};
 
 }  // namespace ashlar::glusterd

@@ -12,8 +12,7 @@
 #include <vector>
 
 #include "glusterd/commands/checks/service_port.h"
-#include "glusterd/commands/operation.h"
-#include "glusterd/health/health.h"
+#include "glusterd/s3/s3.h"
 #include "glusterd/state/json_text.h"
 #include "rpc/tls/tls.h"
 #include "volfiles/volume_options.h"
@@ -32,7 +31,7 @@ std::string await_s3_gateway(Services& services, const Volume& volume) {
   S3Facts facts;
   do {
     this_fiber::sleep_for(std::chrono::milliseconds(50));
-    facts = services.monitor.s3_gateway(volume.name);
+    facts = services.feature<S3Gateways>().ask(volume.name);
   } while (!facts.is_online() && services.lane.now() < end);
   if (!facts.is_online())
     return fmt::format("The gateway on this node is not online yet: {}", facts.status.failure);
@@ -143,7 +142,7 @@ std::string s3_url(const Volume& volume, std::uint16_t port, const std::string& 
 Json offline_s3_gateway(const std::string& reason) { return {{"pid", -1}, {"failure", reason}}; }
 
 Json own_s3_gateway(Services& services, const std::string& volume) {
-  const S3Facts facts = services.monitor.s3_gateway(volume);
+  const S3Facts facts = services.feature<S3Gateways>().ask(volume);
   return {{"pid", facts.pid}, {"failure", facts.status.failure}};
 }
 

@@ -85,7 +85,7 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
 
 Reply CliServer::answer(const Request& typed, bool is_remote) {
   const Request request = with_stored_brick_names(services_.cluster.state(), typed);
-  const Operation* operation = find_operation(request.op);
+  const Operation* operation = services_.find_operation(request.op);
   if (operation == nullptr) {
     const Reply reply = error_reply(
         {.text = fmt::format("{} is not supported by this version of glusterd yet", request.op),
@@ -159,7 +159,7 @@ Reply CliServer::answer_node(const Request& request) {
   const Request inner{.op = text_in(request.args, "op"),
                       .args = object_in(request.args, "args"),
                       .command = text_in(request.args, "command")};
-  const Operation* operation = find_operation(inner.op);
+  const Operation* operation = services_.find_operation(inner.op);
   if (operation == nullptr)
     return error_reply({.text = fmt::format("{} is not supported yet by this release", inner.op),
                         .op_errno = cli_protocol::op_errno::not_supported});

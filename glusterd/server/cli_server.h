@@ -1,7 +1,7 @@
 // CliServer: executes the requests of the gluster command, and those that other nodes forward.
 #pragma once
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/store/history.h"
 #include "rpc/transport/pending_connections.h"
 #include "rpc/transport/transport.h"

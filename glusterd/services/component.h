@@ -1,5 +1,4 @@
-// Component: a part of glusterd that works in the background, on a fiber of its own. glusterd.cc
-// has the list of them.
+// Component: a part of glusterd that works in the background, on a fiber of its own.
 #pragma once
 
 #include "core/sync.h"

@@ -5,13 +5,10 @@
 
 #include <cerrno>
 
-#include "glusterd/s3/gateway.h"
-#include "glusterd/snapshots/snapshot_daemon.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/mount/getspec_keys.h"
 #include "volfiles/volfile_names.h"
-#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -34,14 +31,6 @@ const Snapshot* snapshot_with_key(const ClusterState& state, std::string_view ke
   return id ? snapshot_of_volfile(state, *id) : nullptr;
 }
 
-Spec find_s3_volfile(const ClusterState& state, const std::string& volume, bool is_trusted) {
-  if (!is_trusted) return std::unexpected(EACCES);
-  const VolumeRecord* record = state.find(volume);
-  const S3Gateway gateway = state.settings.s3_gateway_of(volume);
-  if (record == nullptr || !gateway.is_enabled()) return std::unexpected(ENOENT);
-  return s3_gateway_volfile(record->volume, gateway);
-}
-
 // Disconnected peers are included, because they may be back when the client needs another server.
 void describe_pool(const ClusterState& state, const std::string& key, Dict& xdata) {
   constexpr std::uint16_t port = 24007;
@@ -57,25 +46,24 @@ void describe_pool(const ClusterState& state, const std::string& key, Dict& xdat
 
 }  // namespace
 
-Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
-                  std::pair<std::int64_t, std::int64_t> op_versions) {
-  if (const auto fits = check_client_version(cluster.state(), key, op_versions); !fits)
+Spec HandshakeProgram::find_volfile(const std::string& key, bool is_trusted,
+                                    std::pair<std::int64_t, std::int64_t> op_versions) const {
+  if (const auto fits = check_client_version(cluster_.state(), key, op_versions); !fits)
     return std::unexpected(fits.error().op_errno);
-  if (const Snapshot* snapshot = snapshot_with_key(cluster.state(), key)) {
-    if (!is_active(cluster.state(), *snapshot)) return std::unexpected(ENOENT);
+  if (const Snapshot* snapshot = snapshot_with_key(cluster_.state(), key)) {
+    if (!is_active(cluster_.state(), *snapshot)) return std::unexpected(ENOENT);
     const Result<std::string> text =
-        snapshot_volfile(snapshot_volume(cluster.state(), *snapshot), *parse_volfile_id(key),
-                         is_trusted, cluster.state().node, cluster.directory());
+        snapshot_volfile(snapshot_volume(cluster_.state(), *snapshot), *parse_volfile_id(key),
+                         is_trusted, cluster_.state().node, cluster_.directory());
     return text ? Spec(*text) : std::unexpected(static_cast<std::int32_t>(text.error().code));
   }
-  if (const Result<VolfileId> id = parse_volfile_id(key); id && id->kind == VolfileKind::snapd)
-    if (const VolumeRecord* record = cluster.state().find(id->volume);
-        is_trusted && record != nullptr && is_enabled(record->volume, "features.uss"))
-      return snapshot_daemon_volfile(cluster.state(), record->volume);
-  if (const Result<VolfileId> id = parse_volfile_id(key); id && id->kind == VolfileKind::s3_gateway)
-    return find_s3_volfile(cluster.state(), id->volume, is_trusted);
-  const std::vector<VolfilePlace> places = volfile_places(cluster.state().volumes, key, is_trusted);
-  const std::string directory = cluster.directory();
+  if (const Result<VolfileId> id = parse_volfile_id(key); id && generators_.contains(id->kind))
+    if (std::optional<Spec> spec =
+            generators_.at(id->kind)(cluster_.state(), id->volume, is_trusted))
+      return *std::move(spec);
+  const std::vector<VolfilePlace> places =
+      volfile_places(cluster_.state().volumes, key, is_trusted);
+  const std::string directory = cluster_.directory();
   return offload([&]() -> Spec {
     for (const VolfilePlace& place : places) {
       Result<std::string> text =
@@ -114,7 +102,7 @@ void HandshakeProgram::getspec(IncomingCall& call) {
   const PeerAddress& peer = connection.peer();
   // Subscribe first, so that the client does not miss a change between the read and the reply.
   watching_.insert(&connection);
-  Spec spec = find_volfile(cluster_, request->key, peer.is_privileged, versions);
+  Spec spec = find_volfile(request->key, peer.is_privileged, versions);
   if (!spec && spec.error() == EACCES) {
     Log("management")
         .warning("{} may not have the volfile {}: it is not root on this node", peer.text,

@@ -2,24 +2,20 @@
 // the callbacks that announce volfile changes. See docs/internals/glusterd.md.
 #pragma once
 
+#include <functional>
+#include <map>
+#include <optional>
 #include <set>
 
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
 #include "rpc/connection.h"
+#include "volfiles/volfile_names.h"
 
 namespace ashlar::glusterd {
 
 /// A volfile, or the errno that GETSPEC returns.
 using Spec = std::expected<std::string, std::int32_t>;
-
-/// Returns the volfile for a GETSPEC key. Suspends.
-/// is_trusted   the caller is root on this node and may receive the volume's credentials
-/// op_versions  the lowest and highest op-version that the caller supports
-/// errors       ENOENT · ENOTSUP: the caller does not support the volume's client op-version ·
-///              EACCES: the volfile is for trusted callers only
-Spec find_volfile(const Cluster& cluster, const std::string& key, bool is_trusted,
-                  std::pair<std::int64_t, std::int64_t> op_versions);
 
 class HandshakeProgram final : public Program {
  public:
@@ -30,6 +26,19 @@ class HandshakeProgram final : public Program {
 
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { watching_.erase(&connection); }
+
+  /// Returns the volfile for a GETSPEC key. Suspends.
+  /// is_trusted   the caller is root on this node and may receive the volume's credentials
+  /// op_versions  the lowest and highest op-version that the caller supports
+  /// errors       ENOENT · ENOTSUP: the caller does not support the volume's client op-version ·
+  ///              EACCES: the volfile is for trusted callers only
+  Spec find_volfile(const std::string& key, bool is_trusted,
+                    std::pair<std::int64_t, std::int64_t> op_versions) const;
+  /// Returns a volume's volfile, or nothing if the stored one is to be served.
+  using Generator = std::function<std::optional<Spec>(const ClusterState&,
+                                                      const std::string& volume, bool is_trusted)>;
+  /// Makes find_volfile() generate the volfiles of this kind.
+  void generate(VolfileKind kind, Generator generator) { generators_[kind] = std::move(generator); }
 
   /// Sends FETCHSPEC to every connection that requested a volfile. Does not suspend.
   void announce_change();
@@ -43,6 +52,7 @@ class HandshakeProgram final : public Program {
 
   const Settings& settings_;
   const Cluster& cluster_;
+  std::map<VolfileKind, Generator> generators_;
   std::set<Connection*> watching_;
 };
 

@@ -7,7 +7,7 @@ namespace ashlar::glusterd {
 namespace {
 
 /// How long a query waits for a brick that is starting.
-constexpr Nanos start_wait = std::chrono::seconds(10);
+constexpr Nanos sign_in_wait = std::chrono::seconds(10);
 
 template <class M>
 Result<M> arguments_of(IncomingCall& call) {
@@ -50,7 +50,7 @@ void PortmapProgram::port_by_brick(IncomingCall& call) {
   const auto has_signed_in = [&] { return ever_signed_in_.contains(request->brick); };
   arrived_.wait_until(has_signed_in, expects_until_);
   arrived_.wait_until([&] { return has_signed_in() || !is_starting_(request->brick); },
-                      Lane::current().now() + start_wait);
+                      Lane::current().now() + sign_in_wait);
   msg::PortByBrickReply reply;
   if (const auto port = portmap_.port_of(request->brick)) {
     constexpr std::int32_t brick_server = 4;

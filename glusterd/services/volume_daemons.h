@@ -1,5 +1,5 @@
 // VolumeDaemons: supervises one kind of daemon, with at most one for each volume on this node. The
-// keys are the volumes' names. To add a daemon, write a Kind and list it in glusterd.h.
+// keys are the volumes' names. To add a daemon, write a Kind in its feature's folder.
 #pragma once
 
 #include <functional>

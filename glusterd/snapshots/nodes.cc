@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "glusterd/heal/giving_up.h"
-#include "glusterd/recycle/daemon.h"
+#include "glusterd/recycle/recycle.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"

@@ -1,5 +1,4 @@
-// Doctor checks of snapshots: overdue schedules, limits, and local bricks that fail to serve,
-// delete or restore one.
+// Checks the snapshots and their schedules, and presents them as metrics and in the console.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,16 +6,20 @@
 #include <cstdint>
 #include <string>
 
-#include "glusterd/doctor/checks.h"
+#include "glusterd/commands/reporting.h"
+#include "glusterd/snapshots/snapshots.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
 namespace {
 
+using Json = nlohmann::json;
+
 void check_snapshot_schedule(Services& services, const Volume& volume,
                              const SnapshotSchedule& schedule, Findings& findings) {
   const std::int64_t now_s = services.lane.wall_time().sec;
-  const std::string failure = services.snapshots.captures.schedule_failure(volume.name);
+  const std::string failure = services.feature<Snapshots>().captures.schedule_failure(volume.name);
   const bool is_late = schedule.last_run_s > 0 && schedule.is_due(now_s - schedule.interval_s);
   if (schedule.last_run_s > now_s + schedule.interval_s)
     findings.problem(
@@ -35,7 +38,7 @@ void check_snapshot_schedule(Services& services, const Volume& volume,
 void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Brick& brick,
                           Findings& findings) {
   if (snapshot.pending_bricks.contains(brick_name(brick))) {
-    const std::string failure = services.snapshots.brick_work.failure_of(brick);
+    const std::string failure = services.feature<Snapshots>().brick_work.failure_of(brick);
     if (failure.empty()) return;
     const bool restores = snapshot.phase == SnapshotPhase::restoring;
     findings.problem(coded("snapshot-stuck"),
@@ -54,7 +57,8 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
         fmt::format("Run 'gluster snapshot activate {}', and self-heal completes the brick's copy. "
                     "Or take a new snapshot and delete this one",
                     snapshot.name));
-  const RestartFacts restarts = services.snapshots.processes.status(snapshot, brick).restarts;
+  const RestartFacts restarts =
+      services.feature<Snapshots>().processes.status(snapshot, brick).restarts;
   if (restarts.keeps_crashing()) {
     findings.warning(coded("snapshot-not-served"),
                      fmt::format("the brick of snapshot {} on {} {}", snapshot.name,
@@ -87,9 +91,49 @@ void check_clone_places(Services& services, const Volume& clone, Findings& findi
   }
 }
 
+struct SnapshotFacts {
+  std::string volume;
+  std::uint64_t complete = 0, active = 0, unfinished = 0, hard_limit = 0;
+  std::uint64_t newest_s = 0, interval_s = 0;
+};
+
+/// One entry for each volume that has snapshots or a schedule.
+std::vector<SnapshotFacts> snapshot_facts(const ClusterState& state) {
+  const SnapshotCatalog& catalog = state.snapshot_catalog;
+  std::vector<SnapshotFacts> volumes;
+  for (const auto& [name, record] : state.volumes) {
+    SnapshotFacts facts{.volume = name,
+                        .hard_limit = SnapshotSettings(state.options).hard_limit_of(record.volume)};
+    for (const Snapshot& one : catalog.list) {
+      if (one.origin.name != name) continue;
+      const bool is_complete = one.phase == SnapshotPhase::complete;
+      ++(is_complete ? facts.complete : facts.unfinished);
+      if (is_active(state, one)) ++facts.active;
+      if (is_complete) facts.newest_s = static_cast<std::uint64_t>(one.created_s);
+    }
+    if (const auto schedule = catalog.schedules.find(name); schedule != catalog.schedules.end())
+      facts.interval_s = static_cast<std::uint64_t>(schedule->second.interval_s);
+    if (facts.complete + facts.unfinished + facts.interval_s > 0) volumes.push_back(facts);
+  }
+  return volumes;
+}
+
+Outcome<Json> snapshots_section(Services& services, const VolumeRecord& record) {
+  const Json args = {{"volname", record.volume.name}, {"name", ""}};
+  TRY(const Json listed, listed_by(services, cli_protocol::op::snapshot_list, args));
+  TRY(const Json scheduled, listed_by(services, cli_protocol::op::snapshot_schedules, args));
+  Json snapshots = Json::array();
+  for (const Json& one : list_in(listed, "snapshots"))
+    snapshots.push_back(with_members(one, {"name", "description", "created", "is_active"}));
+  const std::vector<Json> schedules = list_in(scheduled, "schedules");
+  return Json{{"list", std::move(snapshots)},
+              {"limit", number_in(listed, "hard_limit")},
+              {"schedule", schedules.empty() ? Json() : schedules.front()}};
+}
+
 }  // namespace
 
-void check_snapshots(Services& services, Findings& all) {
+void Snapshots::check(Services& services, const NodeFacts&, Findings& all) {
   const ClusterState& state = services.cluster.state();
   const SnapshotCatalog& catalog = state.snapshot_catalog;
   for (const auto& [name, record] : state.volumes) {
@@ -114,6 +158,30 @@ void check_snapshots(Services& services, Findings& all) {
         check_snapshot_brick(services, snapshot, brick, findings);
   }
   all.otherwise_good("snapshots", "no schedule is overdue, and no snapshot has failed here");
+}
+
+// All nodes report the same values.
+void Snapshots::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
+  const std::vector<SnapshotFacts> volumes = snapshot_facts(cluster_.state());
+  if (volumes.empty()) return;
+  const auto add = [&](const char* name, std::uint64_t SnapshotFacts::* value, const char* help) {
+    out.family(name, "gauge", help);
+    for (const SnapshotFacts& one : volumes)
+      out.sample({{"volume", one.volume}}, static_cast<double>(one.*value));
+  };
+  add("ashlar_snapshots", &SnapshotFacts::complete, "Complete snapshots of the volume.");
+  add("ashlar_snapshots_active", &SnapshotFacts::active, "Snapshots whose bricks should run.");
+  add("ashlar_snapshots_unfinished", &SnapshotFacts::unfinished,
+      "Snapshots that are being created, cloned, restored or deleted.");
+  add("ashlar_snapshots_limit", &SnapshotFacts::hard_limit, "The effective snap-max-hard-limit.");
+  add("ashlar_snapshot_newest_timestamp_seconds", &SnapshotFacts::newest_s,
+      "When the newest snapshot was taken; 0 if there is none.");
+  add("ashlar_snapshot_schedule_interval_seconds", &SnapshotFacts::interval_s,
+      "The interval of the volume's schedule; 0 if there is none.");
+}
+
+void Snapshots::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
+  page["snapshots"] = section_or_error(snapshots_section(services, record));
 }
 
 }  // namespace ashlar::glusterd

@@ -52,10 +52,14 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
           }};
 }
 
-std::string snapshot_daemon_volfile(const ClusterState& state, const Volume& volume) {
-  Volfile volfile = snapd_volfile(with_effective_options(volume));
+std::optional<Spec> snapshot_daemon_volfile(const ClusterState& state, const std::string& name,
+                                            bool is_trusted) {
+  const VolumeRecord* record = state.find(name);
+  if (!is_trusted || record == nullptr || !is_enabled(record->volume, "features.uss"))
+    return std::nullopt;
+  Volfile volfile = snapd_volfile(with_effective_options(record->volume));
   std::string list;
-  for (const Snapshot* snapshot : active_snapshots(state, volume.name))
+  for (const Snapshot* snapshot : active_snapshots(state, name))
     list += fmt::format("{}{}:{}", list.empty() ? "" : ",", snapshot->id.text(), snapshot->name);
   if (!list.empty()) volfile.volumes.front().set("snapshots", list);
   return print_volfile(volfile);

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "glusterd/services/handshake_program.h"
 #include "glusterd/services/portmap.h"
 #include "glusterd/services/volume_daemons.h"
 
@@ -16,6 +17,7 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
 inline std::string snapshot_daemon_name(const std::string& volume) { return "snapd-" + volume; }
 
 /// The daemon's volfile with the list of active snapshots. The daemon follows it like any option.
-std::string snapshot_daemon_volfile(const ClusterState& state, const Volume& volume);
+std::optional<Spec> snapshot_daemon_volfile(const ClusterState& state, const std::string& name,
+                                            bool is_trusted);
 
 }  // namespace ashlar::glusterd

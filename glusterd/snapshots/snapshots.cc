@@ -1,7 +1,22 @@
 // The loop that drives snapshot captures and brick work.
 #include "glusterd/snapshots/snapshots.h"
 
+#include "glusterd/snapshots/snapshot_daemon.h"
+
 namespace ashlar::glusterd {
+
+Snapshots::Snapshots(Services& services)
+    : processes(services.lane, services.settings, services.cluster, services.bricks),
+      nodes(services.lane, services.cluster, services.pool, services.bricks, services.self_heal,
+            services.rebalances, processes),
+      captures(services.lane, services.cluster, services.pool, services.bricks, nodes),
+      brick_work(services.lane, services.settings, services.cluster, services.bricks,
+                 services.self_heal, processes, nodes),
+      lane_(services.lane),
+      cluster_(services.cluster),
+      daemons_(lane_, cluster_, snapshot_daemon(services.settings, services.portmap)) {
+  services.handshake.generate(VolfileKind::snapd, snapshot_daemon_volfile);
+}
 
 void Snapshots::supervise() {
   while (!is_closing_) {

@@ -2,22 +2,30 @@
 // See docs/internals/snapshot-management.md.
 #pragma once
 
+#include "glusterd/commands/services.h"
+#include "glusterd/services/volume_daemons.h"
 #include "glusterd/snapshots/brick_work.h"
 #include "glusterd/snapshots/captures.h"
 
 namespace ashlar::glusterd {
 
-class Snapshots : public Component {
+std::span<const Operation> snapshot_change_operations();
+std::span<const Operation> snapshot_config_operations();
+std::span<const Operation> snapshot_view_operations();
+
+class Snapshots final : public Feature, public Component {
  public:
-  /// The arguments must outlive this object.
-  Snapshots(Lane& lane, const Settings& settings, Cluster& cluster, Pool& pool, Bricks& bricks,
-            SelfHeal& self_heal, Rebalances& rebalances)
-      : processes(lane, settings, cluster, bricks),
-        nodes(lane, cluster, pool, bricks, self_heal, rebalances, processes),
-        captures(lane, cluster, pool, bricks, nodes),
-        brick_work(lane, settings, cluster, bricks, self_heal, processes, nodes),
-        lane_(lane),
-        cluster_(cluster) {}
+  /// `services` must outlive this object.
+  explicit Snapshots(Services& services);
+
+  std::vector<Component*> components() override { return {this, &processes, &daemons_}; }
+  OperationGroups operations() const override {
+    return {snapshot_change_operations(), snapshot_config_operations(), snapshot_view_operations()};
+  }
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+  void describe_volume(Services& services, const VolumeRecord& record,
+                       nlohmann::json& page) override;
 
   /// Keeps the captures and the bricks' copies in line with the configuration. `processes` is a
   /// component of its own.
@@ -32,6 +40,7 @@ class Snapshots : public Component {
  private:
   Lane& lane_;
   Cluster& cluster_;
+  VolumeDaemons daemons_;
 };
 
 }  // namespace ashlar::glusterd

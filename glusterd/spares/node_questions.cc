@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/spares/spares.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/graph_builder.h"
 
@@ -62,7 +63,7 @@ Json local_brick_states(Services& services, const Volume& volume) {
 
 Json local_outages(const Services& services, const Volume& volume) {
   Json list = Json::array();
-  const Spares::Outages& outages = services.spares.outages();
+  const Spares::Outages& outages = services.feature<Spares>().outages();
   if (const auto found = outages.find(volume.name); found != outages.end())
     for (const auto& [brick, outage] : found->second)
       list.push_back({{"brick", brick},
@@ -86,7 +87,7 @@ Outcome<Json> ask_heal_daemon(Services& services, const Volume& volume, const Fi
 Outcome<Json> examine_directory(Services& services, const Fields& fields,
                                 const Volume* released_from) {
   TRY(const std::string path, fields.text("path"));
-  TRY(const DirectoryFacts facts, services.spares.examine(path));
+  TRY(const DirectoryFacts facts, services.feature<Spares>().examine(path));
   if (released_from != nullptr && facts.is_empty) {
     const std::vector<Brick> bricks = services.bricks.local_bricks(*released_from);
     if (std::ranges::find(bricks, path, &Brick::path) == bricks.end())

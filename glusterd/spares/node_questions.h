@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/spares/spares.h"
 
 namespace ashlar::glusterd {
 

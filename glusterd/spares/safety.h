@@ -2,7 +2,7 @@
 // for each.
 #pragma once
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 

@@ -10,6 +10,7 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/spares/node_questions.h"
 #include "glusterd/spares/safety.h"
+#include "glusterd/spares/spares.h"
 
 namespace ashlar::glusterd {
 namespace {

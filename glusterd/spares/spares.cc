@@ -45,20 +45,25 @@ std::vector<Volume> volumes_to_watch(const Services& services) {
 
 }  // namespace
 
-void Spares::start(Services& services, Run run) {
-  run_ = std::move(run);
-  nursery_.spawn([this, &services] {
+void Spares::close() {
+  begin_closing();
+  nursery_.close();
+}
+
+void Spares::supervise() {
+  if (is_closing_) return;
+  nursery_.spawn([this] {
     while (this_fiber::sleep_for(outage_poll_interval) != Wake::canceled) {
-      const std::vector<Volume> volumes = volumes_to_watch(services);
+      const std::vector<Volume> volumes = volumes_to_watch(services_);
       std::erase_if(outages_, [&](const auto& entry) {
         return std::ranges::find(volumes, entry.first, &Volume::name) == volumes.end();
       });
-      for (const Volume& volume : volumes) watch(services, volume);
+      for (const Volume& volume : volumes) watch(services_, volume);
     }
   });
 }
 
-// Only the fiber of start() changes outages_, so references into it survive a suspension.
+// Only the fiber of supervise() changes outages_, so references into it survive a suspension.
 void Spares::watch(Services& services, const Volume& volume) {
   const std::map<std::string, BrickState> states = brick_states(services, volume, volume.bricks);
   std::map<std::string, Outage>& outages = outages_[volume.name];
@@ -99,15 +104,15 @@ Outcome<Void> Spares::replace(Services& services, const Volume& volume, const Br
   const std::uint64_t catch_ups = services.cluster.state().settings.of_node(brick.node).catch_ups;
   TRY(const Brick spare, plan_replacement(services, volume, brick));
   if (!services.pool.is_leader()) return refuse("another node leads the pool now");
-  const cli_protocol::Reply reply =
-      run_({.op = std::string(cli_protocol::op::volume_use_spare),
-            .args = {{"volname", volume.name},
-                     {"source", brick_name(brick)},
-                     {"target", brick_name(spare)},
-                     {"version", volume.version},
-                     {"catch_ups", catch_ups}},
-            .command = fmt::format("(automatic) volume replace-brick {} {} {}", volume.name,
-                                   brick_name(brick), brick_name(spare))});
+  const cli_protocol::Reply reply = services.run_command(
+      {.op = std::string(cli_protocol::op::volume_use_spare),
+       .args = {{"volname", volume.name},
+                {"source", brick_name(brick)},
+                {"target", brick_name(spare)},
+                {"version", volume.version},
+                {"catch_ups", catch_ups}},
+       .command = fmt::format("(automatic) volume replace-brick {} {} {}", volume.name,
+                              brick_name(brick), brick_name(spare))});
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   log_.warning("brick {} of volume {} was replaced by the spare {}", brick_name(brick), volume.name,
                brick_name(spare));

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,13 +10,11 @@
 
 #include "core/log.h"
 #include "core/sync.h"
-#include "glusterd/state/command_error.h"
-#include "protocol/cli_protocol.h"
-#include "volfiles/volume.h"
+#include "glusterd/commands/services.h"
 
 namespace ashlar::glusterd {
 
-struct Services;
+std::span<const Operation> spare_operations();
 
 struct DirectoryFacts {
   bool is_empty = false;  ///< It has no files, and no brick process has ever served it.
@@ -26,11 +23,8 @@ struct DirectoryFacts {
   std::uint64_t bytes_free = 0, bytes_used = 0;  ///< Of its file system.
 };
 
-class Spares {
+class Spares final : public Feature, public Component {
  public:
-  /// Executes an operation as if the gluster command had sent it. Suspends.
-  using Run = std::function<cli_protocol::Reply(const cli_protocol::Request&)>;
-
   /// A brick that this node, as the leader, sees offline.
   struct Outage {
     Nanos since{};
@@ -40,10 +34,17 @@ class Spares {
   /// By volume and "HOST:/path".
   using Outages = std::map<std::string, std::map<std::string, Outage>>;
 
-  /// Watches the volumes that have cluster.spare-after, until close(). Does not suspend.
-  void start(Services& services, Run run);
-  /// Suspends.
-  void close() { nursery_.close(); }
+  /// `services` must outlive this object.
+  explicit Spares(Services& services) : services_(services) {}
+
+  std::vector<Component*> components() override { return {this}; }
+  OperationGroups operations() const override { return {spare_operations()}; }
+  void check(Services& services, const NodeFacts& facts, Findings& all) override;
+  void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
+
+  /// Starts to watch the volumes that have cluster.spare-after, until close(). Does not suspend.
+  void supervise() override;
+  void close() override;
 
   const Outages& outages() const { return outages_; }
 
@@ -56,7 +57,7 @@ class Spares {
   Outcome<Void> replace(Services& services, const Volume& volume, const Brick& brick);
 
   const Log log_{"management"};
-  Run run_;
+  Services& services_;
   Outages outages_;
   /// Examinations in progress, by path. A hung disk thus occupies only one thread.
   std::map<std::string, std::shared_ptr<std::optional<Outcome<DirectoryFacts>>>> examinations_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "core/options.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/volume_options.h"
 
@@ -99,6 +100,11 @@ const Brick* find_brick(const Volume& volume, std::string_view name) {
   for (const Brick& brick : volume.bricks)
     if (brick_name(brick) == name) return &brick;
   return nullptr;
+}
+
+bool keeps_deletions(const Volume& volume) {
+  const auto days = volume.options.find("features.recycle-days");
+  return days != volume.options.end() && option_text::parse_int(days->second).value_or(0) != 0;
 }
 
 }  // namespace ashlar::glusterd

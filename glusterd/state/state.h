@@ -129,4 +129,7 @@ Outcome<Void> check_credentials(const Webhook& webhook);
 /// The brick of `volume` with that "HOST:/path", or nullptr.
 const Brick* find_brick(const Volume& volume, std::string_view name);
 
+/// Whether the recycle bin is on.
+bool keeps_deletions(const Volume& volume);
+
 }  // namespace ashlar::glusterd

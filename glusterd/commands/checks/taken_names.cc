@@ -7,7 +7,6 @@
 
 #include <algorithm>
 
-#include "glusterd/recycle/daemon.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"

@@ -7,6 +7,7 @@
 
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/snapshots/commands/selection.h"
+#include "glusterd/snapshots/snapshots.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"
@@ -67,7 +68,7 @@ void add_snapshot_warning(Json& reply, const std::string& text) {
 Outcome<std::string> await_serving(Services& services, const Snapshot& snapshot) {
   std::vector<SnapshotBrickStatus> status;
   const auto all = [&](const auto& holds) {
-    status = services.snapshots.nodes.status(snapshot);
+    status = services.feature<Snapshots>().nodes.status(snapshot);
     return std::ranges::all_of(status, holds);
   };
   poll_until(services, std::chrono::seconds(70), [&] {
@@ -98,7 +99,7 @@ Outcome<std::string> await_serving(Services& services, const Snapshot& snapshot)
   // While a brick is down, the heal indices of its set may never become empty.
   poll_until(services, std::chrono::seconds(failures.empty() ? 20 : 3),
              [&] { return all([](const auto& one) { return !one.is_healing; }); });
-  services.snapshots.captures.record_healed_copies(snapshot.id);
+  services.feature<Snapshots>().captures.record_healed_copies(snapshot.id);
   return fmt::format("{}", fmt::join(failures, "; "));
 }
 
@@ -120,7 +121,7 @@ Outcome<Json> create_snapshot(Services& services, const Fields& fields) {
   const bool warns =
       record != nullptr && !settings.auto_delete &&
       snapshot_count(state, snapshot.origin.name) >= settings.soft_limit_of(record->volume);
-  TRY(const Gfid id, services.snapshots.captures.begin(snapshot));
+  TRY(const Gfid id, services.feature<Snapshots>().captures.begin(snapshot));
   return Json{{"name", snapshot.name}, {"uuid", id.text()}, {"is_at_soft_limit", warns}};
 }
 
@@ -136,7 +137,7 @@ Outcome<Json> clone_snapshot(Services& services, const Fields& fields) {
                               source.name, *source.missing_bricks.begin()),
                   cli_protocol::op_errno::brick_down);
   TRY(const Gfid id,
-      services.snapshots.captures.begin(
+      services.feature<Snapshots>().captures.begin(
           {.name = name, .created_s = services.lane.wall_time().sec, .clone_of = source.id}));
   return Json{{"name", name}, {"uuid", id.text()}};
 }
@@ -144,7 +145,7 @@ Outcome<Json> clone_snapshot(Services& services, const Fields& fields) {
 Outcome<Json> capture_progress(Services& services, const Fields& fields) {
   TRY(const std::string text, fields.text("uuid"));
   const Gfid id = Gfid::parse(text).value_or(Gfid::null());
-  TRY(const SnapshotCaptures::Progress progress, services.snapshots.captures.await(id));
+  TRY(const SnapshotCaptures::Progress progress, services.feature<Snapshots>().captures.await(id));
   Json reply = {{"is_done", progress.is_done},
                 {"files", progress.files},
                 {"files_estimate", progress.files_estimate},
@@ -172,9 +173,9 @@ Outcome<Json> activate_snapshot(Services& services, const Fields& fields) {
   if (!command.is_on) {
     const Snapshot* now = services.cluster.state().snapshot_catalog.find(snapshot.id);
     if (now != nullptr && is_active(services.cluster.state(), *now)) return reply;
-    services.snapshots.captures.record_healed_copies(snapshot.id);
+    services.feature<Snapshots>().captures.record_healed_copies(snapshot.id);
     poll_until(services, std::chrono::seconds(20), [&] {
-      return std::ranges::none_of(services.snapshots.nodes.status(snapshot),
+      return std::ranges::none_of(services.feature<Snapshots>().nodes.status(snapshot),
                                   [](const auto& one) { return one.pid > 0; });
     });
     return reply;
@@ -285,7 +286,8 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   command.refills_bricks = pool_version(services.cluster.state()) >= snapshot_redundancy_version;
   TRY(const ClusterState next, services.cluster.preview(command));
   const Volume& volume = next.find(snapshot.origin.name)->volume;
-  const std::vector<SnapshotBrickStatus> status = services.snapshots.nodes.status(snapshot);
+  const std::vector<SnapshotBrickStatus> status =
+      services.feature<Snapshots>().nodes.status(snapshot);
   TRY(const std::vector<std::string> refilled, bricks_to_refill(volume, snapshot, status));
   const auto is_refilled = [&](const Brick& brick) {
     const auto successor = std::ranges::find(volume.bricks, brick.id, &Brick::id);
@@ -314,7 +316,7 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> serve_snapshot_node(Services& services, const Fields& fields) {
-  return services.snapshots.nodes.serve(fields.all());
+  return services.feature<Snapshots>().nodes.serve(fields.all());
 }
 
 }  // namespace

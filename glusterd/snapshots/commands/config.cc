@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <cstdint>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/snapshots/snapshots.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_retention.h"
 

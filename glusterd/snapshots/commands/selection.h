@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "glusterd/commands/operation.h"
+#include "glusterd/commands/services.h"
 #include "glusterd/store/snapshot_records.h"
 
 namespace ashlar::glusterd {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/snapshots/commands/selection.h"
+#include "glusterd/snapshots/snapshots.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -11,7 +12,8 @@ namespace {
 using Json = nlohmann::json;
 
 Json snapshot_bricks_json(Services& services, const Snapshot& snapshot) {
-  const std::vector<SnapshotBrickStatus> status = services.snapshots.nodes.status(snapshot);
+  const std::vector<SnapshotBrickStatus> status =
+      services.feature<Snapshots>().nodes.status(snapshot);
   Json bricks = Json::array();
   for (std::size_t i = 0; i < status.size(); ++i) {
     const Brick& brick = snapshot.origin.bricks[i];

@@ -4,8 +4,8 @@
 
 #include "fixtures.h"
 #include "glusterd/monitor/http_message.h"
+#include "glusterd/monitor/node_metrics.h"
 #include "glusterd/report/metrics_text.h"
-#include "glusterd/report/node_facts.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -19,6 +19,11 @@ NodeFacts two_bricks() {
   return facts;
 }
 
+std::string metrics_of(const NodeFacts& facts, MetricsText out = MetricsText()) {
+  add_node_metrics(out, facts);
+  return finish_metrics(std::move(out), facts);
+}
+
 TEST(Metrics, TellOfBricksAndLeaveOutWhatIsNotKnown) {
   const std::string text = metrics_of(two_bricks());
   for (const char* line : {"ashlar_volume_started{volume=\"v\",type=\"Replicate\"} 1\n",
@@ -30,13 +35,12 @@ TEST(Metrics, TellOfBricksAndLeaveOutWhatIsNotKnown) {
                            "ashlar_metrics_complete 1\n"})
     EXPECT_NE(text.find(line), std::string::npos) << line << "is not in\n" << text;
   EXPECT_EQ(text.find("free_bytes{volume=\"v\",brick=\"h:/b\"}"), std::string::npos);
-  EXPECT_EQ(text.find("fops_total{"), std::string::npos) << "nobody profiles";
 }
 
 TEST(Metrics, HaveABound) {
   NodeFacts facts = two_bricks();
   for (int i = 0; i < 1000; ++i) facts.bricks.push_back(facts.bricks.front());
-  const std::string text = metrics_of(facts, 4096);
+  const std::string text = metrics_of(facts, MetricsText(4096));
   EXPECT_LT(text.size(), 4096u + 200);
   EXPECT_TRUE(text.ends_with("ashlar_metrics_complete 0\n"));
 }

@@ -5,8 +5,9 @@
 
 #include "core/sim_lane.h"
 #include "fixtures.h"
-#include "glusterd/console/listener.h"
+#include "glusterd/glusterd.h"
 #include "glusterd/health/health.h"
+#include "glusterd/monitor/monitor.h"
 #include "glusterd/server/cli_server.h"
 
 namespace ashlar::glusterd {
@@ -30,100 +31,20 @@ inline Settings settings_in(const std::string& directory) {
 }
 
 /// The daemon's parts without its door.
-struct Parts {
-  Parts(Lane& lane, const Settings& settings)
-      : store(disk, settings.working_directory),
-        cluster(store),
-        events(lane),
-        webhooks(lane, cluster),
-        reports(lane, cluster, events),
-        journal(disk, settings.working_directory),
-        node(""),
-        pool(lane, settings, cluster, disk, node),
-        bricks(lane, settings, cluster, portmap, pool),
-        orphan_rollback(cluster, pool, bricks, journal),
-        quorum(lane, cluster, pool, bricks),
-        self_heal(lane, settings, cluster),
-        rebalances(lane, settings, cluster, pool, disk),
-        snapshots(lane, settings, cluster, pool, bricks, self_heal, rebalances),
-        georep(lane, settings, cluster, pool, portmap),
-        quotas(lane, cluster, pool, bricks, events),
-        monitor(lane, settings, cluster, pool, bricks, self_heal, rebalances, quorum, quotas,
-                georep),
-        hooks(settings.working_directory + "/hooks/1"),
-        graph_check(lane, settings),
-        handshake(settings, cluster),
-        history(settings.log_directory + "/cmd_history.log"),
-        services{.lane = lane,
-                 .settings = settings,
-                 .cluster = cluster,
-                 .events = events,
-                 .webhooks = webhooks,
-                 .reports = reports,
-                 .pool = pool,
-                 .journal = journal,
-                 .orphan_rollback = orphan_rollback,
-                 .bricks = bricks,
-                 .quorum = quorum,
-                 .self_heal = self_heal,
-                 .rebalances = rebalances,
-                 .snapshots = snapshots,
-                 .georep = georep,
-                 .quotas = quotas,
-                 .spares = spares,
-                 .monitor = monitor,
-                 .health = health,
-                 .console = console,
-                 .portmap = portmap,
-                 .handshake = handshake,
-                 .hooks = hooks,
-                 .graph_check = graph_check,
-                 .node = node},
-        server(services, history) {}
+struct Parts : Services {
+  Parts(Lane& own_lane, const Settings& own_settings) : Services(own_lane, own_settings) {
+    add_features(*this);
+  }
   ~Parts() {
-    health.close();
-    monitor.close();
+    feature<Health>().close();
+    feature<Monitor>().close();
     pool.close();
-    orphan_rollback.close();
-    snapshots.close();
-    snapshots.processes.close();
+    close();
     hooks.stop();
-    self_heal.close();
-    rebalances.close();
-    georep.close();
-    quotas.close();
-    spares.close();
-    bricks.close();
   }
 
-  DiskOps disk;
-  Store store;
-  Cluster cluster;
-  EventLog events;
-  Webhooks webhooks;
-  ReportProgram reports;
-  CreationJournal journal;
-  const ThisNode node;
-  Pool pool;
-  Portmap portmap;
-  Bricks bricks;
-  OrphanRollback orphan_rollback;
-  ServerQuorum quorum;
-  SelfHeal self_heal;
-  Rebalances rebalances;
-  Snapshots snapshots;
-  GeorepSupervisor georep;
-  Quotas quotas;
-  Spares spares;
-  Monitor monitor;
-  Health health{services};
-  ConsoleListener console{services};
-  Hooks hooks;
-  GraphCheck graph_check;
-  HandshakeProgram handshake;
-  History history;
-  Services services;
-  CliServer server;
+  History history{settings.log_directory + "/cmd_history.log"};
+  CliServer server{*this, history};
 };
 
 class Operations : public testing::Test {
