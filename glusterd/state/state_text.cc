@@ -2,8 +2,8 @@
 // names, which journals store and peers exchange: a rename of such a member changes the format.
 #include "glusterd/state/state_text.h"
 
-#include <array>
 #include <set>
+#include <type_traits>
 
 #include "glusterd/state/json_text.h"
 #include "protocol/json/bytes.h"
@@ -45,17 +45,22 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessKey, name, id, secret, uid
 
 namespace glusterd {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CreateVolume, volume, node_names, force)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartVolume, volume, force)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StopVolume, volume, force)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteVolume, volume, nodes)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddBricks, volume, bricks, replica, arbiter,
-                                                node_names, force, class_name, geometry)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveBricks, volume, bricks, replica)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Decommission, volume, bricks, is_on)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ReplaceBrick, volume, source, target, node_names)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveThinArbiter, volume)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DeleteSnapshot, volume, name)
+// Gives a command its fields, and the name under which journals store it.
+#define ASHLAR_COMMAND(Type, name, ...)                              \
+  NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Type, __VA_ARGS__) \
+  static constexpr std::string_view stored_name(std::type_identity<Type>) { return name; }
+
+ASHLAR_COMMAND(CreateVolume, "create-volume", volume, node_names, force)
+ASHLAR_COMMAND(StartVolume, "start-volume", volume, force)
+ASHLAR_COMMAND(StopVolume, "stop-volume", volume, force)
+ASHLAR_COMMAND(DeleteVolume, "delete-volume", volume, nodes)
+ASHLAR_COMMAND(AddBricks, "add-bricks", volume, bricks, replica, arbiter, node_names, force,
+               class_name, geometry)
+ASHLAR_COMMAND(RemoveBricks, "remove-bricks", volume, bricks, replica)
+ASHLAR_COMMAND(Decommission, "decommission", volume, bricks, is_on)
+ASHLAR_COMMAND(ReplaceBrick, "replace-brick", volume, source, target, node_names)
+ASHLAR_COMMAND(RemoveThinArbiter, "remove-thin-arbiter", volume)
+ASHLAR_COMMAND(DeleteSnapshot, "delete-snapshot", volume, name)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(QuotaLimit, account, is_objects, hard, soft_percent,
                                                 name)
 NLOHMANN_JSON_SERIALIZE_ENUM(SnapshotPhase, {{SnapshotPhase::complete, "complete"},
@@ -70,36 +75,32 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, name, id, description,
                                                 stale_bricks)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotSchedule, interval_s, keep, last_run_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotCatalog, list, schedules)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BeginSnapshot, snapshot)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishSnapshot, id, expired, stale_bricks)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishClone, id, username, password, options,
-                                                quota_limits)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(EndCapture, id)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(DropSnapshot, id)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ActivateSnapshot, name, is_on)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreSnapshot, name, volume_id, refills_bricks)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(FinishSnapshotBricks, id, bricks, is_heal)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ConfigureSnapshots, volume, settings)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ScheduleSnapshots, volume, schedule)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetOptions, volume, options)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetOptions, volume, key, force)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProfileVolume, volume, start)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchGranularHeal, volume, is_on)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetBitrot, volume, verb, value)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQosRule, volume, words, is_removal)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeClasses, volume, verb, class_name, words,
-                                                path, directory)
+ASHLAR_COMMAND(BeginSnapshot, "begin-snapshot", snapshot)
+ASHLAR_COMMAND(FinishSnapshot, "finish-snapshot", id, expired, stale_bricks)
+ASHLAR_COMMAND(FinishClone, "finish-clone", id, username, password, options, quota_limits)
+ASHLAR_COMMAND(EndCapture, "end-capture", id)
+ASHLAR_COMMAND(DropSnapshot, "drop-snapshot", id)
+ASHLAR_COMMAND(ActivateSnapshot, "activate-snapshot", name, is_on)
+ASHLAR_COMMAND(RestoreSnapshot, "restore-snapshot", name, volume_id, refills_bricks)
+ASHLAR_COMMAND(FinishSnapshotBricks, "finish-snapshot-bricks", id, bricks, is_heal)
+ASHLAR_COMMAND(ConfigureSnapshots, "configure-snapshots", volume, settings)
+ASHLAR_COMMAND(ScheduleSnapshots, "schedule-snapshots", volume, schedule)
+ASHLAR_COMMAND(SetOptions, "set-options", volume, options)
+ASHLAR_COMMAND(ResetOptions, "reset-options", volume, key, force)
+ASHLAR_COMMAND(ProfileVolume, "profile-volume", volume, start)
+ASHLAR_COMMAND(SwitchGranularHeal, "switch-granular-heal", volume, is_on)
+ASHLAR_COMMAND(SetBitrot, "set-bitrot", volume, verb, value)
+ASHLAR_COMMAND(SetQosRule, "set-qos-rule", volume, words, is_removal)
+ASHLAR_COMMAND(ChangeClasses, "change-classes", volume, verb, class_name, words, path, directory)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(GeorepSession, secondary, state, config,
                                                 checkpoint_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Georep, sessions, generations, acceptance,
                                                 last_loss)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeGeorep, volume, verb, secondary, key, value,
-                                                token, force)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BarrierVolume, volume, value)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchQuota, volume, is_on)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetQuotaLimits, volume, quota_version, limits,
-                                                is_import)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ResetUuid, uuid)
+ASHLAR_COMMAND(ChangeGeorep, "change-georep", volume, verb, secondary, key, value, token, force)
+ASHLAR_COMMAND(BarrierVolume, "barrier-volume", volume, value)
+ASHLAR_COMMAND(SwitchQuota, "switch-quota", volume, is_on)
+ASHLAR_COMMAND(SetQuotaLimits, "set-quota-limits", volume, quota_version, limits, is_import)
+ASHLAR_COMMAND(ResetUuid, "reset-uuid", uuid)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeSettings, rack, zone, is_in_maintenance,
                                                 catch_ups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Webhook, url, token, secret)
@@ -111,85 +112,32 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Mute, code, volume, until_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
                                                 event_options, s3_gateways, provisioners, console,
                                                 mutes)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchConsole, port, first_tokens)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddConsoleToken, token)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveConsoleToken, name)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMute, mute, now_s)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SwitchS3, volume, is_on, port)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddS3Key, volume, key)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveS3Key, volume, name)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddProvisioner, volume, provisioner)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveProvisioner, volume, name)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LabelNode, node, labels)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetMaintenance, node, is_on)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ForgetNode, node)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AddSpare, volume, brick, node_names)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RemoveSpare, volume, brick)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(UseSpare, replace, volume_version, catch_ups)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CatchUp, node)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ChangeWebhook, action, webhook, sets_token,
-                                                sets_secret)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SetEventOption, name, value)
+ASHLAR_COMMAND(SwitchConsole, "switch-console", port, first_tokens)
+ASHLAR_COMMAND(AddConsoleToken, "add-console-token", token)
+ASHLAR_COMMAND(RemoveConsoleToken, "remove-console-token", name)
+ASHLAR_COMMAND(SetMute, "set-mute", mute, now_s)
+ASHLAR_COMMAND(SwitchS3, "switch-s3", volume, is_on, port)
+ASHLAR_COMMAND(AddS3Key, "add-s3-key", volume, key)
+ASHLAR_COMMAND(RemoveS3Key, "remove-s3-key", volume, name)
+ASHLAR_COMMAND(AddProvisioner, "add-provisioner", volume, provisioner)
+ASHLAR_COMMAND(RemoveProvisioner, "remove-provisioner", volume, name)
+ASHLAR_COMMAND(LabelNode, "label-node", node, labels)
+ASHLAR_COMMAND(SetMaintenance, "set-maintenance", node, is_on)
+ASHLAR_COMMAND(ForgetNode, "forget-node", node)
+ASHLAR_COMMAND(AddSpare, "add-spare", volume, brick, node_names)
+ASHLAR_COMMAND(RemoveSpare, "remove-spare", volume, brick)
+ASHLAR_COMMAND(UseSpare, "use-spare", replace, volume_version, catch_ups)
+ASHLAR_COMMAND(CatchUp, "catch-up", node)
+ASHLAR_COMMAND(ChangeWebhook, "change-webhook", action, webhook, sets_token, sets_secret)
+ASHLAR_COMMAND(SetEventOption, "set-event-option", name, value)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeRecord, volume, option_order, brick_extras,
                                                 quota_limits, has_quota_limits, georep)
+
+#undef ASHLAR_COMMAND
 
 namespace {
 
 using Json = nlohmann::json;
-
-// The names under which journals store commands, in the order of Command's alternatives.
-constexpr std::array<std::string_view, std::variant_size_v<Command>> command_names = {
-    "create-volume",
-    "start-volume",
-    "stop-volume",
-    "delete-volume",
-    "add-bricks",
-    "remove-bricks",
-    "decommission",
-    "replace-brick",
-    "remove-thin-arbiter",
-    "delete-snapshot",
-    "begin-snapshot",
-    "finish-snapshot",
-    "finish-clone",
-    "end-capture",
-    "drop-snapshot",
-    "activate-snapshot",
-    "restore-snapshot",
-    "finish-snapshot-bricks",
-    "configure-snapshots",
-    "schedule-snapshots",
-    "set-options",
-    "reset-options",
-    "profile-volume",
-    "switch-granular-heal",
-    "barrier-volume",
-    "reset-uuid",
-    "set-bitrot",
-    "change-georep",
-    "switch-quota",
-    "set-quota-limits",
-    "label-node",
-    "set-maintenance",
-    "forget-node",
-    "add-spare",
-    "remove-spare",
-    "use-spare",
-    "catch-up",
-    "change-webhook",
-    "set-event-option",
-    "set-qos-rule",
-    "switch-s3",
-    "add-s3-key",
-    "remove-s3-key",
-    "add-provisioner",
-    "remove-provisioner",
-    "change-classes",
-    "switch-console",
-    "add-console-token",
-    "remove-console-token",
-    "set-mute"};
-static_assert(!command_names.back().empty(), "each command has a name");
 
 template <std::size_t index = 0>
 Result<Command> decode_as(std::string_view name, const Json& fields) {
@@ -199,8 +147,9 @@ Result<Command> decode_as(std::string_view name, const Json& fields) {
                             "the release of the other nodes",
                             name));
   } else {
-    if (name != command_names[index]) return decode_as<index + 1>(name, fields);
-    TRY(auto command, value_of_json<std::variant_alternative_t<index, Command>>(fields, name));
+    using Type = std::variant_alternative_t<index, Command>;
+    if (name != stored_name(std::type_identity<Type>())) return decode_as<index + 1>(name, fields);
+    TRY(auto command, value_of_json<Type>(fields, name));
     return Command(std::move(command));
   }
 }
@@ -223,8 +172,10 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Common, op_version, volumes, opt
 }  // namespace
 
 std::string encode(const Command& command) {
-  const Json fields = std::visit([](const auto& one) { return Json(one); }, command);
-  return json_bytes::encode({{"command", command_names[command.index()]}, {"fields", fields}});
+  const auto with_name = []<class Type>(const Type& one) -> Json {
+    return {{"command", stored_name(std::type_identity<Type>())}, {"fields", one}};
+  };
+  return json_bytes::encode(std::visit(with_name, command));
 }
 
 Result<Command> decode_command(std::string_view text) {
