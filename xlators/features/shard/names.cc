@@ -108,8 +108,10 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
 
 Dict Shard::with_sizes(const Dict& xdata) const {
   Dict sized = xdata;
-  sized.set_bytes(block_size_key, encode_block_size(options_.block_size.bytes));
+  // A brick sets the xattrs in this order, and may stop in between. A file with only the sizes is
+  // an ordinary file, whereas one with only the block size would be damaged.
   sized.set_bytes(sizes_key, Sizes{}.encode());
+  sized.set_bytes(block_size_key, encode_block_size(options_.block_size.bytes));
   return sized;
 }
 
