@@ -1,4 +1,4 @@
-// Reads and writes the file held-marks. See docs/internals/on-disk-format.md.
+// Reads and writes a file of gfids, such as held-marks. See docs/internals/on-disk-format.md.
 #include "xlators/features/index/deferred_entries.h"
 
 #include <fcntl.h>

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "protocol/bitrot.h"
 #include "protocol/disperse_keys.h"
@@ -14,6 +15,11 @@ namespace {
 
 constexpr KeyName dirty_count{"glusterfs.xattrop_dirty_count"};
 constexpr std::string_view own_prefix = "glusterfs.xattrop_";
+
+/// The start of the range that replicate locks for a metadata change.
+constexpr std::int64_t metadata_start = std::numeric_limits<std::int64_t>::max() - 1;
+constexpr KeyName afr_dirty{"trusted.afr.dirty"};
+constexpr std::string_view one_metadata_change("\0\0\0\0\0\0\0\1\0\0\0\0", 12);
 
 constexpr std::size_t pending_index = 0, dirty_index = 1;
 static_assert(index_keys::lists.size() == index_kinds);
@@ -64,6 +70,7 @@ Result<Void> Index::init() {
   TRY_VOID(link_deferred_entries());
   TRY_VOID(recount(pending_index));
   if (!dirty_.empty()) TRY_VOID(recount(dirty_index));
+  if (dirty_.includes(afr_dirty.text)) flag_held_locks();
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
   const auto report = [this](bool is_synced) {
@@ -98,6 +105,32 @@ Result<Void> Index::link_deferred_entries() {
     TRY_VOID(link(IndexPlace::of(kind_of(kind_for_new_files()), gfid)));
   deferred_.clear();
   return Void{};
+}
+
+/// Makes the objects dirty whose metadata was locked when the previous process ended. A full brick
+/// must still start, so failures are only logged. Suspends.
+void Index::flag_held_locks() {
+  const std::string path = options_.base + "/held-locks";
+  const Result<std::vector<Gfid>> left = offload([&] { return held_locks_.open(path); });
+  if (!left) {
+    log_.warning(
+        "{}: {}; until the brick restarts, self-heal may miss a change of attributes during which "
+        "all replicas stop",
+        left.error().detail, describe(left.error().code));
+    return;
+  }
+  for (const Gfid& gfid : *left) {
+    Call call{.pid = pids::translator};
+    Xattrop op{.loc = Loc::of(inodes().intern(gfid))};
+    op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+    const Result<Xattrop::Reply> flagged = fop(call, op);
+    if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
+      log_.warning(
+          "cannot flag <gfid:{}> for heal after the brick stopped during a change: {}; run "
+          "\"gluster volume heal VOLNAME full\"",
+          gfid.text(), describe(flagged.error()));
+  }
+  held_locks_.start();
 }
 
 void Index::release_deferred(IndexedInode& state) {
@@ -195,14 +228,33 @@ void Index::index_before_unlock(const InodePtr& file, const Flock& range) {
         keep->gfid().text(), describe(added.error()));
 }
 
+/// Heal's locks are not recorded, because the changelog shows its unfinished work.
+/// cost  1 syscall for a client's metadata lock, and 1 for its unlock
+template <class F>
+Result<XdataReply> Index::pass_lock(Call& call, F& op, const InodePtr& inode) {
+  index_before_unlock(inode, op.flock);
+  if (!inode || op.flock.start != metadata_start || op.cmd == LockCmd::getlk ||
+      call.pid == pids::self_heal || call.pid == pids::heal_info ||
+      op.volume.find("-replicate-") == std::string::npos)
+    return next(call, op);
+  const Gfid gfid = inode->gfid();
+  const bool is_unlock = op.flock.type == Flock::unlock;
+  if (is_unlock) held_locks_.remove(gfid, call.lk_owner);
+  Result<XdataReply> reply = next(call, op);
+  if (reply && !is_unlock && !held_locks_.add(gfid, call.lk_owner))
+    log_.warning(
+        "cannot record the lock of <gfid:{}> in held-locks; self-heal may miss its change if all "
+        "replicas stop now",
+        gfid.text());
+  return reply;
+}
+
 Result<Inodelk::Reply> Index::fop(Call& call, Inodelk& op) {
-  index_before_unlock(op.loc.inode, op.flock);
-  return next(call, op);
+  return pass_lock(call, op, op.loc.inode);
 }
 
 Result<Finodelk::Reply> Index::fop(Call& call, Finodelk& op) {
-  index_before_unlock(op.fd ? op.fd->inode() : InodePtr(), op.flock);
-  return next(call, op);
+  return pass_lock(call, op, op.fd ? op.fd->inode() : InodePtr());
 }
 
 Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
@@ -242,8 +294,12 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const bool may_sync = !op.xdata.erase(recovery_keys::skip_sync) && recovery_.is_started() &&
                         op.flags == XattropFlags::add32 && plan.is_raised[pending_index];
   const Dict operands = may_sync ? op.dict : Dict();
+  // No unlock follows when features/locks flags the object of a client that has disconnected.
+  const bool is_abandoned =
+      call.pid == pids::translator && op.dict.get_bytes(afr_dirty) == one_metadata_change;
   Result<DictReply> reply = next(call, op);
   if (!reply) return reply;
+  if (is_abandoned) held_locks_.remove_all(keep->gfid());
   apply_results(plan, keep->gfid(), state, reply->dict);
   // If a power loss erased the blame, the replica that is behind would pass for a good one.
   if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));

@@ -10,6 +10,7 @@
 #include "recovery.h"
 #include "watchlist.h"
 #include "xlators/features/index/deferred_entries.h"
+#include "xlators/features/index/held_locks.h"
 
 namespace ashlar {
 
@@ -37,7 +38,8 @@ struct IndexedInode final : Slot {
 /// Promise  from before a counter of a watched xattr leaves zero until it is zero again, the
 ///          object has an entry in the index, whatever crashes. An obsolete entry may stay; heal
 ///          removes it. A file that is created dirty gets its entry when its client disconnects
-///          or this process restarts. Fops that touch no watched xattr pass unchanged.
+///          or this process restarts. An object whose metadata a client had locked when the
+///          previous process ended becomes dirty. Fops that touch no watched xattr pass unchanged.
 ///          The blame of a replica is on the disk before it is acknowledged. A brick that may have
 ///          lost changes reports that until it is verified; see Recovery.
 /// source   docs/internals/on-disk-format.md
@@ -107,6 +109,9 @@ class Index final : public Xlator {
   const Watchlist& watchlist(std::size_t kind) const { return kind == 0 ? pending_ : dirty_; }
   Result<Void> make_directories();
   Result<Void> link_deferred_entries();
+  void flag_held_locks();
+  template <class F>
+  Result<XdataReply> pass_lock(Call& call, F& op, const InodePtr& inode);
   bool index_failed_create(const Call& caller, const Gfid& gfid);
   void index_before_unlock(const InodePtr& file, const Flock& range);
   void release_deferred(IndexedInode& state);
@@ -172,6 +177,7 @@ class Index final : public Xlator {
   Watchlist pending_, dirty_;
   IndexStore store_;
   DeferredEntries deferred_;
+  HeldLocks held_locks_;
   Recovery recovery_{lane(), log_};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
