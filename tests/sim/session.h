@@ -99,6 +99,14 @@ class Session {
     if (const Xlator* recycle = graph_.find("vol-recycle")) recycle->dump(dump);
     return dump.text().substr(std::min(dump.text().find("failed="), dump.text().size()));
   }
+  /// The line of the statedump that counts the logged changes which the bricks have refused.
+  std::string failed_logged_changes() const {
+    StateDump dump;
+    if (const Xlator* delegations = graph_.find("vol-delegations")) delegations->dump(dump);
+    const std::string& text = dump.text();
+    const std::size_t begin = std::min(text.find("failed-changes="), text.size());
+    return text.substr(begin, text.find('\n', begin) - begin);
+  }
   InodePtr root() const { return graph_.inodes().root(); }
   InodePtr inode(const Iatt& iatt) const { return graph_.inodes().intern(iatt); }
 

@@ -57,6 +57,7 @@ void Worker::burst(Domain& domain, RandomStream random) {
   const bool may_lose_log = shape.has_write_delegations && !cluster_.is_calm;
   random_ = random.fork();
   call(*process, [&] {
+    if (shape.has_write_delegations) failed_changes_ = session_->failed_logged_changes();
     populate();
     if (shape.has_delegations()) acquire_directories();
     if (shape.has_write_delegations && draw(2) == 0) extract_files();
@@ -210,6 +211,7 @@ std::string Worker::free_path() {
 void Worker::said(const std::string& what, const Error* error) {
   cluster_.trace().add(Trace::operation, "{} {}: {}", user_, what,
                        error ? describe(*error) : "done");
+  doubt_refused_changes();
   // The first sync after a migration or a graph switch reports an earlier outage
   // (docs/reference/durability.md).
   const bool reports_outage = error && cluster_.fault_phases > 0 &&

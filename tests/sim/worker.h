@@ -105,6 +105,7 @@ class Worker {
   void extract_files();
   void compare_with_bricks();
   void sync_logged_changes();
+  void doubt_refused_changes();
 
   /// A change of several pieces of a striped file could be cut short.
   bool may_tear() const { return cluster_.shape().is_striped && !cluster_.is_calm; }
@@ -160,6 +161,7 @@ class Worker {
   Domain* domain_ = nullptr;    ///< Of the burst.
   Session* session_ = nullptr;  ///< Of the operation.
   std::string user_;
+  std::string failed_changes_;  ///< Session::failed_logged_changes() at the last result.
   std::vector<Opened> opened_;
   std::map<std::string, std::vector<Opened>> kept_;  ///< Between bursts, by the domain's name.
   std::shared_ptr<Process> process_;                 ///< That has the files open.

@@ -55,4 +55,18 @@ void Worker::sync_logged_changes() {
   if (!synced) domain_->doubt_since_checkpoint();
 }
 
+/// Failing disks can refuse a logged change. The application sees its loss at once, and only its
+/// next sync reports it (docs/reference/durability.md).
+void Worker::doubt_refused_changes() {
+  const Shape& shape = cluster_.shape();
+  if (!shape.has_write_delegations || !shape.has_disk_faults() || cluster_.is_calm ||
+      session_ == nullptr)
+    return;
+  std::string failed = session_->failed_logged_changes();
+  if (failed == failed_changes_) return;
+  failed_changes_ = std::move(failed);
+  reached("the bricks refuse a logged change");
+  domain_->doubt_since_checkpoint();
+}
+
 }  // namespace ashlar::sim
