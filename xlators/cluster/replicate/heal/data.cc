@@ -5,6 +5,7 @@
 #include "core/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
@@ -45,6 +46,9 @@ struct Healer::DataPlan : Plan {
   /// Unblamed replicas of the full size when the heal began. They supply what the source cannot
   /// read.
   ChildSet spares;
+  /// Sinks that have every acknowledged change, and differ from the source only by changes in
+  /// doubt. They are never blamed or truncated for the heal, and so stay valid at every step.
+  ChildSet peers;
   std::optional<Error> unreadable;  ///< Set if no replica could read some part.
   std::uint64_t size = 0;
   bool is_full = false;      ///< Copy everything, without comparing checksums.
@@ -99,8 +103,10 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   Healed outcome = Healed::incomplete;
   std::optional<DataPlan> plan = plan_data(call, inode, present, request, outcome);
   Result<Void> cut = Void{};
-  if (plan) cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks);
+  if (plan)
+    cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks - plan->peers);
   if (plan && cut) cut = truncate_sinks(call, fd, *plan);
+  if (plan && cut) cut = extend_peers(call, fd, *plan);
   const bool stays_locked = plan && cut && plan->stays_locked;
   if (!stays_locked) unlock_all(lock, present);
   if (!cut) return std::unexpected(cut.error());
@@ -123,20 +129,30 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
   }
   if (plan.unreadable) return std::unexpected(*plan.unreadable);
   const bool has_copied = !(plan.sinks - group_.arbiters()).empty();
-  const Source source = has_copied || with_loss(plan.seen).contains(plan.source)
-                            ? verify_source(call, inode, plan.source, plan.sources, plan.seen)
-                            : Source::intact;
+  const Source source =
+      has_copied || with_loss(plan.seen).contains(plan.source)
+          ? verify_source(call, inode, plan.source, plan.sources | plan.peers, plan.seen)
+          : Source::intact;
   if (source == Source::unusable) return Healed::incomplete;
+  if (source == Source::damaged_but_last) plan.healed = keep_dirty(call, inode, plan.healed);
   // The data is synced before the lock is taken, as that may take long.
   if (group_.options().ensure_durability || !with_loss(plan.seen).empty()) {
     const Fsync sync = sync_of_sinks(fd, plan.seen, source == Source::intact);
     plan.healed &= succeeded(group_.wind_all(plan.healed, call, sync));
   }
   if (!plan.stays_locked && !lock_all(lock, plan.present, false)) return Healed::incomplete;
+  // Clients can do without the source if it has peers, and its attributes are then stale.
+  if (!plan.peers.empty() && !still_good(call, fd, plan).contains(plan.source)) {
+    unlock_all(lock, plan.present);
+    return Healed::incomplete;
+  }
   plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
   plan.healed = make_durable(call, inode, S_IFREG, plan.healed);
   const ChildSet unhealed = plan.sinks - plan.healed;
   check(plan.sinks.contains(plan.healed), "only a sink counts as healed");
+  // The next heal must not choose a peer that cannot be written.
+  if (const ChildSet failed_peers = unhealed & plan.peers; !failed_peers.empty())
+    blame_unless_last(group_, replicas_, inode, failed_peers);
   const auto undone = undo(call, inode, {ChangeType::data}, plan.before, unhealed);
   if (!plan.stays_locked) unlock_all(lock, plan.present);
   if (!undone) return std::unexpected(undone.error());
@@ -222,10 +238,18 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 /// cost  2 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
   // The choice turns good replicas into sinks. A write that a client made then would depend on the
-  // source's disk alone, so clients wait for the heal of a small file.
-  plan.stays_locked = !plan.sources.empty() && plan.size_of(winner) <= locked_bytes_max;
+  // source's disk alone, so clients wait for the heal of a small file. For a larger file, the good
+  // replicas become peers, unless they lack more than heal can copy under the lock.
+  const std::uint64_t size = plan.size_of(winner);
+  plan.stays_locked = !plan.sources.empty() && size <= locked_bytes_max;
+  const ChildSet good =
+      plan.sources - accused(plan.before, ChangeType::data) - with_loss(plan.seen);
+  if (!plan.stays_locked && good.contains(winner))
+    for (const std::size_t child : good - ChildSet::of(winner))
+      if (group_.arbiters().contains(child) || plan.size_of(child) + locked_bytes_max >= size)
+        plan.peers.add(child);
   plan.sources = ChildSet::of(winner);
-  if (!make_source(call, inode, ChangeType::data, winner, plan.before)) return false;
+  if (!make_source(call, inode, ChangeType::data, winner, plan.before, plan.peers)) return false;
   // The end of the heal subtracts the changelog as it is now.
   const Inspection found = look(call, Loc::of(inode), {}, plan.present);
   plan.before = found.witnesses;
@@ -276,11 +300,28 @@ Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan)
         "data heal copies from a source, and overwrites no source");
   check(!group_.arbiters().contains(plan.source) || plan.all_empty(),
         "the arbiter is never a source of data");
-  const auto answers = group_.ask_all<Ftruncate>(
-      plan.sinks, [&](std::size_t sink) { return truncate_sink(call, fd, plan, sink); });
-  plan.healed &= succeeded(answers);
+  const auto answers = group_.ask_all<Ftruncate>(plan.sinks - plan.peers, [&](std::size_t sink) {
+    return truncate_sink(call, fd, plan, sink);
+  });
+  plan.healed &= succeeded(answers) | plan.peers;
   if (plan.sinks.empty() || !plan.healed.empty()) return Void{};
   return std::unexpected(most_relevant_error(answers));
+}
+
+/// Appends what the shorter peers lack. The parts are written in order, so that an interruption
+/// leaves no zeros in place of data. The caller has locked the whole file.
+/// cost  2 round trips for each 128 KiB. Suspends.
+/// errors  the source's
+Result<Void> Healer::extend_peers(Call& call, const FdPtr& fd, DataPlan& plan) {
+  std::uint64_t offset = plan.size;
+  for (const std::size_t peer : plan.peers - group_.arbiters())
+    offset = std::min(offset, plan.size_of(peer));
+  for (; offset < plan.size; offset += unit) {
+    const auto size = static_cast<std::uint32_t>(std::min(unit, plan.size - offset));
+    TRY_VOID(copy_part(call, fd, plan, {.offset = offset, .size = size}));
+    if (plan.unreadable) return std::unexpected(*plan.unreadable);
+  }
+  return Void{};
 }
 
 /// Copies several blocks concurrently, each under its own range lock, so that clients can continue.

@@ -251,6 +251,16 @@ Healer::Source Healer::verify_source(Call& call, const InodePtr& inode, std::siz
   return Source::unusable;
 }
 
+/// The sync of the last source has failed, and may have discarded data that `sinks` have received.
+/// Their dirty count makes the next heal compare the replicas and prefer them. Returns the sinks
+/// that are marked or have no data. cost  1 round trip. Suspends.
+ChildSet Healer::keep_dirty(Call& call, const InodePtr& inode, ChildSet sinks) {
+  Xattrop op{.loc = Loc::of(inode)};
+  group_.names().set_dirty(op.dict, Counter::of(ChangeType::data, 1));
+  const ChildSet arbiters = sinks & group_.arbiters();
+  return succeeded(group_.wind_all(sinks - arbiters, call, op)) | arbiters;
+}
+
 /// As look(), but first blames the replicas that a failed write-back has damaged, if an intact one
 /// is left. The caller has locked the whole file. cost  1 round trip; 3 more to blame. Suspends.
 Healer::Inspection Healer::look_and_blame_damaged(Call& call, const InodePtr& inode,
@@ -368,10 +378,10 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
 }
 
 /// Withdraws the blame of a child that was chosen as the source, before anything is copied. It then
-/// remains the source even if the heal is interrupted.
+/// remains the source even if the heal is interrupted. All others but `spared` are blamed.
 /// cost  1 round trip. Suspends.
 Result<Void> Healer::make_source(Call& call, const InodePtr& inode, ChangeType type,
-                                 std::size_t source, const Witnesses& before) {
+                                 std::size_t source, const Witnesses& before, ChildSet spared) {
   Shield shield;
   const ChildSet present = present_in(before);
   const auto answers = group_.ask_all<Xattrop>(present, [&](std::size_t child) {
@@ -380,7 +390,7 @@ Result<Void> Healer::make_source(Call& call, const InodePtr& inode, ChangeType t
                                Counter::of(type, before[child]->pending[source][type]).negated());
     // All children blame the sinks. If only the source did, a client that cannot reach it would
     // take a partly written sink for a good replica.
-    for (const std::size_t other : group_.all())
+    for (const std::size_t other : group_.all() - spared)
       if (other != source && other != child && before[child]->pending[other][type] == 0)
         group_.names().set_pending(counters, other, Counter::of(type, 1));
     return group_.wind(child, call, Xattrop{.loc = Loc::of(inode), .dict = counters});

@@ -148,12 +148,13 @@ class Healer final : public HealWork {
   enum class Source : std::uint8_t { intact, damaged_but_last, unusable };
   Source verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good,
                        const ReplicaStates& seen);
+  ChildSet keep_dirty(Call& call, const InodePtr& inode, ChildSet sinks);
   Inspection look_and_blame_damaged(Call& call, const InodePtr& inode, ChildSet present);
   using Words = std::initializer_list<ChangeType>;
   Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
                         ChildSet unhealed, BrickLock* last = nullptr);
   Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
-                           const Witnesses& before);
+                           const Witnesses& before, ChildSet spared = {});
 
   // small_file.cc
   struct SmallFilePlan;
@@ -172,6 +173,7 @@ class Healer final : public HealWork {
   Result<Ftruncate::Reply> truncate_sink(Call& call, const FdPtr& fd, DataPlan& plan,
                                          std::size_t sink);
   Result<Void> truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan);
+  Result<Void> extend_peers(Call& call, const FdPtr& fd, DataPlan& plan);
   Result<Healed> fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, BrickLock& lock);
   Result<Void> copy_data(Call& call, const FdPtr& fd, DataPlan& plan);
   ChildSet still_good(Call& call, const FdPtr& fd, const DataPlan& plan);
@@ -248,6 +250,8 @@ class Healer final : public HealWork {
   std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
   ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
   std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
+  std::optional<std::size_t> first_in_doubt(Call& call, const Loc& place, const Inspection& found,
+                                            const Inspection& directory, ChildSet sources);
 
   // name.cc
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);

@@ -118,26 +118,23 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
 }
 
 /// Whether a client has removed a name of a file on a majority, which `having` have missed. That
-/// majority can still have the file as an anonymous inode, as it does after heal has removed the
-/// name. But only a client's change advances the ctime in the mdata xattr. `copies` are the
-/// children's answers about the file.
+/// majority can still have the file as an anonymous inode. Heal does not take a majority's last
+/// name for a minority's rename, but other implementations do. Such a rename shows in the mdata
+/// xattr, as a ctime that only `having` have. `copies` are the children's answers about the file.
 bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& directory,
                                 ChildSet having) const {
-  if (!copies.is_complete()) return false;
-  // A later change of the file itself would explain the ctime too.
-  const ChildSet stale =
-      accused(copies.witnesses, ChangeType::data) | accused(copies.witnesses, ChangeType::metadata);
-  if (!(stale & having).empty()) return false;
+  if (!copies.is_complete() || copies.seen[having.front()]->stat.is_dir()) return false;
   ChildSet removers;
+  bool is_renamed = (*copies.answers[having.front()])->xdata.contains(keys::mdata);
   for (const std::size_t child : copies.present - having) {
-    const Iatt& stat = copies.seen[child]->stat;
-    bool is_ahead = !stat.is_dir() && (*copies.answers[child])->xdata.contains(keys::mdata);
-    for (const std::size_t other : having)
-      is_ahead = is_ahead && stat.ctime > copies.seen[other]->stat.ctime &&
-                 directory.witnesses[child]->pending[other][ChangeType::entry] != 0;
-    if (is_ahead) removers.add(child);
+    bool blames_all = true;
+    for (const std::size_t other : having) {
+      is_renamed = is_renamed && copies.seen[other]->stat.ctime > copies.seen[child]->stat.ctime;
+      blames_all = blames_all && directory.witnesses[child]->pending[other][ChangeType::entry] != 0;
+    }
+    if (blames_all) removers.add(child);
   }
-  if (removers.size() * 2 <= group_.size()) return false;
+  if (is_renamed || removers.size() * 2 <= group_.size()) return false;
   reached("replicate heal: an anonymous inode does not bring a removed name back");
   return true;
 }
@@ -173,14 +170,18 @@ std::optional<std::size_t> Healer::with_renamed_file(Call& call, const Inspectio
 }
 
 /// Whether the child may have missed an acknowledged creation of the object that `having` have: it
-/// is blamed for that object, or for the whole directory.
+/// is blamed for that object as for a new one, or for the whole directory. Without granular entry
+/// heal, a replaced brick is not blamed in the data word, but it blames itself until it is filled.
 bool Healer::may_have_missed(std::size_t child, const Inspection& found,
                              const Inspection& directory, ChildSet having) const {
-  const ChangeType whole =
-      group_.options().granular_entry_heal ? ChangeType::data : ChangeType::entry;
-  for (const std::size_t one : having)
-    if (found.seen[one]->witness.pending[child][ChangeType::metadata] != 0) return true;
-  return accused(directory.witnesses, whole).contains(child);
+  for (const std::size_t one : having) {
+    const Counter& blame = found.seen[one]->witness.pending[child];
+    const bool lacks_data = !found.seen[one]->stat.is_regular() || blame[ChangeType::data] != 0;
+    if (blame[ChangeType::metadata] != 0 && lacks_data) return true;
+  }
+  return accused(directory.witnesses, ChangeType::data).contains(child) ||
+         (!group_.options().granular_entry_heal &&
+          self_accused(directory.witnesses, ChangeType::entry).contains(child));
 }
 
 /// Whether the name must be removed because only the arbiter has a complete replica of its file.
@@ -372,6 +373,37 @@ std::optional<std::size_t> Healer::rename_survivor(const Inspection& found,
     only_here = child;
   }
   return only_here;
+}
+
+/// As rename_survivor(), if no file has a better claim to the name, for example because a second
+/// interrupted change has removed the renamed file's old name. Sources that no child blames have
+/// every acknowledged change, so the first one's file stays. Returns nothing without signs of an
+/// interrupted change of this name, and while the heal of another name can still decide.
+/// cost  up to 6 round trips for each source. Suspends.
+std::optional<std::size_t> Healer::first_in_doubt(Call& call, const Loc& place,
+                                                  const Inspection& found,
+                                                  const Inspection& directory, ChildSet sources) {
+  const Witnesses& witnesses = directory.witnesses;
+  const ChildSet having = (sources & found.with_gfid()) - group_.arbiters();
+  const ChildSet behind =
+      accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data);
+  if (directory.present != group_.all() || having.empty() || !(having & behind).empty() ||
+      !in_doubt(found, directory).contains(having) || has_dirty(witnesses, ChangeType::data) ||
+      has_fault(witnesses, ChangeType::entry))
+    return std::nullopt;
+  for (const std::size_t child : having) {
+    const Iatt& stat = found.seen[child]->stat;
+    // A child that is a quorum by itself may have acknowledged its file alone.
+    if (stat.is_dir() || group_.quorum().is_met(ChildSet::of(child)) ||
+        !is_name_indexed(call, child, place))
+      return std::nullopt;
+    for (const std::size_t other : having)
+      if (stat.nlink == 1 && found.seen[other]->stat.gfid != stat.gfid &&
+          anonymous_.has_name(call, other, group_.inodes().intern(stat)))
+        return std::nullopt;
+  }
+  reached("replicate heal: the first source's file stays after interrupted changes of a name");
+  return having.front();
 }
 
 }  // namespace ashlar::replicate

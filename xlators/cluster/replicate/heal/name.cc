@@ -141,8 +141,9 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
                                                                 : Healed::split_brain;
   }
   authorities -= having - made;
-  const auto source =
-      decide_object(call, found, directory, *direction, authorities, rivals, request);
+  auto source = decide_object(call, found, directory, *direction, authorities, rivals, request);
+  if (!source && rivals.empty() && request.op == HealOp::none)
+    source = first_in_doubt(call, place, found, directory, direction->sources & authorities);
   if (!source) {
     report_conflict(place, found, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
@@ -158,6 +159,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
 /// Removes the name on the children that have it. The two directories of an interrupted rename have
 /// sources of their own, which may each lack one of the names. The name thus stays if it is the
 /// last one of an object that no child has lost, unless a client has removed it on a majority.
+/// It also stays if it is a majority's last name for a file, because that majority's anonymous
+/// inodes would later pass for a client's removal.
 /// cost  as remove_name(); in a dirty directory 1 round trip more, or 3 and 3 for each child.
 ///       Suspends.
 /// errors  a child's
@@ -186,7 +189,9 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
   lock.domain += ":last-name";
   if (!lock_all(lock, all, false)) return Healed::incomplete;
   const Result<Healed> outcome = [&]() -> Result<Healed> {
-    for (const std::size_t child : all - lacking) {
+    const bool is_of_most = !object->is_dir() && having.size() * 2 > group_.size() &&
+                            !group_.quorum().is_met(all - having);
+    for (const std::size_t child : is_of_most ? having : all - lacking) {
       TRY(const std::size_t names, anonymous_.count_names(call, child, object));
       if (names > (having.contains(child) ? 1U : 0U)) return remove();
     }

@@ -137,13 +137,11 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
     return Void{};
   };
   ChildSet healed;
-  bool is_source_intact = true;
+  Source source = Source::intact;
   Nursery verification;
   if (size > 0 && !written.empty())
-    verification.spawn([&] {
-      is_source_intact = verify_source(call, inode, plan.source, plan.data_sources, found.seen) !=
-                         Source::unusable;
-    });
+    verification.spawn(
+        [&] { source = verify_source(call, inode, plan.source, plan.data_sources, found.seen); });
   parallel(plan.sinks(), [&](std::size_t sink) {
     const Result<Void> copied = copy(sink);
     if (copied)
@@ -154,7 +152,8 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
     return Void{};
   });
   verification.join();
-  return is_source_intact ? healed : ChildSet();
+  if (source == Source::damaged_but_last) return keep_dirty(call, inode, healed);
+  return source == Source::intact ? healed : ChildSet();
 }
 
 }  // namespace ashlar::replicate

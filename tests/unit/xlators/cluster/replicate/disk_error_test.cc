@@ -218,6 +218,11 @@ TEST_F(DiskErrorTest, HealCopiesFromTheLastGoodReplicaEvenIfItCannotSync) {
       disks.leave_behind(1);
       disks.fail_always(0, "fsync", Errno::io);
       disks.heal(disks.fd->inode());
+      EXPECT_EQ(xattrs_of(disks.group.path(0) + "/f").find("trusted.afr"), std::string::npos);
+      // The failed sync may have discarded data, so the next heal compares the replicas again.
+      EXPECT_NE(xattrs_of(disks.group.path(1) + "/f").find("trusted.afr.dirty"), std::string::npos);
+      disks.gate(0).before = nullptr;
+      disks.heal(disks.fd->inode());
       expect_clean(disks);
     });
 }

@@ -17,7 +17,7 @@ class IncompleteReplicaTest : public GroupTest {
  public:
   void with(SimGroup::Plan plan, const std::function<void(GroupClient&)>& body) {
     SCOPED_TRACE(fmt::format("{} bricks, arbiter {}", plan.bricks, plan.has_arbiter));
-    plan.has_times = true;
+    plan.has_times = has_times;
     if (plan.redundancy == 0)
       plan.options.insert({{"granular-entry-heal", "on"},
                            {"data-self-heal", "off"},
@@ -133,6 +133,7 @@ class IncompleteReplicaTest : public GroupTest {
   }
 
   const std::vector<SimGroup::Plan> replicated = {{.bricks = 2}, {}, {.has_arbiter = true}};
+  bool has_times = true;
   SimGroup* group = nullptr;
   std::unique_ptr<Graph> graph;
 };
@@ -388,21 +389,23 @@ TEST_F(IncompleteReplicaTest, HealCompletesAnUnlinkAlthoughItsBrickIsBlamedForTh
 }
 
 TEST_F(IncompleteReplicaTest, AFileWhoseDataWasLostKeepsItsNameAndFailsWithEio) {
-  for (const bool are_both_replaced : {false, true})
-    with({.has_arbiter = true}, [&](GroupClient& client) {
-      if (are_both_replaced) {
-        make_file(client, "f", "content");
-        settle();
-        replace_brick(0);
-      } else {
-        without(0, [&] { make_file(client, "f", "content"); });
-      }
-      replace_brick(1);
-      run_daemon();
-      EXPECT_TRUE(has_file(2));
-      const auto content = client.content("f");
-      EXPECT_TRUE(!content && content.error() == Errno::io);
-    });
+  for (const char* granular : {"on", "off"})
+    for (const bool are_both_replaced : {false, true})
+      with({.has_arbiter = true, .options = {{"granular-entry-heal", granular}}},
+           [&](GroupClient& client) {
+             if (are_both_replaced) {
+               make_file(client, "f", "content");
+               settle();
+               replace_brick(0);
+             } else {
+               without(0, [&] { make_file(client, "f", "content"); });
+             }
+             replace_brick(1);
+             run_daemon();
+             EXPECT_TRUE(has_file(2));
+             const auto content = client.content("f");
+             EXPECT_TRUE(!content && content.error() == Errno::io);
+           });
 }
 
 // --- New files ----------------------------------------------------------------------------------
@@ -766,30 +769,41 @@ TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
 }
 
 TEST_F(IncompleteReplicaTest, AnAnonymousInodeDoesNotUndoAnUnlink) {
-  with({}, [&](GroupClient& client) {
-    const InodePtr d = make_directory(client, client.root(), "d");
-    make_file(client, d, "f", "content");
-    make_file(client, "other", "content");
-    const InodePtr file = client.inode(client.lookup(d, "f")->stat);
-    // This heal creates the directory of anonymous inodes.
-    without(0, [&] {
-      ASSERT_TRUE(client.send(Rename{
-          .from = Loc::of(client.root(), "other", client.inode(client.lookup("other")->stat)),
-          .to = Loc::of(client.root(), "renamed")}));
-      ASSERT_TRUE(client.mkdir(client.root(), "e"));
-    });
-    run_daemon();
-    const std::string home = fmt::format("/.glusterfs-anonymous-inode-{}/", SimGroup::volume_id);
-    for (const std::size_t brick : {1, 2})
-      std::filesystem::create_hard_link(group->path(brick) + "/d/f",
-                                        group->path(brick) + home + file->gfid().text());
-    set_xattr(group->path(0) + "/d", "trusted.afr.dirty", one_entry_change);
-    without(0, [&] { ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(d, "f", file)})); });
-    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "f")}), Errno::noent);
-    run_daemon();
-    expect_equal_and_clean(*group);
-    EXPECT_FALSE(std::filesystem::exists(group->path(0) + "/d/f"));
-  });
+  for (const bool stamps : {true, false})
+    for (const bool misses_write : {false, true}) {
+      SCOPED_TRACE(fmt::format("ctime {}, missed write {}", stamps, misses_write));
+      has_times = stamps;
+      with({}, [&](GroupClient& client) {
+        const InodePtr d = make_directory(client, client.root(), "d");
+        make_file(client, d, "f", "content");
+        make_file(client, "other", "content");
+        const InodePtr file = client.inode(client.lookup(d, "f")->stat);
+        // This heal creates the directory of anonymous inodes.
+        without(0, [&] {
+          ASSERT_TRUE(client.send(Rename{
+              .from = Loc::of(client.root(), "other", client.inode(client.lookup("other")->stat)),
+              .to = Loc::of(client.root(), "renamed")}));
+          ASSERT_TRUE(client.mkdir(client.root(), "e"));
+        });
+        run_daemon();
+        const std::string home =
+            fmt::format("/.glusterfs-anonymous-inode-{}/", SimGroup::volume_id);
+        for (const std::size_t brick : {1, 2})
+          std::filesystem::create_hard_link(group->path(brick) + "/d/f",
+                                            group->path(brick) + home + file->gfid().text());
+        set_xattr(group->path(0) + "/d", "trusted.afr.dirty", one_entry_change);
+        without(0, [&] {
+          if (misses_write) {
+            ASSERT_TRUE(client.write(Fd::anonymous(file, O_RDWR), 0, "new"));
+          }
+          ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(d, "f", file)}));
+        });
+        EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "f")}), Errno::noent);
+        run_daemon();
+        expect_equal_and_clean(*group);
+        EXPECT_FALSE(std::filesystem::exists(group->path(0) + "/d/f"));
+      });
+    }
 }
 
 /// The rename reaches only brick 0. Heal then removes the old name without brick 1, the only other
@@ -885,6 +899,271 @@ TEST_F(IncompleteReplicaTest, ARecreatedReplicaBlamesABrickThatHasTheFileUnderAn
     run_daemon();
     EXPECT_EQ(client.content("g").value_or("?"), "new");
   });
+}
+
+/// Brick 0 alone has renamed the file, and is the source for the old name's directory only. If the
+/// others gave up the old name, their anonymous inodes would later look like a client's unlink.
+TEST_F(IncompleteReplicaTest, AMajorityKeepsItsLastNameForAFileThatAMinorityHasRenamed) {
+  with({}, [&](GroupClient& client) {
+    const InodePtr d = make_directory(client, client.root(), "d");
+    const InodePtr e = make_directory(client, client.root(), "e");
+    make_file(client, d, "from", "content");
+    const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+    settle();
+    for (const std::size_t brick : {1U, 2U}) fail_on(client, brick, Rename::name);
+    EXPECT_FALSE(client.send(Rename{.from = Loc::of(d, "from", file), .to = Loc::of(e, "to")}));
+    settle();
+    for (const std::size_t brick : {1U, 2U}) {
+      fail_on(client, brick, {});
+      for (const char* directory : {"/d", "/e"})
+        set_xattr(group->path(brick) + directory, "trusted.afr.dirty", std::string(12, '\0'));
+      set_xattr(group->path(0) + "/d", "trusted.afr." + SimGroup::child(brick), one_entry_change);
+    }
+    set_xattr(group->path(1) + "/e", "trusted.afr." + SimGroup::child(0), one_entry_change);
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(e, "to")}), Errno::noent);
+    run_daemon();
+    EXPECT_EQ(client.content(d, "from").value_or("?"), "content");
+  });
+}
+
+/// The rename reaches only brick 0, and the unlink of the old name only brick 2. Each has one of
+/// the two files, and brick 1 has neither.
+TEST_F(IncompleteReplicaTest, AnInterruptedRenameAndUnlinkLeaveNoSplitBrain) {
+  for (const char* granular : {"on", "off"})
+    with({.options = {{"granular-entry-heal", granular}}}, [&](GroupClient& client) {
+      const InodePtr d = make_directory(client, client.root(), "d");
+      settle();
+      without(1, [&] {
+        make_file(client, "f", "renamed");
+        make_file(client, d, "to", "replaced");
+        const Loc from = named(client, "f");
+        const Loc to = Loc::of(d, "to", client.inode(client.lookup(d, "to")->stat));
+        settle();
+        fail_on(client, 2, Rename::name);
+        EXPECT_FALSE(client.send(Rename{.from = from, .to = to}));
+        fail_on(client, 2, {});
+        EXPECT_FALSE(client.send(Unlink{.loc = from}));
+        ASSERT_FALSE(has_file(0) || has_file(2));
+      });
+      run_daemon();
+      const std::string content = client.content(d, "to").value_or("?");
+      EXPECT_TRUE(content == "renamed" || content == "replaced") << content;
+      expect_equal_and_clean(*group);
+    });
+}
+
+/// Brick 1 is blamed for other names by the time that all bricks are up. If the client has died
+/// with the lock on the new file's attributes, heal has also blamed brick 1 for those.
+TEST_F(IncompleteReplicaTest, HealRemovesAFileOfTheArbiterAfterBothDataBricksHaveMissedNames) {
+  for (const char* granular : {"on", "off"})
+    for (const bool is_dirty : {false, true})
+      with({.has_arbiter = true, .options = {{"granular-entry-heal", granular}}},
+           [&](GroupClient& client) {
+             SCOPED_TRACE(fmt::format("granular {}, dirty {}", granular, is_dirty));
+             create_only_on_arbiter(client);
+             if (is_dirty)
+               set_xattr(group->path(2) + "/f", "trusted.afr." + SimGroup::child(1),
+                         {"\0\0\0\0\0\0\0\1\0\0\0\0", 12});
+             for (const std::size_t brick : {0U, 2U})
+               set_xattr(group->path(brick), "trusted.afr." + SimGroup::child(1), one_entry_change);
+             without(1, [&] { run_daemon(); });
+             run_daemon();
+             EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(client.root(), "f")}), Errno::noent);
+             expect_equal_and_clean(*group);
+           });
+}
+
+/// Brick 1 misses a rename, gets the new name as a second link, and takes part in its unlink.
+TEST_F(IncompleteReplicaTest, TheOldNameOnAStaleBrickDoesNotUndoAnUnlink) {
+  with({}, [&](GroupClient& client) {
+    const InodePtr d = make_directory(client, client.root(), "d");
+    const InodePtr e = make_directory(client, client.root(), "e");
+    make_file(client, d, "from", "content");
+    const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+    make_file(client, "other", "content");
+    // This heal creates the directory of anonymous inodes.
+    without(0, [&] {
+      ASSERT_TRUE(client.send(
+          Rename{.from = named(client, "other"), .to = Loc::of(client.root(), "renamed")}));
+    });
+    run_daemon();
+    without(1, [&] {
+      ASSERT_TRUE(client.send(Rename{.from = Loc::of(d, "from", file), .to = Loc::of(e, "to")}));
+    });
+    ASSERT_TRUE(client.lookup(e, "to"));
+    ASSERT_TRUE(std::filesystem::exists(group->path(1) + "/e/to"));
+    const std::string home = fmt::format("/.glusterfs-anonymous-inode-{}/", SimGroup::volume_id);
+    for (const std::size_t brick : {0U, 2U})
+      std::filesystem::create_hard_link(group->path(brick) + "/e/to",
+                                        group->path(brick) + home + file->gfid().text());
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(e, "to", file)}));
+    settle();
+    set_xattr(group->path(0) + "/d", "trusted.afr.dirty", one_entry_change);
+    run_daemon();
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "from")}), Errno::noent);
+    expect_equal_and_clean(*group);
+  });
+}
+
+/// Heal has read the data before the sync of its only source fails and discards that data.
+TEST_F(IncompleteReplicaTest, ASourceThatLosesDataDuringHealGetsItBackFromTheSink) {
+  for (const std::size_t file_bytes : {3U, 200000U})
+    with({.bricks = 2}, [&](GroupClient& client) {
+      const std::string content(file_bytes, 'x');
+      without(0, [&] { make_file(client, "f", content); });
+      const auto daemon = start_daemon(*group);
+      bool is_lost = false;
+      SimGroup::gate(*daemon, 1).after = [&](std::string_view fop) {
+        if (fop != Fsync::name || std::exchange(is_lost, true)) return Errno::ok;
+        std::ofstream(group->path(1) + "/f") << std::string(file_bytes, '\0');
+        return Errno::io;
+      };
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      daemon->stop();
+      ASSERT_TRUE(is_lost);
+      for (const std::size_t brick : {0U, 1U})
+        EXPECT_TRUE(content_on(group->path(brick) + "/f") == content) << brick;
+    });
+}
+
+// --- Bricks that stop during a change -----------------------------------------------------------
+
+/// A brick sets the xattrs of a new file one by one, and may stop after the first of shard's two.
+TEST_F(IncompleteReplicaTest, AShardedFileWhoseCreationWasInterruptedIsUsable) {
+  with({.above = {"features/shard"}}, [&](GroupClient& client) {
+    std::size_t dropped = 0;
+    for (std::size_t brick = 0; brick < group->size(); ++brick) {
+      Gate& gate = SimGroup::gate(*graph, brick);
+      gate.on_xdata = [&dropped, &gate](Dict& xdata) {
+        if (gate.seen.back() != Create::name) return;
+        std::string last;
+        for (const auto& [key, value] : xdata)
+          if (key.text().starts_with("trusted.glusterfs.shard.")) last = key.text();
+        dropped += xdata.erase(last) ? 1 : 0;
+      };
+    }
+    ASSERT_TRUE(client.create("f"));
+    ASSERT_EQ(dropped, group->size());
+    in_other_client([](GroupClient& other) {
+      const FdPtr fd = open_file(other, "f");
+      ASSERT_TRUE(fd);
+      EXPECT_TRUE(other.write(fd, 0, "new"));
+      EXPECT_EQ(other.content("f").value_or("?"), "new");
+      EXPECT_TRUE(other.send(Unlink{.loc = named(other, "f")}));
+    });
+  });
+}
+
+/// A killed brick cannot flag the objects that clients have locked, so the test removes the flag
+/// that the fixture's orderly stop leaves, and restores the index as it was during the change.
+TEST_F(IncompleteReplicaTest, HealFindsAChangeOfAttributesDuringWhichAllBricksWereKilled) {
+  namespace fs = std::filesystem;
+  for (const SimGroup::Plan& plan : replicated)
+    for (const bool is_directory : {false, true})
+      with(plan, [&](GroupClient& client) {
+        ASSERT_TRUE(is_directory ? client.mkdir(client.root(), "f").has_value()
+                                 : client.create("f").has_value());
+        settle();
+        const auto index = [&](std::size_t brick) {
+          return group->path(brick) + "/.glusterfs/indices";
+        };
+        std::vector<std::string> records;
+        for (std::size_t brick = 1; brick < group->size(); ++brick)
+          fail_on(client, brick, Setxattr::name);
+        SimGroup::gate(*graph, 0).after = [&](std::string_view fop) {
+          if (fop != Setxattr::name) return Errno::ok;
+          for (std::size_t brick = 0; brick < group->size(); ++brick)
+            records.push_back(content_on(index(brick) + "/held-locks"));
+          group->stop_all();
+          return Errno::notconn;
+        };
+        Setxattr change{.loc = named(client, "f")};
+        change.dict.set_bytes(DictKey("user.colour"), "red");
+        EXPECT_FALSE(client.send(change));
+        ASSERT_EQ(records.size(), group->size());
+        for (std::size_t brick = 0; brick < group->size(); ++brick) {
+          set_xattr(group->path(brick) + "/f", "trusted.afr.dirty", std::string(12, '\0'));
+          fs::remove(index(brick) + "/dirty/" + change.loc.gfid().text());
+          std::ofstream(index(brick) + "/held-locks") << records[brick];
+        }
+        ASSERT_NE(xattrs_of(group->path(0) + "/f"), xattrs_of(group->path(1) + "/f"));
+        group->start_all();
+        run_daemon();
+        expect_equal_and_clean(*group);
+      });
+}
+
+TEST_F(IncompleteReplicaTest, AFinishedChangeOfAttributesNeedsNoHealAfterARestart) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    Setxattr change{.loc = named(client, "f")};
+    change.dict.set_bytes(DictKey("user.colour"), "red");
+    ASSERT_TRUE(client.send(change));
+    ASSERT_TRUE(client.send(Setattr{
+        .loc = change.loc, .stbuf = {.mode = S_IFREG | 0600}, .valid = setattr_valid::mode}));
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    group->stop_all();
+    group->start_all();
+    settle();
+    expect_equal_and_clean(*group);
+  });
+}
+
+/// The last write or append is in doubt. Heal's source, brick 2, fails during the comparison.
+TEST_F(IncompleteReplicaTest, ALargeDirtyFileOutlivesTheSourceThatHealHasChosen) {
+  constexpr std::size_t file_bytes = 5 << 20;
+  for (const std::size_t offset : {file_bytes - 3, file_bytes})
+    with({}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      const FdPtr fd = open_file(client, "f");
+      ASSERT_TRUE(client.write(fd, file_bytes - 3, "end"));
+      settle();
+      for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, Write::name);
+      EXPECT_FALSE(client.write(fd, offset, "odd"));
+      for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, {});
+      settle();
+      const auto daemon = start_daemon(*group);
+      bool is_stopped = false;
+      SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
+        if (fop == Rchecksum::name && !std::exchange(is_stopped, true)) group->stop(2);
+        return Errno::ok;
+      };
+      this_fiber::sleep_for(std::chrono::seconds(30));
+      daemon->stop();
+      ASSERT_TRUE(is_stopped);
+      EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "old");
+      const std::string tail = client.read(fd, file_bytes - 3).value_or("?");
+      EXPECT_EQ(tail, offset == file_bytes ? "endodd" : "end");
+      EXPECT_TRUE(client.write(fd, 0, "new"));
+      group->start(2);
+      run_daemon();
+      EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "new");
+      for (const std::size_t brick : {1U, 2U})
+        EXPECT_TRUE(content_on(group->path(brick) + "/f") == content_on(group->path(0) + "/f"));
+    });
+}
+
+TEST_F(IncompleteReplicaTest, HealMakesTheReplicasOfALargeDirtyFileEqual) {
+  constexpr std::size_t file_bytes = 5 << 20;
+  for (const SimGroup::Plan& plan : replicated)
+    for (const std::size_t offset : {std::size_t{1}, file_bytes + 300000, 2 * file_bytes})
+      with(plan, [&](GroupClient& client) {
+        make_file(client, "f", "old");
+        const FdPtr fd = open_file(client, "f");
+        ASSERT_TRUE(client.write(fd, file_bytes - 3, "end"));
+        settle();
+        for (std::size_t brick = 1; brick < group->size(); ++brick)
+          fail_on(client, brick, Write::name);
+        SimGroup::gate(*graph, 0).after = SimGroup::gate(*graph, 1).before;
+        EXPECT_FALSE(client.write(fd, offset, "odd"));
+        settle();
+        ASSERT_TRUE(content_on(group->path(0) + "/f") != content_on(group->path(1) + "/f"));
+        run_daemon();
+        EXPECT_EQ(client.read(fd, file_bytes - 3, 3).value_or("?"), "end");
+        EXPECT_TRUE(content_on(group->path(0) + "/f") == content_on(group->path(1) + "/f"));
+        for (std::size_t brick = 0; brick < group->size(); ++brick)
+          EXPECT_EQ(xattrs_of(group->path(brick) + "/f").find("trusted.afr"), std::string::npos);
+      });
 }
 
 }  // namespace
