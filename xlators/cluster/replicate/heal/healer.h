@@ -264,7 +264,7 @@ class Healer final : public HealWork {
                                   Awaited awaited);
   Result<Healed> remove_unless_last(Call& call, const Loc& place, const Inspection& found,
                                     const Inspection& directory);
-  std::optional<std::size_t> decide_object(Call& call, const Inspection& found,
+  std::optional<std::size_t> decide_object(Call& call, const Loc& place, const Inspection& found,
                                            const Inspection& directory, const Direction& direction,
                                            ChildSet authorities, ChildSet rivals,
                                            const HealRequest& request);

@@ -141,9 +141,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
                                                                 : Healed::split_brain;
   }
   authorities -= having - made;
-  auto source = decide_object(call, found, directory, *direction, authorities, rivals, request);
-  if (!source && rivals.empty() && request.op == HealOp::none)
-    source = first_in_doubt(call, place, found, directory, direction->sources & authorities);
+  const auto source =
+      decide_object(call, place, found, directory, *direction, authorities, rivals, request);
   if (!source) {
     report_conflict(place, found, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
@@ -204,7 +203,8 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
 
 /// A child that has the object to which the name must lead; nothing in a split brain. Each of
 /// `authorities` has an object with a gfid or lacks the name. Suspends.
-std::optional<std::size_t> Healer::decide_object(Call& call, const Inspection& found,
+std::optional<std::size_t> Healer::decide_object(Call& call, const Loc& place,
+                                                 const Inspection& found,
                                                  const Inspection& directory,
                                                  const Direction& direction, ChildSet authorities,
                                                  ChildSet rivals, const HealRequest& request) {
@@ -220,7 +220,8 @@ std::optional<std::size_t> Healer::decide_object(Call& call, const Inspection& f
   source = choose_object(found, rest, request);
   if (source && rest != made)
     reached("replicate heal: the empty directory of an interrupted mkdir loses its name");
-  return source;
+  if (source || !rivals.empty() || request.op != HealOp::none) return source;
+  return first_in_doubt(call, place, found, directory, direction.sources & authorities);
 }
 
 /// Makes the name lead to the object of `source` on all present children. `without_gfid` had an
