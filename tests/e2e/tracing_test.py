@@ -85,6 +85,16 @@ def test_tracing_does_not_change_the_names_in_the_changelog(box):
     assert any(os.getxattr(volume.bricks[0] / "file", "trusted.afr.vol-client-2"))
 
 
+def test_the_links_in_meta_lead_to_the_children_while_tracing_is_on(box):
+    volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
+    volume.set("diagnostics.trace-sample", "1000")
+    node = volume.node
+    links = node.mount(node, "vol") / ".meta/graphs/active/vol-replicate-0/subvolumes"
+    assert any("debug/span.so" in Path(f"/proc/{pid}/maps").read_text() for pid in node.pids("glusterfs"))
+    names = [(links / str(index) / "name").read_text().strip() for index in range(3)]
+    assert names == ["vol-client-0", "vol-client-1", "vol-client-2"]
+
+
 def test_the_url_must_be_http_and_have_no_password(box):
     volume = Volume.create(box.node(), start=False)
     with Receiver(volume.node) as collector:

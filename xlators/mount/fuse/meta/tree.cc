@@ -68,10 +68,11 @@ Children option_files(const OptionMap& options) {
   return files;
 }
 
-Children subvolume_links(const XlatorSpec& spec) {
+/// While tracing is on, the specification has other names for the children than the graph.
+Children subvolume_links(const Xlator& xlator) {
   Children links;
-  for (const std::string& child : spec.children)
-    links.emplace(std::to_string(links.size()), meta_link("../../" + as_file_name(child)));
+  for (const Xlator* child : xlator.children())
+    links.emplace(std::to_string(links.size()), meta_link("../../" + as_file_name(child->name())));
   return links;
 }
 
@@ -81,7 +82,7 @@ Children xlator_entries(const Xlator& xlator) {
           {"type", meta_line(spec.type)},
           {"private", private_file(xlator)},
           {"options", meta_directory([&spec] { return option_files(spec.options); })},
-          {"subvolumes", meta_directory([&spec] { return subvolume_links(spec); })}};
+          {"subvolumes", meta_directory([&xlator] { return subvolume_links(xlator); })}};
 }
 
 Children graph_entries(const Graph& graph) {
