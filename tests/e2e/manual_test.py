@@ -4,7 +4,7 @@ import os
 import signal
 
 from lib.case import timeout
-from lib.manual import USER, Site, steps
+from lib.manual import SERVERS, USER, Site, steps
 from lib.pool import kill_host
 from lib.shell import is_alive, wait_for
 
@@ -15,6 +15,8 @@ HEAL = "docs/guide/heal-and-split-brain.md"
 SNAPSHOTS = "docs/guide/snapshots.md"
 VERSIONS = "docs/guide/previous-versions.md"
 BIN = "docs/guide/recycle-bin.md"
+CLASSES = "docs/guide/storage-classes.md"
+CHECK = "docs/guide/volume-check.md"
 
 
 def do(site, host, command):
@@ -129,6 +131,58 @@ def test_spares_and_failure_domains(box):
 @timeout(240)
 def test_quality_of_service(box):
     quick_start(box).follow("docs/guide/quality-of-service.md")
+
+
+def mount_further_disks(site):
+    for host in SERVERS:
+        do(site, host, "for disk in /srv/{nvme,hdd}; do mkdir $disk && mount -t tmpfs tmpfs $disk; done")
+
+
+@timeout(300)
+def test_storage_classes(box):
+    site = quick_start(box)
+    mount_further_disks(site)
+    for heading in ("Adding a class", "Directories", "Rules"):
+        site.follow(CLASSES, heading)
+    log = "/mnt/data/logs/january.gz"
+    do(site, "client1", f"yes | head -c 2M > {log} && touch -d '1 year ago' {log} && echo row > /mnt/data/db/table")
+    site.follow(CLASSES, "Runs")
+    site.follow(CLASSES, "Where files are")
+    assert do(site, "server2", "cat /srv/nvme/data/db/table") == "row\n"
+    do(site, "client1", f"yes | head -c 2M | cmp - {log}")
+
+
+@timeout(300)
+def test_changing_the_redundancy_of_a_volume(box):
+    site = quick_start(box)
+    mount_further_disks(site)
+    site.follow(CLASSES, "Changing the redundancy of a volume")
+    assert "Type: Disperse" in do(site, "server1", "gluster volume info data")
+    wait_for_file(site, "client1", "/mnt/data/hello.txt", "hello\n")
+
+
+@timeout(240)
+def test_file_clones(box):
+    site = quick_start(box)
+    do(site, "client1", "cd /mnt/data && yes | head -c 32M | tee dataset.tar > debian.raw && sync *.tar *.raw")
+
+    def used_mib():
+        return int(do(site, "server1", "sync -f /srv/disk1 && df -m --output=used /srv/disk1").split()[-1])
+    before = used_mib()
+    site.follow("docs/guide/clones.md")
+    do(site, "client1", "cd /mnt/data && cmp dataset.tar copy.tar && cmp debian.raw vm7.raw")
+    assert used_mib() < before + 16, "the clones share no space"
+
+
+@timeout(240)
+def test_checking_a_volume(box):
+    site = quick_start(box)
+    site.follow(CHECK, "Checking a volume")
+    for host in SERVERS:
+        do(site, host, "rm /srv/disk1/data/hello.txt")
+    assert "nameless-file" in do(site, "server1", "gluster volume check data repair min-age 0")
+    site.follow(CHECK, "`/lost+found`")
+    assert do(site, "client1", "cat /mnt/data/lost+found/*") == "hello\n"
 
 
 @timeout(300)

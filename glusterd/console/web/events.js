@@ -1,4 +1,4 @@
-// Describes events in sentences. docs/guide/events.md lists their names and fields.
+// Describes events in sentences. docs/reference/events.md lists their names and fields.
 
 // "{field}" stands for the value of that field.
 const SENTENCES = {
