@@ -25,7 +25,7 @@ using Json = nlohmann::json;
 // has its style inline, because no other file is served without a token.
 std::string console_headers(bool is_login_page) {
   return fmt::format(
-      "Content-Security-Policy: default-src {}; img-src data:; base-uri 'none'; form-action "
+      "Content-Security-Policy: default-src {}; img-src 'self' data:; base-uri 'none'; form-action "
       "'self'; frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\n"
       "Referrer-Policy: same-origin\r\nCache-Control: no-store\r\n",
       is_login_page ? "'none'; style-src 'unsafe-inline'" : "'self'");
@@ -49,6 +49,30 @@ const char* web_file_type(std::string_view name) {
   if (name == ".js" || name == ".min.js") return "text/javascript; charset=utf-8";
   if (name == ".css") return "text/css; charset=utf-8";
   return name == ".html" ? "text/html; charset=utf-8" : nullptr;
+}
+
+/// Returns nullptr for a path that no file of the manual can have, such as one that leads upward.
+const char* manual_file_type(std::string_view path) {
+  if (path.find("..") != std::string_view::npos) return nullptr;
+  if (path.ends_with(".png")) return "image/png";
+  if (path.ends_with(".svg")) return "image/svg+xml";
+  const std::size_t dot = path.rfind('.');
+  return dot == std::string_view::npos ? nullptr : web_file_type(path.substr(dot));
+}
+
+/// Serves a file that tools/manual has installed under the prefix of the option groups. Suspends.
+HttpReply manual_file(const Services& services, std::string_view name) {
+  const char* type = manual_file_type(name);
+  if (type == nullptr) return no_such_resource();
+  const std::string path =
+      fmt::format("{}/../../doc/ashlar/html/{}", services.settings.groups_directory, name);
+  Result<std::string> content = offload([&] { return read_file(path); });
+  if (content) return {.type = type, .body = *std::move(content)};
+  if (content.error() != Errno::noent) return api_error(503, describe(content.error()));
+  return {.status = 404,
+          .body =
+              "this page of the manual is not installed; the package ashlar-common has the manual, "
+              "and in a source tree 'tools/manual " ASHLAR_DOC_DIR "html' installs it\n"};
 }
 
 struct ActionRefusal {
@@ -107,6 +131,8 @@ HttpReply Console::route(const HttpRequest& request) {
   }
   if (request.is_post()) return method_not_allowed("GET, HEAD");
   if (is_api) return read(path, request, user);
+  if (units::take(path, "/manual/"))
+    return manual_file(services_, path.empty() ? "index.html" : path);
   if (!units::take(path, "/")) return no_such_resource();
   return web_file(path.empty() ? "index.html" : path);
 }
