@@ -184,9 +184,7 @@ void aggregate_peer_replies(Services& services, const Request& request, Reply& r
   std::vector<Pool::Node> nodes;
   for (const Pool::Node& node : services.pool.others())
     if (node.is_connected && has_part(node)) nodes.push_back(node);
-  const Request wrapped{.op = std::string(pool_op::run_local),
-                        .args = {{"op", request.op}, {"args", request.args}},
-                        .command = ""};
+  const auto wrapped = local_request(request.op, request.args);
   const auto answers =
       parallel(nodes, [&](const Pool::Node& node) { return services.pool.ask(node, wrapped); });
   for (std::size_t i = 0; i < nodes.size(); ++i) {

@@ -51,10 +51,7 @@ Outcome<Json> report_console(Services& services, const Fields& fields) {
 Json ask_about_console(Services& services, const Pool::Node& node, std::uint16_t port) {
   if (node.contact.uuid == services.cluster.state().node) return own_console(services, port);
   if (!node.is_connected) return unserved_console("the node's glusterd is not connected");
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::console_node}, {"args", {{"port", port}}}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::console_node, {{"port", port}});
   const Result<cli_protocol::Reply> reply =
       services.pool.ask(node, request, std::chrono::seconds(5));
   if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;

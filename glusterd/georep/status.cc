@@ -18,10 +18,7 @@ namespace {
 using Json = nlohmann::json;
 
 std::vector<Json> georep_workers_of_pool(Services& services) {
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::georep_workers}, {"args", Json::object()}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::georep_workers, Json::object());
   std::vector<Json> workers = services.feature<GeorepSupervisor>().workers();
   const auto ask = [&](const Pool::Node& node) {
     if (!node.is_connected) return std::vector<Json>();

@@ -81,10 +81,8 @@ VolumeHealProgress pool_heal_progress(Services& services, const std::string& vol
     if (node.is_connected &&
         std::ranges::count(record->volume.bricks, node.contact.uuid, &Brick::node) > 0)
       nodes.emplace_back(node);
-  const cli_protocol::Request request{.op = std::string(pool_op::run_local),
-                                      .args = {{"op", cli_protocol::op::volume_heal_progress},
-                                               {"args", {{"volname", volume}, {"is_local", true}}}},
-                                      .command = ""};
+  const auto request = local_request(cli_protocol::op::volume_heal_progress,
+                                     {{"volname", volume}, {"is_local", true}});
   const auto reports = parallel(nodes, [&](const std::optional<Pool::Node>& node) {
     if (!node) return local_heal_progress(services.self_heal, volume, wait);
     const Result<cli_protocol::Reply> reply = services.pool.ask(*node, request, wait);

@@ -105,11 +105,7 @@ Result<NodeReport> Health::report_from(const Pool::Node& member, Age age) {
 Result<NodeReport> Health::ask(const Pool::Node& member, Age age) {
   if (member.contact.uuid == services_.cluster.state().node) return node(age);
   const auto run = [&](std::string_view op, const Json& args) {
-    return services_.pool.ask(member,
-                              {.op = std::string(pool_op::run_local),
-                               .args = {{"op", op}, {"args", args}},
-                               .command = ""},
-                              late_report_age_max);
+    return services_.pool.ask(member, local_request(op, args), late_report_age_max);
   };
   TRY(cli_protocol::Reply reply,
       run(cli_protocol::op::health_node, {{"fresh", age == Age::fresh}}));

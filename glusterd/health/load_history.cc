@@ -98,10 +98,7 @@ Json LoadHistory::of_pool(const std::string& volume, const std::string& node) {
   std::erase_if(nodes, [&](const Pool::Node& one) {
     return !node.empty() && one.contact.uuid.text() != node;
   });
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::health_history}, {"args", {{"volname", volume}}}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::health_history, {{"volname", volume}});
   LoadByTime loads;
   std::vector<std::string> missing;
   parallel(nodes, [&](const Pool::Node& one) {

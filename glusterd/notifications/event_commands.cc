@@ -41,10 +41,7 @@ std::string delivery_failures(const Services& services) {
 
 /// Like connection_rows(), with the failed deliveries of each node. Suspends.
 Json delivery_rows(Services& services) {
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::events_status}, {"args", Json::object()}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::events_status, Json::object());
   Json rows(parallel(services.pool.others(), [&](const Pool::Node& node) {
     Json row = node_row(node.name(), node.is_connected, "");
     if (!node.is_connected) return row;
@@ -120,12 +117,9 @@ Outcome<Json> test_webhook_here(Services& services, const Fields& fields) {
 
 Outcome<Json> test_webhook(Services& services, const Fields& fields) {
   TRY(const Webhook webhook, read_webhook(fields));
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::events_test_here},
-               {"args",
-                {{"url", webhook.url}, {"token", webhook.token}, {"secret", webhook.secret}}}},
-      .command = ""};
+  const auto request =
+      local_request(cli_protocol::op::events_test_here,
+                    {{"url", webhook.url}, {"token", webhook.token}, {"secret", webhook.secret}});
   Json rows(parallel(services.pool.others(), [&](const Pool::Node& node) {
     if (!node.is_connected) return node_row(node.name(), false, "");
     const auto reply = services.pool.ask(node, request, std::chrono::seconds(20));

@@ -34,6 +34,13 @@ inline constexpr std::string_view reach = "pool-reach";
 inline constexpr std::string_view rebalance_job = "pool-share";
 }  // namespace pool_op
 
+/// Makes a node run an operation for itself alone, without forwarding it.
+inline cli_protocol::Request local_request(std::string_view op, nlohmann::json args) {
+  return {.op = std::string(pool_op::run_local),
+          .args = {{"op", op}, {"args", std::move(args)}},
+          .command = ""};
+}
+
 /// The protocol name in a node's TLS ClientHello, by which the listener distinguishes it from a
 /// client.
 inline constexpr char pool_protocol[] = "ashlar-pool";

@@ -155,10 +155,7 @@ Outcome<Json> report_s3_gateway(Services& services, const Fields& fields) {
 Json ask_about_s3_gateway(Services& services, const Pool::Node& node, const std::string& volume) {
   if (node.contact.uuid == services.cluster.state().node) return own_s3_gateway(services, volume);
   if (!node.is_connected) return offline_s3_gateway("the node's glusterd is not connected");
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::volume_s3_node}, {"args", {{"volname", volume}}}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::volume_s3_node, {{"volname", volume}});
   const Result<cli_protocol::Reply> reply =
       services.pool.ask(node, request, std::chrono::seconds(5));
   if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;

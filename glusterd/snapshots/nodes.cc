@@ -69,10 +69,7 @@ std::vector<Outcome<Json>> SnapshotNodes::ask_all(const std::vector<Brick>& bric
       return refuse(fmt::format("Host {} not connected", brick.host),
                     cli_protocol::op_errno::node_down);
     }
-    const cli_protocol::Request request{
-        .op = std::string(pool_op::run_local),
-        .args = {{"op", cli_protocol::op::snapshot_node}, {"args", args}},
-        .command = ""};
+    const auto request = local_request(cli_protocol::op::snapshot_node, args);
     const Result<cli_protocol::Reply> reply =
         wait ? pool_.ask(*node, request, *wait) : pool_.ask(*node, request);
     if (!reply) return refuse(describe(reply.error()), cli_protocol::op_errno::node_down);

@@ -30,10 +30,7 @@ Outcome<Json> ask_spare_question(Services& services, const Gfid& uuid, const Vol
   const std::optional<Pool::Node> node = services.pool.find(uuid);
   if (!node) return refuse("its node is not in the pool");
   if (!node->is_connected) return refuse(fmt::format("{} is not connected", node->name()));
-  const cli_protocol::Request request{
-      .op = std::string(pool_op::run_local),
-      .args = {{"op", cli_protocol::op::volume_spare_node}, {"args", std::move(args)}},
-      .command = ""};
+  const auto request = local_request(cli_protocol::op::volume_spare_node, std::move(args));
   TRY(cli_protocol::Reply reply, or_refuse(services.pool.ask(*node, request, wait)));
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   return std::move(reply.data);
