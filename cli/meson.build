@@ -32,7 +32,7 @@ cli_sources = files(
   'commands/services/volume_provisioner.cc',
   'commands/programs.cc', 'commands/volume_check.cc',
   'commands/volume_class.cc',
-  'commands/services/console.cc',
+  'commands/services/console.cc', 'render/document.cc',
 )
 cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,

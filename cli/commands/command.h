@@ -3,11 +3,13 @@
 #pragma once
 
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "cli/options.h"
+#include "cli/render/document.h"
 #include "cli/server.h"
 
 namespace ashlar::cli {
@@ -24,6 +26,8 @@ struct Output {
   std::string out;
   std::string err;
   int exit_code = 0;
+  /// Takes the place of `out`. The session prints it as JSON with --json, and otherwise as XML.
+  std::optional<Element> document = std::nullopt;
 };
 
 /// Why a command line leads to no request.
@@ -52,9 +56,9 @@ inline Request request(std::string_view op, nlohmann::json args = nlohmann::json
 struct Exchange {
   const Request& request;
   const Reply& reply;
-  bool xml = false;
+  bool xml = false;  ///< A document is wanted, with --xml or with --json.
   bool is_for_terminal = false;
-  bool json = false;  ///< The XML is converted to JSON, so it need not equal GlusterFS's.
+  bool json = false;  ///< The document is printed as JSON, so it need not equal GlusterFS's.
   bool failed() const { return reply.op_ret != 0; }
   /// The exit code for a failed reply.
   int exit_code() const { return -reply.op_ret & 0xff; }

@@ -8,10 +8,9 @@
 #include "cli/commands/check_classic.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
-#include "cli/render/json.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -71,28 +70,25 @@ std::string findings_text(const Json& findings) {
                              warnings, warnings == 1 ? "" : "s");
 }
 
-std::string findings_xml(const Reply& reply, const Json& findings) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("doctor");
-  xml.element("problems", count_of(findings, "problem"));
-  xml.element("warnings", count_of(findings, "warning"));
-  xml.begin("checks");
+Element findings_xml(const Json& findings) {
+  Element body("doctor");
+  body.add("problems", count_of(findings, "problem"));
+  body.add("warnings", count_of(findings, "warning"));
+  Element& checks = body.group("checks", {"check"});
   for (const Json& one : findings) {
-    xml.begin("check");
-    for (const char* name : {"topic", "state", "text", "remedy"})
-      xml.element(name, text(one, name));
-    xml.end();
+    Element& item = checks.group("check");
+    for (const char* name : {"topic", "state", "text", "remedy"}) item.add(name, text(one, name));
   }
-  return xml.finish();
+  return body;
 }
 
 Output show_findings(const Options& options, const Reply& reply) {
   const Json& findings = list(reply.data, "findings");
   const bool is_document = options.xml || options.json;
-  Output output = success(is_document ? findings_xml(reply, findings) : findings_text(findings));
+  Output output =
+      is_document ? document(reply, findings_xml(findings)) : success(findings_text(findings));
   output.exit_code = count_of(findings, "problem") == 0 ? 0 : 1;
-  return options.json ? as_json(reply, std::move(output)) : output;
+  return output;
 }
 
 Output doctor(Session& session, Args args) {

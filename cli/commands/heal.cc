@@ -171,9 +171,7 @@ std::string body(const HealWords& words, const Json& data) {
 
 Output show_refusal(const Exchange& exchange, const HealWords& words) {
   if (words.word(0) == "info" && exchange.xml)
-    return {.out = render_xml_heal_info(exchange.reply, words.word(1)),
-            .err = "",
-            .exit_code = exchange.exit_code()};
+    return document(render_xml_heal_info(exchange.reply, words.word(1)), exchange.exit_code());
   if (words.is_tool()) {
     return {.out = fmt::format("{}\nVolume heal failed.\n", exchange.reply.op_errstr),
             .err = "",
@@ -185,7 +183,7 @@ Output show_refusal(const Exchange& exchange, const HealWords& words) {
 
 Output show_heal_progress(const Exchange& exchange) {
   if (exchange.failed()) return show_message(exchange, failed_line("volume heal", exchange.reply));
-  return exchange.xml ? document(render_xml_heal_progress(exchange.reply))
+  return exchange.xml ? document(exchange.reply, render_xml_heal_progress(exchange.reply))
                       : success(render_text_heal_progress(exchange.reply.data));
 }
 
@@ -197,9 +195,11 @@ Output show_heal(const Exchange& exchange) {
   const HealWords words(exchange);
   if (exchange.failed()) return show_refusal(exchange, words);
   if (words.word(0) == "info") {
-    return {.out = exchange.xml ? render_xml_heal_info(exchange.reply, words.word(1))
-                                : render_text_heal_info(exchange.reply.data, words.word(1)),
-            .err = render_heal_omissions(exchange.reply.data, words.word(1))};
+    Output output = exchange.xml
+                        ? document(render_xml_heal_info(exchange.reply, words.word(1)))
+                        : success(render_text_heal_info(exchange.reply.data, words.word(1)));
+    output.err = render_heal_omissions(exchange.reply.data, words.word(1));
+    return output;
   }
   if (words.word(0) == "split-brain")
     return show_split_brain(words, exchange.reply.data, exchange.xml);

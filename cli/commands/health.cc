@@ -12,9 +12,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "core/units.h"
 #include "protocol/json/bytes.h"
@@ -126,11 +126,9 @@ Output show_mute(const Exchange& exchange) {
   if (!exchange.xml)
     return success(
         fmt::format("health mute: success: muted until {}\n", units::local_time_text(until_s)));
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("healthMute");
-  xml.element("until", until_s);
-  return document(xml.finish());
+  Element body("healthMute");
+  body.add("until", until_s);
+  return document(exchange.reply, std::move(body));
 }
 
 Output show_unmute(const Exchange& exchange) {

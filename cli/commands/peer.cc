@@ -7,15 +7,22 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
 namespace {
 
 using Json = nlohmann::json;
+
+/// The envelope, followed by one text if the command has succeeded.
+Output peer_document(const Reply& reply, std::string_view name, std::string_view value) {
+  Element root = envelope(reply);
+  if (reply.op_ret == 0) root.add(name, value);
+  return document(std::move(root));
+}
 
 /// HOST [token TOKEN]
 Parsed request_with_token(std::string_view op, Args args) {
@@ -36,12 +43,7 @@ Parsed parse_probe(Session&, Args args) {
 Output show_probe(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   const std::string message = exchange.failed() ? "" : text(reply.data, "message");
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) xml.element("output", message);
-    return document(xml.finish());
-  }
+  if (exchange.xml) return peer_document(reply, "output", message);
   if (exchange.failed()) return failure(exchange, failed_line("peer probe", reply));
   return success(fmt::format("peer probe: {}\n", message));
 }
@@ -61,12 +63,7 @@ Parsed parse_detach(Session& session, Args args) {
 
 Output show_detach(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) xml.element("output", "success");
-    return document(xml.finish());
-  }
+  if (exchange.xml) return peer_document(reply, "output", "success");
   if (exchange.failed()) return failure(exchange, failed_line("peer detach", reply));
   return success("peer detach: success\n");
 }
@@ -83,12 +80,7 @@ Output show_accept(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   const char* const field = exchange.request.args.contains("hostname") ? "hostname" : "token";
   const std::string value = exchange.failed() ? "" : text(reply.data, field);
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) xml.element(field, value);
-    return document(xml.finish());
-  }
+  if (exchange.xml) return peer_document(reply, field, value);
   if (exchange.failed()) return failure(exchange, failed_line("peer accept", reply));
   if (reply.data.contains("hostname"))
     return success(fmt::format("{} can probe this node during the next ten minutes.\n", value));
@@ -104,7 +96,7 @@ Parsed parse_peer_replace(Session&, Args args) {
 
 Output show_peer_replace(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) return document(envelope_only(reply));
+  if (exchange.xml) return document(envelope(reply));
   if (exchange.failed()) return failure(exchange, failed_line("peer replace", reply));
   std::string commands;
   for (const Json& one : list(reply.data, "empty_bricks")) {
@@ -137,11 +129,7 @@ Parsed parse_recover(Session& session, Args args) {
 
 Output show_recover(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    return document(xml.finish());
-  }
+  if (exchange.xml) return document(envelope(reply));
   if (exchange.failed()) return failure(exchange, failed_line("peer recover", reply));
   return success("peer recover: success\n");
 }
@@ -167,34 +155,29 @@ std::string peer_text(const Json& peer) {
   return lines;
 }
 
-void add_peer(XmlDocument& xml, const Json& peer) {
-  xml.begin("peer");
-  xml.element("uuid", text(peer, "uuid"));
-  xml.element("hostname", text(peer, "hostname"));
-  xml.begin("hostnames");
-  for (const Json& name : list(peer, "hostnames")) xml.element("hostname", as_text(name));
-  xml.end();
-  xml.element("connected", flag(peer, "connected") ? 1 : 0);
-  xml.element("state", number(peer, "state"));
-  xml.element("stateStr", text(peer, "state_str"));
-  xml.end();
+void add_peer(Element& parent, const Json& peer) {
+  Element& item = parent.group("peer");
+  item.add("uuid", text(peer, "uuid"));
+  item.add("hostname", text(peer, "hostname"));
+  Element& names = item.group("hostnames", {"hostname"});
+  for (const Json& name : list(peer, "hostnames")) names.add("hostname", as_text(name));
+  item.add("connected", flag(peer, "connected"));
+  item.add("state", number(peer, "state"));
+  item.add("stateStr", text(peer, "state_str"));
 }
 
 /// `peer status` and `pool list` use the same element. `pool list` appends this node.
 Output xml_peers(const Reply& reply, bool with_local) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  if (reply.op_ret == 0) {
-    xml.begin("peerStatus");
-    for (const Json& peer : list(reply.data, "peers")) add_peer(xml, peer);
-    if (with_local) {
-      xml.begin("peer");
-      xml.element("uuid", text(object(reply.data, "local"), "uuid"));
-      xml.element("hostname", "localhost");
-      xml.element("connected", 1);
-    }
+  if (reply.op_ret != 0) return document(envelope(reply));
+  Element body("peerStatus", {"peer"});
+  for (const Json& peer : list(reply.data, "peers")) add_peer(body, peer);
+  if (with_local) {
+    Element& local = body.group("peer");
+    local.add("uuid", text(object(reply.data, "local"), "uuid"));
+    local.add("hostname", "localhost");
+    local.add("connected", true);
   }
-  return document(xml.finish());
+  return document(reply, std::move(body));
 }
 
 Output show_peer_status(const Exchange& exchange) {

@@ -8,9 +8,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -34,17 +34,13 @@ Parsed parse_peer_label(Session&, Args args) {
 }
 
 Output xml_peer_labels(const Reply& reply) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("peerLabels");
+  Element body("peerLabels", {"peer"});
   for (const Json& node : list(reply.data, "nodes")) {
-    xml.begin("peer");
-    for (const char* name : {"uuid", "hostname", "rack", "zone"})
-      xml.element(name, text(node, name));
-    xml.element("maintenance", flag(node, "maintenance") ? 1 : 0);
-    xml.end();
+    Element& item = body.group("peer");
+    for (const char* name : {"uuid", "hostname", "rack", "zone"}) item.add(name, text(node, name));
+    item.add("maintenance", flag(node, "maintenance"));
   }
-  return document(xml.finish());
+  return document(reply, std::move(body));
 }
 
 Output text_peer_labels(const Json& nodes) {

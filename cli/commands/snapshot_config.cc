@@ -12,10 +12,10 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/patterns.h"
 #include "cli/commands/retention.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
 #include "cli/render/snapshot.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "core/options.h"
 #include "core/units.h"
@@ -101,16 +101,16 @@ Output show_changed_config(const Exchange& exchange) {
   const std::string& volume = text(exchange.request.args, "volname");
   const Json& settings = list(exchange.request.args, "settings");
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(exchange.reply);
-    xml.begin("snapConfig");
-    xml.begin(volume.empty() ? "systemConfig" : "volumeConfig");
-    if (!volume.empty()) xml.element("name", volume);
+    Element body("snapConfig");
+    Element& config = body.group(volume.empty() ? "systemConfig" : "volumeConfig");
+    if (!volume.empty()) config.add("name", volume);
     for (const Json& one : settings)
       if (is_limit_word(text(one, "key")))
-        xml.element(text(one, "key") == hard_limit_word ? "newHardLimit" : "newSoftLimit",
-                    text(one, "value"));
-    return document(xml.finish());
+        config.add(text(one, "key") == hard_limit_word ? "newHardLimit" : "newSoftLimit",
+                   text(one, "value"), JsonType::number);
+    // After the change of a switch, released versions print "" in JSON rather than an object.
+    if (config.children.empty()) config.type = JsonType::text;
+    return document(exchange.reply, std::move(body));
   }
   const std::string& key = text(settings[0], "key");
   if (is_switch_word(key))
@@ -134,29 +134,25 @@ Output show_snapshot_config(const Exchange& exchange) {
       "activate-on-create : {}\n\nSnapshot Volume Configuration:\n",
       hard_limit_word, number(data, "hard_limit"), soft_limit_word, percent, word("auto_delete"),
       word("activate_on_create"));
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("snapConfig");
-  xml.begin("systemConfig");
-  xml.element("hardLimit", number(data, "hard_limit"));
-  xml.element("softLimit", percent);
-  xml.element("autoDelete", word("auto_delete"));
-  xml.element("activateOnCreate", word("activate_on_create"));
-  xml.end();
-  xml.begin("volumeConfig");
+  Element body("snapConfig");
+  Element& pool = body.group("systemConfig");
+  pool.add("hardLimit", number(data, "hard_limit"));
+  pool.add("softLimit", percent);
+  pool.add("autoDelete", word("auto_delete"));
+  pool.add("activateOnCreate", word("activate_on_create"));
+  Element& volumes = body.group("volumeConfig", {"volume"});
   for (const Json& one : list(data, "volumes")) {
     lines += fmt::format(
         "\nVolume : {0}\n{1} : {2}\nEffective {1} : {3}\nEffective {4} : {5} ({6})\n",
         text(one, "name"), hard_limit_word, number(one, "hard_limit"),
         number(one, "effective_hard_limit"), soft_limit_word, number(one, "soft_limit"), percent);
-    xml.begin("volume");
-    xml.element("name", text(one, "name"));
-    xml.element("hardLimit", number(one, "hard_limit"));
-    xml.element("effectiveHardLimit", number(one, "effective_hard_limit"));
-    xml.element("softLimit", number(one, "soft_limit"));
-    xml.end();
+    Element& item = volumes.group("volume");
+    item.add("name", text(one, "name"));
+    item.add("hardLimit", number(one, "hard_limit"));
+    item.add("effectiveHardLimit", number(one, "effective_hard_limit"));
+    item.add("softLimit", number(one, "soft_limit"));
   }
-  return exchange.xml ? document(xml.finish()) : success(lines);
+  return exchange.xml ? document(exchange.reply, std::move(body)) : success(lines);
 }
 
 // --- schedule ------------------------------------------------------------------------------------
@@ -190,32 +186,28 @@ Parsed parse_snapshot_schedule(Session& session, Args args) {
 Output show_snapshot_schedule(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "snapshot schedule");
   if (exchange.request.op == cli_protocol::op::snapshot_set_schedule)
-    return exchange.xml ? document(envelope_only(exchange.reply))
+    return exchange.xml ? document(envelope(exchange.reply))
                         : success("snapshot schedule: success\n");
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("snapSchedule");
+  Element body("snapSchedule", {"schedule"});
   std::string lines;
   for (const Json& one : list(exchange.reply.data, "schedules")) {
     const std::int64_t last_s = number(one, "last_run");
     const std::string last = last_s == 0 ? "N/A" : snapshot_time(last_s);
     lines += fmt::format("{}: every {} keep", text(one, "volume"),
                          units::duration_text(number(one, "interval")));
-    xml.begin("schedule");
-    xml.element("volume", text(one, "volume"));
-    xml.element("intervalSeconds", number(one, "interval"));
-    xml.element("lastSnapshotTime", last);
+    Element& schedule = body.group("schedule", {"keep"});
+    schedule.add("volume", text(one, "volume"));
+    schedule.add("intervalSeconds", number(one, "interval"));
+    schedule.add("lastSnapshotTime", last, JsonType::optional_text);
     for (const Json& keep : list(one, "keep")) {
       lines += fmt::format(" {} {}", text(keep, "rule"), number(keep, "count"));
-      xml.begin("keep");
-      xml.element("rule", text(keep, "rule"));
-      xml.element("count", number(keep, "count"));
-      xml.end();
+      Element& item = schedule.group("keep");
+      item.add("rule", text(keep, "rule"));
+      item.add("count", number(keep, "count"));
     }
-    xml.end();
     lines += fmt::format(" (last snapshot: {})\n", last);
   }
-  if (exchange.xml) return document(xml.finish());
+  if (exchange.xml) return document(exchange.reply, std::move(body));
   return success(lines.empty() ? "No snapshot schedules present\n" : lines);
 }
 

@@ -10,9 +10,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -70,11 +70,9 @@ Parsed parse_uuid_get(Session&, Args args) {
 Output show_uuid_get(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    xml.begin("uuidGenerate");
-    if (!exchange.failed()) xml.element("uuid", text(reply.data, "uuid"));
-    return document(xml.finish());
+    Element body("uuidGenerate");
+    if (!exchange.failed()) body.add("uuid", text(reply.data, "uuid"));
+    return document(reply, std::move(body));
   }
   if (exchange.failed()) return refused(exchange);
   return success(fmt::format("UUID: {}\n", text(reply.data, "uuid")));
@@ -89,12 +87,7 @@ Parsed parse_uuid_reset(Session& session, Args args) {
 }
 
 Output show_uuid_reset(const Exchange& exchange) {
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(exchange.reply);
-    xml.begin("uuidReset");
-    return document(xml.finish());
-  }
+  if (exchange.xml) return document(exchange.reply, Element("uuidReset"));
   if (exchange.failed()) return refused(exchange);
   return success("resetting the peer uuid has been successful\n");
 }
@@ -182,18 +175,16 @@ Parsed parse_export_classic(Session&, Args args) {
 Output show_export_classic(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (exchange.failed()) return document(xml.finish());
-    xml.element("path", text(reply.data, "path"));
-    xml.begin("dropped");
+    Element root = envelope(reply);
+    if (exchange.failed()) return document(std::move(root));
+    root.add("path", text(reply.data, "path"));
+    Element& dropped = root.group("dropped", {"option"});
     for (const Json& one : list(reply.data, "dropped")) {
-      xml.begin("option");
-      xml.element("volume", text(one, "volume"));
-      xml.element("name", text(one, "option"));
-      xml.end();
+      Element& item = dropped.group("option");
+      item.add("volume", text(one, "volume"));
+      item.add("name", text(one, "option"));
     }
-    return document(xml.finish());
+    return document(std::move(root));
   }
   if (exchange.failed()) return failure(exchange, failed_line("system export-classic", reply));
   std::string lines = fmt::format(

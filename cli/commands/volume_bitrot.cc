@@ -11,9 +11,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 #include "core/units.h"
@@ -170,33 +170,30 @@ std::string scrub_text(const std::string& volume, const nlohmann::json& data) {
   return out + rule;
 }
 
-void add_scrub_node(XmlDocument& xml, const nlohmann::json& node) {
+void add_scrub_node(Element& parent, const nlohmann::json& node) {
   const NodeScrub total(node);
-  xml.begin("node");
-  xml.element("nodeName", text(node, "name"));
-  xml.element("scrubbedFiles", total.scrubbed);
-  xml.element("skipped", total.skipped);
-  xml.element("lastScrubTime", total.is_pending ? "N/A" : total.end());
-  xml.element("duration", total.duration_s);
-  xml.element("errorCount", total.errors);
-  xml.element("repairedBlocks", total.repaired);
-  xml.element("filesWithoutChecksums",
-              total.is_renewing ? "N/A" : std::to_string(total.unprotected));
+  Element& item = parent.group("node", {"brick"});
+  item.add("nodeName", text(node, "name"));
+  item.add("scrubbedFiles", total.scrubbed);
+  item.add("skipped", total.skipped);
+  item.add("lastScrubTime", total.is_pending ? "N/A" : total.end(), JsonType::optional_text);
+  item.add("duration", total.duration_s);
+  item.add("errorCount", total.errors);
+  item.add("repairedBlocks", total.repaired);
+  item.add("filesWithoutChecksums", total.is_renewing ? "N/A" : std::to_string(total.unprotected),
+           JsonType::number);
   for (const nlohmann::json& brick : list(node, "bricks")) {
-    xml.begin("brick");
-    xml.element("path", text(brick, "path"));
-    xml.element("activity", scrub_activity(brick));
-    xml.element("percentDone", of_scrubber(brick, "permille") / 10);
-    xml.element("timeLeft", of_scrubber(brick, "seconds_left"));
+    Element& scrubber = item.group("brick", {"file"});
+    scrubber.add("path", text(brick, "path"));
+    scrubber.add("activity", scrub_activity(brick));
+    scrubber.add("percentDone", of_scrubber(brick, "permille") / 10);
+    scrubber.add("timeLeft", of_scrubber(brick, "seconds_left"));
     for (const nlohmann::json& file : field(brick, "files")) {
-      xml.begin("file");
-      xml.attribute("gfid", text(file, "gfid"));
-      xml.raw_text(text(file, "path"));
-      xml.end();
+      Element& entry = scrubber.group("file");
+      entry.add_attribute("gfid", text(file, "gfid"));
+      entry.add_content("path", text(file, "path"));
     }
-    xml.end();
   }
-  xml.end();
 }
 
 std::string offline_brick_warnings(const nlohmann::json& data) {
@@ -216,16 +213,16 @@ Output show_bitrot(const Exchange& exchange) {
   const nlohmann::json& data = exchange.reply.data;
   const std::string& volume = text(exchange.request.args, "volname");
   if (!exchange.xml) return {.out = scrub_text(volume, data), .err = offline_brick_warnings(data)};
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("volBitrot");
-  xml.element("volName", volume);
-  xml.element("scrubState", scrub_state(data));
-  xml.element("scrubImpact", text(data, "throttle"));
-  xml.element("scrubFrequency", text(data, "frequency"));
-  xml.element("logLocation", text(data, "log_directory"));
-  for (const nlohmann::json& node : list(data, "nodes")) add_scrub_node(xml, node);
-  return {.out = xml.finish(), .err = offline_brick_warnings(data)};
+  Element body("volBitrot", {"node"});
+  body.add("volName", volume);
+  body.add("scrubState", scrub_state(data));
+  body.add("scrubImpact", text(data, "throttle"));
+  body.add("scrubFrequency", text(data, "frequency"));
+  body.add("logLocation", text(data, "log_directory"));
+  for (const nlohmann::json& node : list(data, "nodes")) add_scrub_node(body, node);
+  Output output = document(exchange.reply, std::move(body));
+  output.err = offline_brick_warnings(data);
+  return output;
 }
 
 }  // namespace

@@ -10,10 +10,10 @@
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
 #include "cli/commands/volume_create.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/rebalance.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 
@@ -158,14 +158,11 @@ Output with_brick_warning(const Exchange& exchange, Output output) {
 
 Output show_remove_brick_xml(const Exchange& exchange, const std::string& action) {
   const bool is_report = action == "status" || action == "stop";
-  XmlDocument xml;
-  xml.begin_envelope(with_message(exchange.reply, std::string(remove_message(action))));
-  xml.begin("volRemoveBrick");
+  Element body("volRemoveBrick", {"node"});
   if (!exchange.failed() && (is_report || action == "start"))
-    xml.element("task-id", text(exchange.reply.data, "task_id"));
-  if (!exchange.failed() && is_report) render_xml_rebalance(xml, exchange.reply.data);
-  xml.end();
-  return document(xml.finish());
+    body.add("task-id", text(exchange.reply.data, "task_id"));
+  if (!exchange.failed() && is_report) render_xml_rebalance(body, exchange.reply.data);
+  return document(with_message(exchange.reply, remove_message(action)), std::move(body));
 }
 
 Output show_remove_brick(const Exchange& exchange) {
@@ -187,7 +184,7 @@ Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
   const std::string message = optional_text(exchange.reply.data, "message");
   if (!exchange.xml && exchange.failed())
     return failure(exchange, failed_line(prefix, exchange.reply));
-  Output output = exchange.xml ? document(envelope_only(with_message(exchange.reply, message)))
+  Output output = exchange.xml ? document(envelope(with_message(exchange.reply, message)))
                                : success(fmt::format("{}: success: {}\n", prefix, message));
   return with_brick_warning(exchange, std::move(output));
 }
@@ -261,17 +258,14 @@ std::int64_t rebalance_op(std::string_view action) {
 
 Output show_rebalance_xml(const Exchange& exchange, const std::string& action) {
   const bool is_report = action == "status" || action == "stop";
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  if (exchange.failed() && is_report) {
-    xml.generic("volRebalance", exchange.reply.op_errstr);
-    return {.out = xml.finish(), .err = "", .exit_code = exchange.exit_code()};
-  }
-  xml.begin("volRebalance");
-  if (!exchange.failed()) xml.element("task-id", text(exchange.reply.data, "task_id"));
-  xml.element("op", exchange.failed() ? 1 : rebalance_op(action));
-  if (is_report) render_xml_rebalance(xml, exchange.reply.data);
-  return document(xml.finish());
+  if (exchange.failed() && is_report)
+    return document(generic_form(exchange.reply, "volRebalance", exchange.reply.op_errstr),
+                    exchange.exit_code());
+  Element body("volRebalance", {"node"});
+  if (!exchange.failed()) body.add("task-id", text(exchange.reply.data, "task_id"));
+  body.add("op", exchange.failed() ? 1 : rebalance_op(action));
+  if (is_report) render_xml_rebalance(body, exchange.reply.data);
+  return document(exchange.reply, std::move(body));
 }
 
 Output show_rebalance(const Exchange& exchange) {

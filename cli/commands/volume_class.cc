@@ -7,11 +7,11 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/rebalance.h"
 #include "cli/render/render.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/words.h"
 #include "core/units.h"
 
@@ -96,52 +96,45 @@ std::string class_list_text(const nlohmann::json& data) {
   return out;
 }
 
-void add_class_path(XmlDocument& xml, const nlohmann::json& entry) {
-  xml.element("path", text(entry, "path"));
-  xml.element("isRemoved", flag(entry, "is_removed") ? 1 : 0);
+void add_class_path(Element& parent, const nlohmann::json& entry) {
+  parent.add("path", text(entry, "path"));
+  parent.add("isRemoved", flag(entry, "is_removed"));
 }
 
-void add_class_list(XmlDocument& xml, const nlohmann::json& data) {
+Element class_list_xml(const nlohmann::json& data) {
+  Element body("volClasses", {"class", "directory", "rule"});
   for (const nlohmann::json& one : list(data, "classes")) {
-    xml.begin("class");
-    xml.element("name", text(one, "name"));
-    xml.element("geometry", text(one, "geometry"));
-    xml.element("sizeTotal", number(one, "size_bytes"));
-    xml.element("sizeFree", number(one, "free_bytes"));
-    for (const nlohmann::json& brick : list(one, "bricks")) xml.element("brick", as_text(brick));
-    xml.end();
+    Element& item = body.group("class", {"brick"});
+    item.add("name", text(one, "name"));
+    item.add("geometry", text(one, "geometry"));
+    item.add("sizeTotal", number(one, "size_bytes"));
+    item.add("sizeFree", number(one, "free_bytes"));
+    for (const nlohmann::json& brick : list(one, "bricks")) item.add("brick", as_text(brick));
   }
   for (const nlohmann::json& one : list(data, "directories")) {
-    xml.begin("directory");
-    add_class_path(xml, one);
-    xml.element("class", text(one, "class"));
-    xml.end();
+    Element& item = body.group("directory");
+    add_class_path(item, one);
+    item.add("class", text(one, "class"));
   }
   for (const nlohmann::json& one : list(data, "rules")) {
-    xml.begin("rule");
-    xml.element("name", text(one, "name"));
-    xml.element("class", text(one, "class"));
-    if (one.contains("path")) add_class_path(xml, one);
-    if (one.contains("pattern")) xml.element("pattern", text(one, "pattern"));
-    if (one.contains("older_than_s")) xml.element("olderThanSeconds", number(one, "older_than_s"));
+    Element& item = body.group("rule");
+    item.add("name", text(one, "name"));
+    item.add("class", text(one, "class"));
+    if (one.contains("path")) add_class_path(item, one);
+    if (one.contains("pattern")) item.add("pattern", text(one, "pattern"));
+    if (one.contains("older_than_s")) item.add("olderThanSeconds", number(one, "older_than_s"));
     if (one.contains("larger_than_bytes"))
-      xml.element("largerThanBytes", number(one, "larger_than_bytes"));
-    xml.end();
+      item.add("largerThanBytes", number(one, "larger_than_bytes"));
   }
+  return body;
 }
 
-std::string class_xml(const Reply& reply, bool is_list) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin(is_list ? "volClasses" : "volClassRun");
-  if (is_list) {
-    add_class_list(xml, reply.data);
-  } else {
-    xml.element("task-id", text(reply.data, "task_id"));
-    xml.element("isDryRun", flag(reply.data, "dry_run") ? 1 : 0);
-    render_xml_rebalance(xml, reply.data);
-  }
-  return xml.finish();
+Element class_run_xml(const nlohmann::json& data) {
+  Element body("volClassRun", {"node"});
+  body.add("task-id", text(data, "task_id"));
+  body.add("isDryRun", flag(data, "dry_run"));
+  render_xml_rebalance(body, data);
+  return body;
 }
 
 Output show_class(const Exchange& exchange) {
@@ -149,7 +142,8 @@ Output show_class(const Exchange& exchange) {
   if (exchange.failed() || data.contains("message"))
     return show_message(exchange, failed_line("volume class", exchange.reply));
   const bool is_list = exchange.request.op == cli_protocol::op::volume_class_list;
-  if (exchange.xml) return document(class_xml(exchange.reply, is_list));
+  if (exchange.xml)
+    return document(exchange.reply, is_list ? class_list_xml(data) : class_run_xml(data));
   if (is_list) return success(class_list_text(data));
   return success(
       render_text_rebalance(data, exchange.is_for_terminal) +

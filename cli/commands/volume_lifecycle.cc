@@ -7,9 +7,9 @@
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
 #include "cli/commands/volume_create.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -56,15 +56,12 @@ Output show_lifecycle(const Exchange& exchange, std::string_view verb, const cha
                       std::string_view after_success = {}) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) {
-      xml.begin(element);
-      xml.begin("volume");
-      xml.element("name", text(reply.data, "volname"));
-      xml.element("id", text(reply.data, "id"));
-    }
-    return document(xml.finish());
+    if (exchange.failed()) return document(envelope(reply));
+    Element body(element);
+    Element& volume = body.group("volume");
+    volume.add("name", text(reply.data, "volname"));
+    volume.add("id", text(reply.data, "id"));
+    return document(reply, std::move(body));
   }
   const std::string prefix =
       fmt::format("volume {}: {}", verb, text(exchange.request.args, "volname"));

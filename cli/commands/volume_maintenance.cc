@@ -10,7 +10,6 @@
 #include "cli/commands/patterns.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 

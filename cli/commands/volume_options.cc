@@ -6,9 +6,9 @@
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
 #include "cli/commands/retention.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "core/options.h"
 
@@ -81,17 +81,15 @@ Output show_set_help(const Exchange& exchange) {
   if (exchange.failed()) return failure(exchange, failed_line("volume set help", exchange.reply));
   const Json& options = list(exchange.reply.data, "options");
   if (text(exchange.request.args, "format") == "xml") {
-    XmlDocument xml(XmlDocument::Layout::one_line);
-    xml.begin("options");
+    Element root("options", {"option"});
     for (const Json& option : options) {
-      xml.begin("option");
-      xml.element("defaultValue",
-                  field(option, "default").is_null() ? "(null)" : text(option, "default"));
-      xml.element("description", text(option, "description"));
-      xml.element("name", text(option, "name"));
-      xml.end();
+      Element& item = root.group("option");
+      item.add("defaultValue",
+               field(option, "default").is_null() ? "(null)" : text(option, "default"));
+      item.add("description", text(option, "description"));
+      item.add("name", text(option, "name"));
     }
-    return document(xml.finish());
+    return exchange.json ? document(std::move(root)) : success(xml_text(root, XmlLayout::one_line));
   }
   std::string lines;
   for (const Json& option : options)
@@ -143,22 +141,17 @@ Output show_get(const Exchange& exchange) {
       lines += fmt::format(row, text(option, "name"), shown_value(option));
     return success(lines);
   }
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  if (exchange.failed()) {
-    xml.generic("volGetopts", failed_text);
-    return {.out = xml.finish(), .err = "", .exit_code = exchange.exit_code()};
-  }
+  if (exchange.failed())
+    return document(generic_form(reply, "volGetopts", failed_text), exchange.exit_code());
   const Json& options = list(reply.data, "options");
-  xml.begin("volGetopts");
-  xml.element("count", static_cast<std::int64_t>(options.size()));
+  Element body("volGetopts", {"Opt"});
+  body.add("count", options.size());
   for (const Json& option : options) {
-    xml.begin("Opt");
-    xml.element("Option", text(option, "name"));
-    xml.element("Value", shown_value(option));
-    xml.end();
+    Element& item = body.group("Opt");
+    item.add("Option", text(option, "name"));
+    item.add("Value", shown_value(option));
   }
-  return document(xml.finish());
+  return document(reply, std::move(body));
 }
 
 Parsed parse_reset(Session& session, Args args) {

@@ -8,10 +8,10 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 #include "core/units.h"
@@ -59,7 +59,8 @@ Parsed parse_profile(Session&, Args args) {
 Output show_profile(const Exchange& exchange) {
   const nlohmann::json& args = exchange.request.args;
   const std::string& action = text(args, "action");
-  if (exchange.xml) return document(render_xml_profile(exchange.request, exchange.reply));
+  if (exchange.xml)
+    return document(exchange.reply, render_xml_profile(exchange.request, exchange.reply));
   if (exchange.failed()) return failure(exchange, exchange.reply.op_errstr + "\n");
   if (action == "info") return success(render_text_profile(exchange.reply.data, flag(args, "nfs")));
   return success(fmt::format("{} volume profile on {} has been successful \n",
@@ -159,7 +160,7 @@ Output show_top(const Exchange& exchange) {
     if (!why.empty()) why += "\n";
     return failure(exchange, why + "volume top unsuccessful\n");
   }
-  if (exchange.xml) return document(render_xml_top(reply, exchange.request.args));
+  if (exchange.xml) return document(reply, render_xml_top(reply, exchange.request.args));
   return success(render_text_top(reply.data, exchange.request.args));
 }
 

@@ -7,10 +7,10 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/words.h"
 
 namespace ashlar::cli {
@@ -52,30 +52,27 @@ std::string qos_status_text(const nlohmann::json& data) {
   return out;
 }
 
-std::string qos_xml(const Reply& reply, bool is_status) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("volQos");
+Element qos_xml(const Reply& reply, bool is_status) {
+  Element body("volQos", {"rule", "silentBrick"});
   for (const nlohmann::json& rule : list(reply.data, "rules")) {
-    xml.begin("rule");
-    if (is_status) xml.element("brick", text(rule, "brick"));
-    xml.element("who", text(rule, "who"));
-    if (!is_status) xml.element("weight", number(rule, "weight"));
-    xml.element("iops", number(rule, "iops"));
-    xml.element("bandwidth", number(rule, "bandwidth"));
-    if (is_status) xml.element("delayedPercent", number(rule, "delayed_percent"));
-    xml.end();
+    Element& item = body.group("rule");
+    if (is_status) item.add("brick", text(rule, "brick"));
+    item.add("who", text(rule, "who"));
+    if (!is_status) item.add("weight", number(rule, "weight"));
+    item.add("iops", number(rule, "iops"));
+    item.add("bandwidth", number(rule, "bandwidth"));
+    if (is_status) item.add("delayedPercent", number(rule, "delayed_percent"));
   }
   for (const nlohmann::json& brick : field(reply.data, "silent_bricks"))
-    xml.element("silentBrick", as_text(brick));
-  return xml.finish();
+    body.add("silentBrick", as_text(brick));
+  return body;
 }
 
 Output show_qos(const Exchange& exchange) {
   if (exchange.failed() || exchange.request.op == cli_protocol::op::volume_qos)
     return show_message(exchange, failed_line("volume qos", exchange.reply));
   const bool is_status = exchange.request.op == cli_protocol::op::volume_qos_status;
-  if (exchange.xml) return document(qos_xml(exchange.reply, is_status));
+  if (exchange.xml) return document(exchange.reply, qos_xml(exchange.reply, is_status));
   const nlohmann::json& data = exchange.reply.data;
   return success(is_status ? qos_status_text(data) : qos_list_text(data));
 }

@@ -6,9 +6,9 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -28,20 +28,17 @@ Parsed parse_spare(Session&, Args args) {
 }
 
 Output xml_spares(const Reply& reply) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("volSpare");
-  xml.element("spareAfter", number(reply.data, "spare_after_s"));
-  for (const Json& spare : list(reply.data, "spares")) xml.element("spare", as_text(spare));
+  Element body("volSpare", {"offline", "spare"});
+  body.add("spareAfter", number(reply.data, "spare_after_s"));
+  for (const Json& spare : list(reply.data, "spares")) body.add("spare", as_text(spare));
   for (const Json& outage : list(reply.data, "outages")) {
-    xml.begin("offline");
-    xml.element("brick", text(outage, "brick"));
-    xml.element("duration", number(outage, "offline_s"));
-    xml.element("obstacle", text(outage, "obstacle"));
-    xml.end();
+    Element& item = body.group("offline");
+    item.add("brick", text(outage, "brick"));
+    item.add("duration", number(outage, "offline_s"));
+    item.add("obstacle", text(outage, "obstacle"));
   }
-  xml.element("note", optional_text(reply.data, "note"));
-  return document(xml.finish());
+  body.add("note", optional_text(reply.data, "note"));
+  return document(reply, std::move(body));
 }
 
 Output text_spares(const Json& data) {

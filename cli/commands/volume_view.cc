@@ -6,10 +6,10 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 
@@ -24,15 +24,12 @@ Parsed parse_list(Session&, Args) {
 Output show_list(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) {
-      const nlohmann::json& volumes = list(reply.data, "volumes");
-      xml.begin("volList");
-      xml.element("count", static_cast<std::int64_t>(volumes.size()));
-      for (const nlohmann::json& name : volumes) xml.element("volume", as_text(name));
-    }
-    return document(xml.finish());
+    if (exchange.failed()) return document(envelope(reply));
+    const nlohmann::json& volumes = list(reply.data, "volumes");
+    Element body("volList", {"volume"});
+    body.add("count", volumes.size());
+    for (const nlohmann::json& name : volumes) body.add("volume", as_text(name));
+    return document(reply, std::move(body));
   }
   if (exchange.failed()) return failure(exchange, failed_line("volume list", reply));
   std::string lines;
@@ -51,7 +48,7 @@ Parsed parse_info(Session&, Args args) {
 
 Output show_info(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) return document(render_xml_volume_info(reply));
+  if (exchange.xml) return document(reply, render_xml_volume_info(reply));
   if (exchange.failed()) {
     // glusterd's error text is worded for XML and lacks the volume's name.
     if (reply.op_errno == cli_protocol::op_errno::no_such_volume)
@@ -132,11 +129,8 @@ Output show_volume_status(const Exchange& exchange) {
   const std::string& what = text(exchange.request.args, "what");
   const std::string& process = text(exchange.request.args, "process");
   if (exchange.xml) {
-    if (!exchange.failed()) return document(render_xml_volume_status(reply, what, process));
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    xml.generic("volStatus", reply.op_errstr);
-    return document(xml.finish());
+    if (exchange.failed()) return document(generic_form(reply, "volStatus", reply.op_errstr));
+    return document(reply, render_xml_volume_status(reply, what, process));
   }
   if (exchange.failed()) return failure(exchange, reply.op_errstr + "\n");
   if (list(reply.data, "volumes").empty())

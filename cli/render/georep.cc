@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -24,6 +24,7 @@ struct GeorepCell {
   const char *title, *element;  ///< Either is null if the cell is only in the other form.
   std::string value;
   bool is_detail = false;
+  JsonType type = JsonType::text;
 };
 
 std::string lag_text(std::int64_t lag_s) {
@@ -48,19 +49,20 @@ std::vector<GeorepCell> georep_cells(const Json& row) {
       {"STATUS", "status", text(row, "state")},
       {"CRAWL STATUS", "crawl_status", shown("crawl_status")},
       {"LAST_SYNCED", "last_synced", shown("last_synced_text")},
-      {"ENTRY", "entry", shown("entry"), true},
-      {"DATA", "data", shown("data"), true},
-      {"META", "meta", shown("meta"), true},
-      {"FAILURES", "failures", shown("failures"), true},
+      {"ENTRY", "entry", shown("entry"), true, JsonType::number},
+      {"DATA", "data", shown("data"), true, JsonType::number},
+      {"META", "meta", shown("meta"), true, JsonType::number},
+      {"FAILURES", "failures", shown("failures"), true, JsonType::number},
       {"CHECKPOINT TIME", "checkpoint_time", shown("checkpoint_text"), true},
       {"CHECKPOINT COMPLETED", "checkpoint_completed", shown("checkpoint_completed"), true},
       {"CHECKPOINT COMPLETION TIME", "checkpoint_completion_time", shown("checkpoint_reached_text"),
        true},
       {"LAG", nullptr, row.contains("lag") ? lag_text(number(row, "lag")) : "N/A"},
       {nullptr, "primary_node_uuid", text(row, "node_uuid")},
-      {nullptr, "lag_seconds", shown("lag")},
-      {nullptr, "scan_percent", is_scanning ? shown("scan_percent") : "N/A"},
-      {nullptr, "bytes_sent", shown("bytes_sent")},
+      {nullptr, "lag_seconds", shown("lag"), false, JsonType::number},
+      {nullptr, "scan_percent", is_scanning ? shown("scan_percent") : "N/A", false,
+       JsonType::number},
+      {nullptr, "bytes_sent", shown("bytes_sent"), false, JsonType::number},
       {nullptr, "fault", optional_text(row, "fault")},
       {nullptr, "failed_items", optional_text(row, "errors")},
   };
@@ -105,24 +107,20 @@ std::string georep_table(const Json& sessions, bool has_details) {
   return notes.empty() ? table : table + '\n' + notes;
 }
 
-void add_georep_sessions(XmlDocument& xml, const Json& sessions) {
+void add_georep_sessions(Element& parent, const Json& sessions) {
   std::map<std::string, std::vector<const Json*>> by_volume;
   for (const Json& row : sessions) by_volume[text(row, "volume")].push_back(&row);
   for (const auto& [volume, rows] : by_volume) {
-    xml.begin("volume");
-    xml.element("name", volume);
-    xml.begin("sessions");
+    Element& item = parent.group("volume");
+    item.add("name", volume);
+    Element& group = item.group("sessions", {"session"});
     for (const Json* row : rows) {
-      xml.begin("session");
-      xml.element("session_secondary", text(*row, "session"));
-      xml.begin("pair");
+      Element& session = group.group("session", {"pair"});
+      session.add("session_secondary", text(*row, "session"));
+      Element& pair = session.group("pair");
       for (const GeorepCell& cell : georep_cells(*row))
-        if (cell.element != nullptr) xml.element(cell.element, cell.value);
-      xml.end();
-      xml.end();
+        if (cell.element != nullptr) pair.add(cell.element, cell.value, cell.type);
     }
-    xml.end();
-    xml.end();
   }
 }
 
@@ -152,31 +150,26 @@ Output show_georep_status(const Exchange& exchange) {
                          text(one, "names"));
     return success(std::move(out));
   }
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("geoRep");
-  add_georep_sessions(xml, sessions);
+  Element body("geoRep", {"accepting", "volume"});
+  add_georep_sessions(body, sessions);
   for (const Json& one : secondaries) {
-    xml.begin("accepting");
-    xml.element("name", text(one, "volume"));
-    xml.element("certificates", text(one, "names"));
-    xml.end();
+    Element& item = body.group("accepting");
+    item.add("name", text(one, "volume"));
+    item.add("certificates", text(one, "names"));
   }
-  return document(xml.finish());
+  return document(exchange.reply, std::move(body));
 }
 
 Output show_georep_config(const Exchange& exchange) {
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("geoRep");
-  xml.begin("config");
+  Element body("geoRep", {"accepting", "volume"});
+  Element& config = body.group("config");
   const bool lists_all = text(exchange.request.args, "key").empty();
   std::string out;
   for (const auto& one : object(exchange.reply.data, "config").items()) {
-    xml.element(one.key().c_str(), as_text(one.value()));
+    config.add(one.key(), as_text(one.value()));
     out += (lists_all ? one.key() + ':' : "") + as_text(one.value()) + '\n';
   }
-  return success(exchange.xml ? xml.finish() : out);
+  return exchange.xml ? document(exchange.reply, std::move(body)) : success(out);
 }
 
 Output show_georep_reply(const Exchange& exchange) {

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -64,36 +64,37 @@ std::string summary_text(const BrickHeals& heals) {
       heals.in_state("possibly-healing"));
 }
 
-void add_summary(XmlDocument& xml, const BrickHeals& heals) {
-  xml.element("totalNumberOfEntries", heals.all());
-  xml.element("numberOfEntriesInHealPending", heals.in_state("heal"));
-  xml.element("numberOfEntriesInSplitBrain", heals.in_state("split-brain"));
-  xml.element("numberOfEntriesPossiblyHealing", heals.in_state("possibly-healing"));
+void add_summary(Element& parent, const BrickHeals& heals) {
+  parent.add("totalNumberOfEntries", heals.all(), JsonType::number);
+  parent.add("numberOfEntriesInHealPending", heals.in_state("heal"), JsonType::number);
+  parent.add("numberOfEntriesInSplitBrain", heals.in_state("split-brain"), JsonType::number);
+  parent.add("numberOfEntriesPossiblyHealing", heals.in_state("possibly-healing"),
+             JsonType::number);
 }
 
-void add_entries(XmlDocument& xml, const BrickHeals& heals, bool only_split_brain) {
+void add_entries(Element& parent, const BrickHeals& heals, bool only_split_brain) {
   for (const Json& entry : heals.entries) {
     if (only_split_brain && text(entry, "state") != "split-brain") continue;
-    xml.begin("file");
-    xml.attribute("gfid", text(entry, "gfid"));
-    xml.raw_text(text(entry, "path"));
-    xml.end();
+    Element& file = parent.group("file");
+    file.add_attribute("gfid", text(entry, "gfid"));
+    file.add_content("path", text(entry, "path"));
   }
 }
 
-void add_healed_brick(XmlDocument& xml, const Json& brick, std::string_view form) {
+void add_healed_brick(Element& parent, const Json& brick, std::string_view form) {
   const BrickHeals heals(brick);
   const bool only_split_brain = form == "split-brain";
-  xml.begin("brick");
-  xml.attribute("hostUuid", heals.is_connected ? text(brick, "host_uuid") : "-");
-  xml.element("name", text(brick, "name"));
-  if (form != "summary") add_entries(xml, heals, only_split_brain);
-  xml.element("status", status_of(brick, heals));
+  Element& item = form == "summary" ? parent.group("brick") : parent.group("brick", {"file"});
+  item.add_attribute("hostUuid", heals.is_connected ? text(brick, "host_uuid") : "-",
+                     JsonType::optional_text);
+  item.add("name", text(brick, "name"));
+  if (form != "summary") add_entries(item, heals, only_split_brain);
+  item.add("status", status_of(brick, heals));
   if (form == "summary")
-    add_summary(xml, heals);
+    add_summary(item, heals);
   else
-    xml.element("numberOfEntries", only_split_brain ? heals.in_state("split-brain") : heals.all());
-  xml.end();
+    item.add("numberOfEntries", only_split_brain ? heals.in_state("split-brain") : heals.all(),
+             JsonType::number);
 }
 
 }  // namespace
@@ -132,20 +133,15 @@ std::string render_heal_omissions(const Json& data, std::string_view form) {
   return lines;
 }
 
-/// Unlike in other documents, GlusterFS puts the body before opRet here.
-std::string render_xml_heal_info(const Reply& reply, std::string_view form) {
-  XmlDocument xml;
-  xml.begin("cliOutput");
-  xml.begin("healInfo");
-  xml.begin("bricks");
+Element render_xml_heal_info(const Reply& reply, std::string_view form) {
+  Element root("cliOutput");
+  Element& bricks = root.group("healInfo").group("bricks", {"brick"});
   if (reply.op_ret == 0)
-    for (const Json& brick : list(reply.data, "bricks")) add_healed_brick(xml, brick, form);
-  xml.end();
-  xml.end();
-  xml.element("opRet", reply.op_ret == 0 ? 0 : -1);
-  xml.element("opErrno", reply.op_errno);
-  xml.element("opErrstr", reply.op_errstr);
-  return xml.finish();
+    for (const Json& brick : list(reply.data, "bricks")) add_healed_brick(bricks, brick, form);
+  add_outcome(root, {.op_ret = reply.op_ret == 0 ? 0 : -1,
+                     .op_errno = reply.op_errno,
+                     .op_errstr = reply.op_errstr});
+  return root;
 }
 
 }  // namespace ashlar::cli

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -45,30 +45,27 @@ std::string render_text_heal_progress(const nlohmann::json& data) {
   return has_lower_bound ? out + "+ at least: heal has not examined all files yet\n" : out;
 }
 
-std::string render_xml_heal_progress(const Reply& reply) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("healProgress");
+Element render_xml_heal_progress(const Reply& reply) {
+  Element body("healProgress", {"set"});
   std::int64_t index = 0;
   for (const nlohmann::json& set : list(reply.data, "sets")) {
-    xml.begin("set");
-    xml.element("index", index++);
-    xml.element("state", set.is_null()                    ? "unknown"
-                         : number(set, "files") == 0      ? "done"
-                         : number(set, "is_healing") != 0 ? "healing"
-                                                          : "waiting");
+    Element& item = body.group("set");
+    item.add("index", index++);
+    item.add("state", set.is_null()                    ? "unknown"
+                      : number(set, "files") == 0      ? "done"
+                      : number(set, "is_healing") != 0 ? "healing"
+                                                       : "waiting");
     if (!set.is_null()) {
-      xml.element("files", number(set, "files"));
-      xml.element("bytes", number(set, "bytes"));
-      xml.element("atRisk", number(set, "at_risk"));
-      xml.element("filesPerSecond", number(set, "files_per_s"));
-      xml.element("bytesPerSecond", number(set, "bytes_per_s"));
-      xml.element("secondsLeft", number(set, "seconds_left"));
-      xml.element("isLowerBound", number(set, "is_lower_bound"));
+      item.add("files", number(set, "files"));
+      item.add("bytes", number(set, "bytes"));
+      item.add("atRisk", number(set, "at_risk"));
+      item.add("filesPerSecond", number(set, "files_per_s"));
+      item.add("bytesPerSecond", number(set, "bytes_per_s"));
+      item.add("secondsLeft", number(set, "seconds_left"));
+      item.add("isLowerBound", number(set, "is_lower_bound") != 0);
     }
-    xml.end();
   }
-  return xml.finish();
+  return body;
 }
 
 }  // namespace ashlar::cli

@@ -5,9 +5,9 @@
 #include <span>
 #include <vector>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -90,43 +90,37 @@ std::string stats_text(const Json& stats) {
       number(stats, "total_read"), number(stats, "total_write"));
 }
 
-void add_stats(XmlDocument& xml, const char* element, const Json& stats) {
-  xml.begin(element);
-  xml.begin("blockStats");
+void add_stats(Element& parent, const char* element, const Json& stats) {
+  Element& group = parent.group(element);
+  Element& blocks = group.group("blockStats", {"block"});
   for (const Json& block : list(stats, "blocks")) {
-    xml.begin("block");
-    xml.element("size", number(block, "size"));
-    xml.element("reads", number(block, "reads"));
-    xml.element("writes", number(block, "writes"));
-    xml.end();
+    Element& item = blocks.group("block");
+    item.add("size", number(block, "size"));
+    item.add("reads", number(block, "reads"));
+    item.add("writes", number(block, "writes"));
   }
-  xml.end();
-  xml.begin("fopStats");
+  Element& fops = group.group("fopStats", {"fop"});
   for (const Json& fop : list(stats, "fops")) {
-    xml.begin("fop");
-    xml.element("name", text(fop, "name"));
-    xml.element("hits", number(fop, "hits"));
-    xml.element("avgLatency", fmt::format("{:.6f}", real(fop, "avg_ns")));
-    xml.element("minLatency", fmt::format("{:.6f}", real(fop, "min_ns")));
-    xml.element("maxLatency", fmt::format("{:.6f}", real(fop, "max_ns")));
-    xml.end();
+    Element& item = fops.group("fop");
+    item.add("name", text(fop, "name"));
+    item.add("hits", number(fop, "hits"));
+    item.add("avgLatency", fmt::format("{:.6f}", real(fop, "avg_ns")), JsonType::number);
+    item.add("minLatency", fmt::format("{:.6f}", real(fop, "min_ns")), JsonType::number);
+    item.add("maxLatency", fmt::format("{:.6f}", real(fop, "max_ns")), JsonType::number);
   }
-  xml.end();
-  xml.element("duration", number(stats, "duration_s"));
-  xml.element("totalRead", number(stats, "total_read"));
-  xml.element("totalWrite", number(stats, "total_write"));
-  xml.end();
+  group.add("duration", number(stats, "duration_s"));
+  group.add("totalRead", number(stats, "total_read"));
+  group.add("totalWrite", number(stats, "total_write"));
 }
 
-void add_profiled_brick(XmlDocument& xml, const Json& brick) {
-  xml.begin("brick");
-  xml.element("brickName", text(brick, "name"));
-  if (flag(brick, "cleared")) xml.element("clearStats", "Cleared stats.");
+void add_profiled_brick(Element& parent, const Json& brick) {
+  Element& item = parent.group("brick");
+  item.add("brickName", text(brick, "name"));
+  if (flag(brick, "cleared")) item.add("clearStats", "Cleared stats.");
   if (field(brick, "cumulative").is_object())
-    add_stats(xml, "cumulativeStats", object(brick, "cumulative"));
+    add_stats(item, "cumulativeStats", object(brick, "cumulative"));
   if (field(brick, "interval").is_object())
-    add_stats(xml, "intervalStats", object(brick, "interval"));
-  xml.end();
+    add_stats(item, "intervalStats", object(brick, "interval"));
 }
 
 int action_code(std::string_view action) {
@@ -149,21 +143,18 @@ std::string render_text_profile(const Json& data, bool nfs) {
   return lines;
 }
 
-std::string render_xml_profile(const Request& request, const Reply& reply) {
+Element render_xml_profile(const Request& request, const Reply& reply) {
   const std::string& action = text(request.args, "action");
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("volProfile");
-  xml.element("volname", text(request.args, "volname"));
-  xml.element("profileOp", action_code(action));
+  Element body("volProfile", {"brick"});
+  body.add("volname", text(request.args, "volname"));
+  body.add("profileOp", action_code(action));
   if (action == "info") {
     const bool has_bricks = reply.op_ret == 0;
-    xml.element("brickCount",
-                has_bricks ? static_cast<std::int64_t>(list(reply.data, "bricks").size()) : 0);
+    body.add("brickCount", has_bricks ? list(reply.data, "bricks").size() : 0);
     if (has_bricks)
-      for (const Json& brick : list(reply.data, "bricks")) add_profiled_brick(xml, brick);
+      for (const Json& brick : list(reply.data, "bricks")) add_profiled_brick(body, brick);
   }
-  return xml.finish();
+  return body;
 }
 
 }  // namespace ashlar::cli

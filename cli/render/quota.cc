@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <string>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "protocol/quota.h"
 
 namespace ashlar::cli {
@@ -70,31 +70,28 @@ std::string quota_line(const QuotaRow& row, bool is_objects) {
                      row.is_over_hard);
 }
 
-void add_quota_row(XmlDocument& xml, const QuotaRow& row, const std::string& kind,
-                   bool is_objects) {
-  xml.begin("limit");
-  xml.element(kind == "directory" ? "path" : kind.c_str(), row.name);
-  if (kind != "directory") xml.element(kind == "user" ? "uid" : "gid", row.id);
-  xml.element("hard_limit", row.hard);
-  xml.element("soft_limit_percent", row.percent);
-  xml.element("soft_limit_value", row.soft);
+void add_quota_row(Element& parent, const QuotaRow& row, const std::string& kind, bool is_objects) {
+  Element& item = parent.group("limit");
+  item.add(kind == "directory" ? "path" : kind.c_str(), row.name);
+  if (kind != "directory") item.add(kind == "user" ? "uid" : "gid", row.id);
+  item.add("hard_limit", row.hard, JsonType::number);
+  item.add("soft_limit_percent", row.percent);
+  item.add("soft_limit_value", row.soft, JsonType::number);
   if (is_objects) {
-    xml.element("file_count", row.files);
-    xml.element("dir_count", row.directories);
+    item.add("file_count", row.files);
+    item.add("dir_count", row.directories);
   } else {
-    xml.element("used_space", row.bytes);
+    item.add("used_space", row.bytes);
   }
-  xml.element(is_objects ? "available" : "avail_space", row.available);
-  xml.element("sl_exceeded", row.is_over_soft);
-  xml.element("hl_exceeded", row.is_over_hard);
-  xml.end();
+  item.add(is_objects ? "available" : "avail_space", row.available, JsonType::number);
+  item.add("sl_exceeded", row.is_over_soft);
+  item.add("hl_exceeded", row.is_over_hard);
 }
 
-std::string quota_envelope(const Reply& reply) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.element("cliOp", "volQuota");
-  return xml.finish();
+Output quota_document(const Reply& reply, int exit_code = 0) {
+  Element root = envelope(reply);
+  root.add("cliOp", "volQuota");
+  return document(std::move(root), exit_code);
 }
 
 Output show_quota_list(const Exchange& exchange) {
@@ -106,39 +103,35 @@ Output show_quota_list(const Exchange& exchange) {
     const std::string none =
         fmt::format("No {}{}quota configured on volume {}", kind == "directory" ? "" : kind + " ",
                     is_objects ? "inode " : "", text(args, "volname"));
-    return success(exchange.xml ? quota_envelope({.op_ret = -1, .op_errstr = none})
-                                : fmt::format("quota: {}\n", none));
+    return exchange.xml ? quota_document({.op_ret = -1, .op_errstr = none})
+                        : success(fmt::format("quota: {}\n", none));
   }
-  Output output = success(quota_heading(kind, is_objects));
-  XmlDocument xml;
+  Output output = success(exchange.xml ? "" : quota_heading(kind, is_objects));
+  Element root = envelope(exchange.reply);
   // GlusterFS reports success even if a path does not exist, and scripts may rely on that.
   const auto is_missing = [](const nlohmann::json& data) { return data.contains("error"); };
   if (const auto missing = std::find_if(rows.begin(), rows.end(), is_missing);
       exchange.json && missing != rows.end()) {
+    const std::string why = fmt::format("{}: {}", text(*missing, "name"), text(*missing, "error"));
+    root = envelope({.op_ret = -1, .op_errno = ENOENT, .op_errstr = why});
     output.exit_code = 2;
-    xml.begin_envelope(
-        {.op_ret = -1,
-         .op_errno = ENOENT,
-         .op_errstr = fmt::format("{}: {}", text(*missing, "name"), text(*missing, "error"))});
-  } else {
-    xml.begin_envelope(exchange.reply);
   }
-  xml.begin("volQuota");
+  Element& body = root.group("volQuota", {"limit"});
   for (const nlohmann::json& data : rows) {
     if (is_missing(data))
       output.err += fmt::format("{:40} {}\n", shown_name(data, "name"), text(data, "error"));
     else if (exchange.xml)
-      add_quota_row(xml, quota_row(data, is_objects, false), kind, is_objects);
+      add_quota_row(body, quota_row(data, is_objects, false), kind, is_objects);
     else
       output.out += quota_line(quota_row(data, is_objects, !is_objects), is_objects);
   }
-  if (exchange.xml) output.out = xml.finish();
+  if (exchange.xml) output.document = std::move(root);
   return output;
 }
 
 Output show_quota_failure(const Exchange& exchange, bool is_list) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) return {.out = quota_envelope(reply), .err = "", .exit_code = is_list ? 2 : 0};
+  if (exchange.xml) return quota_document(reply, is_list ? 2 : 0);
   const bool lacks_path = reply.op_ret == -ENOENT;
   return {.out = "",
           .err = fmt::format("quota command failed : {}\n{}", reply.op_errstr,
@@ -151,9 +144,9 @@ Output show_quota_failure(const Exchange& exchange, bool is_list) {
 Output show_quota(const Exchange& exchange) {
   const bool is_list = exchange.request.op == cli_protocol::op::volume_quota_list;
   if (exchange.failed()) return show_quota_failure(exchange, is_list);
-  Output output =
-      is_list ? show_quota_list(exchange)
-              : success(exchange.xml ? quota_envelope(exchange.reply) : "volume quota : success\n");
+  Output output = is_list        ? show_quota_list(exchange)
+                  : exchange.xml ? quota_document(exchange.reply)
+                                 : success("volume quota : success\n");
   if (exchange.reply.data.contains("warnings"))
     for (const nlohmann::json& warning : list(exchange.reply.data, "warnings"))
       output.err += fmt::format("Warning: {}\n", name_text::for_terminal(as_text(warning)));

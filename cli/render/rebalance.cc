@@ -95,25 +95,23 @@ std::string remaining_lines(const Json& data) {
   return lines;
 }
 
-void add_remaining(XmlDocument& xml, const Json& data) {
+void add_remaining(Element& parent, const Json& data) {
   if (!data.contains("remaining")) return;
-  xml.begin("remaining");
+  Element& remaining = parent.group("remaining", {"group"});
   for (const Json& group : list(data, "remaining")) {
-    xml.begin("group");
-    xml.element("reason", text(group, "reason"));
-    xml.element("files", number(group, "files"));
-    for (const Json& path : list(group, "paths")) xml.element("path", as_text(path));
-    xml.end();
+    Element& item = remaining.group("group", {"path"});
+    item.add("reason", text(group, "reason"));
+    item.add("files", number(group, "files"));
+    for (const Json& path : list(group, "paths")) item.add("path", as_text(path));
   }
-  xml.end();
 }
 
-void add_numbers(XmlDocument& xml, const Json& node) {
+void add_numbers(Element& parent, const Json& node) {
   for (const char* name : {"files", "size", "lookups", "failures", "skipped", "status"})
-    xml.element(name, number(node, name));
-  xml.element("statusStr", text(node, "status_str"));
+    parent.add(name, number(node, name));
+  parent.add("statusStr", text(node, "status_str"));
   // GlusterFS counts whole seconds.
-  xml.element("runtime", fmt::format("{:.2f}", std::floor(real(node, "runtime"))));
+  parent.add("runtime", fmt::format("{:.2f}", std::floor(real(node, "runtime"))), JsonType::number);
 }
 
 /// Sums the counters of all nodes, and takes the status that needs the most attention.
@@ -142,26 +140,24 @@ std::string render_text_rebalance(const Json& data, bool is_for_terminal) {
          progress_lines(data, is_for_terminal) + remaining_lines(data);
 }
 
-void render_xml_rebalance(XmlDocument& xml, const Json& data) {
+void render_xml_rebalance(Element& parent, const Json& data) {
   const Json& nodes = list(data, "nodes");
-  xml.element("nodeCount", static_cast<std::int64_t>(nodes.size()));
+  parent.add("nodeCount", nodes.size());
   for (const Json& node : nodes) {
-    xml.begin("node");
-    xml.element("nodeName", text(node, "name"));
-    xml.element("id", text(node, "id"));
-    add_numbers(xml, node);
-    xml.end();
+    Element& item = parent.group("node");
+    item.add("nodeName", text(node, "name"));
+    item.add("id", text(node, "id"));
+    add_numbers(item, node);
   }
-  xml.begin("aggregate");
-  add_numbers(xml, aggregate_of(nodes));
+  Element& aggregate = parent.group("aggregate");
+  add_numbers(aggregate, aggregate_of(nodes));
   if (const Json& rate = field(data, "rate"); rate.is_object()) {
-    xml.element("filesPerSecond", fmt::format("{:.2f}", real(rate, "files")));
-    xml.element("bytesPerSecond", fmt::format("{:.0f}", real(rate, "bytes")));
+    aggregate.add("filesPerSecond", fmt::format("{:.2f}", real(rate, "files")), JsonType::number);
+    aggregate.add("bytesPerSecond", fmt::format("{:.0f}", real(rate, "bytes")), JsonType::number);
     const double left = TaskTimes(nodes).left;
-    xml.element("timeLeft", left > 0 ? fmt::format("{:.0f}", left) : "N/A");
+    aggregate.add("timeLeft", left > 0 ? fmt::format("{:.0f}", left) : "N/A", JsonType::number);
   }
-  xml.end();
-  add_remaining(xml, data);
+  add_remaining(parent, data);
 }
 
 }  // namespace ashlar::cli

@@ -3,14 +3,14 @@
 
 #include <string>
 
-#include "cli/render/xml.h"
+#include "cli/render/document.h"
 
 namespace ashlar::cli {
 
 /// The table of nodes. While a node is still working, adds the remaining time and the rate, and
 /// on a terminal a progress bar.
 std::string render_text_rebalance(const nlohmann::json& data, bool is_for_terminal);
-/// Adds the elements from <nodeCount> to <aggregate>.
-void render_xml_rebalance(XmlDocument& xml, const nlohmann::json& data);
+/// Adds the elements from <nodeCount> to <aggregate>. `parent` must have the list "node".
+void render_xml_rebalance(Element& parent, const nlohmann::json& data);
 
 }  // namespace ashlar::cli

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include "cli/render/fields.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 
@@ -14,7 +13,22 @@ Output failure(const Exchange& exchange, std::string text) {
   return {.out = "", .err = std::move(text), .exit_code = exchange.exit_code()};
 }
 
-Output document(std::string xml) { return success(std::move(xml)); }
+Output document(Element root, int exit_code) {
+  return {.exit_code = exit_code, .document = std::move(root)};
+}
+
+Output document(const Reply& reply, Element body) {
+  Element root = envelope(reply);
+  root.children.push_back(std::move(body));
+  return document(std::move(root));
+}
+
+Element generic_form(const Reply& reply, std::string_view operation, std::string_view output) {
+  Element root = envelope(reply);
+  root.add("cliOp", operation);
+  root.add("output", output);
+  return root;
+}
 
 std::string failed_line(std::string_view prefix, const Reply& reply) {
   if (reply.op_errstr.empty()) return fmt::format("{}: failed\n", prefix);
@@ -24,19 +38,17 @@ std::string failed_line(std::string_view prefix, const Reply& reply) {
 Output show_simple(const Exchange& exchange, const SimpleTexts& texts) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
     const std::string_view refused =
         texts.failed_output.empty() ? std::string_view(reply.op_errstr) : texts.failed_output;
-    xml.generic(texts.operation, exchange.failed() ? refused : texts.done_output);
-    return document(xml.finish());
+    return document(
+        generic_form(reply, texts.operation, exchange.failed() ? refused : texts.done_output));
   }
   if (exchange.failed()) return failure(exchange, failed_line(texts.prefix, reply));
   return success(fmt::format("{}: success\n", texts.prefix));
 }
 
 Output show_message(const Exchange& exchange, std::string failed) {
-  if (exchange.xml) return document(envelope_only(exchange.reply));
+  if (exchange.xml) return document(envelope(exchange.reply));
   if (exchange.failed()) return failure(exchange, std::move(failed));
   const std::string message = optional_text(exchange.reply.data, "message");
   return success(message.empty() ? message : message + "\n");

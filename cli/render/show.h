@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "cli/commands/command.h"
+#include "cli/render/document.h"
 
 namespace ashlar::cli {
 
@@ -12,8 +13,12 @@ Output success(std::string text);
 /// `text` on standard error with the exit code of the reply.
 Output failure(const Exchange& exchange, std::string text);
 
-/// An XML document. As in GlusterFS, the exit code is 0 even if glusterd refused the command.
-Output document(std::string xml);
+/// A document. As in GlusterFS, the exit code is usually 0 even if glusterd refused the command.
+Output document(Element root, int exit_code = 0);
+/// The usual document: the envelope of `reply`, with `body` as its last element.
+Output document(const Reply& reply, Element body);
+/// The envelope with cliOp and output, for commands without a body of their own.
+Element generic_form(const Reply& reply, std::string_view operation, std::string_view output);
 
 /// "PREFIX: failed: REASON", or "PREFIX: failed" when glusterd gave no reason.
 std::string failed_line(std::string_view prefix, const Reply& reply);

@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -42,92 +42,83 @@ Output snapshot_info_failure(const Exchange& exchange) {
   return snapshot_failure({exchange.request, reply, exchange.xml}, "Snapshot info ");
 }
 
-void add_name_and_uuid(XmlDocument& xml, const char* element, const std::string& name,
+void add_name_and_uuid(Element& parent, const char* element, const std::string& name,
                        const std::string& uuid) {
-  xml.begin(element);
-  xml.element("name", name);
-  xml.element("uuid", uuid);
-  xml.end();
+  Element& item = parent.group(element);
+  item.add("name", name);
+  item.add("uuid", uuid);
 }
 
 /// The output of a command that has changed one snapshot or volume.
-Output snapshot_done(const Exchange& exchange, const char* body, const char* element,
+Output snapshot_done(const Exchange& exchange, const char* body_name, const char* element,
                      std::string lines) {
   const Json& data = exchange.reply.data;
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin(body);
+  Element body(body_name);
   if (data.contains("volume_id"))
-    add_name_and_uuid(xml, "volume", text(data, "volume"), text(data, "volume_id"));
-  add_name_and_uuid(xml, element, text(data, "name"), text(data, "uuid"));
-  Output output = exchange.xml ? document(xml.finish()) : success(std::move(lines));
+    add_name_and_uuid(body, "volume", text(data, "volume"), text(data, "volume_id"));
+  add_name_and_uuid(body, element, text(data, "name"), text(data, "uuid"));
+  Output output =
+      exchange.xml ? document(exchange.reply, std::move(body)) : success(std::move(lines));
   if (data.contains("warning")) output.err = fmt::format("Warning: {}\n", text(data, "warning"));
   return output;
 }
 
-std::string add_snapshot_brick(XmlDocument& xml, const Json& brick, bool is_active) {
+std::string add_snapshot_brick(Element& parent, const Json& brick, bool is_active) {
   const bool is_running = number(brick, "pid") > 0;
   std::string lines = "\n";
-  const auto add = [&](std::string_view label, const char* element, std::string_view value) {
+  Element& item = parent.group("brick");
+  const auto add = [&](std::string_view label, const char* element, std::string_view value,
+                       JsonType type = JsonType::text) {
     lines += fmt::format("\t{:<17} :   {}\n", label, value);
-    xml.element(element, value);
+    item.add(element, value, type);
   };
-  xml.begin("brick");
   add("Brick Path", "path", text(brick, "path"));
   add("Volume Group", "volumeGroup", is_active ? "N/A" : "N/A (Deactivated Snapshot)");
   add("Brick Running", "brick_running", is_running ? "Yes" : "No");
-  add("Brick PID", "pid", is_running ? std::to_string(number(brick, "pid")) : "N/A");
+  add("Brick PID", "pid", is_running ? std::to_string(number(brick, "pid")) : "N/A",
+      JsonType::number);
   add("Data Percentage", "data_percentage", "N/A");
   add("LV Size", "lvSize", "N/A");
-  xml.end();
   return is_active ? lines + "\n" : lines;
 }
 
 Output snapshot_delete_failure(const Exchange& exchange) {
   const std::string& name = text(exchange.request.args, "name");
   if (!exchange.xml || name.empty()) return snapshot_failure(exchange, "snapshot delete");
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  for (const char* element : {"snapDelete", "snapshots", "snapshot"}) xml.begin(element);
-  xml.element("status", "Failure");
-  xml.element("opRet", exchange.reply.op_ret);
-  xml.element("opErrno", exchange.reply.op_errno);
-  xml.element("opErrstr", exchange.reply.op_errstr);
-  xml.element("name", name);
-  return document(xml.finish());
+  Element body("snapDelete");
+  Element& item = body.group("snapshots", {"snapshot"}).group("snapshot");
+  item.add("status", "Failure");
+  add_outcome(item, exchange.reply);
+  item.add("name", name);
+  return document(exchange.reply, std::move(body));
 }
 
-void add_origin(XmlDocument& xml, const std::string& volume, std::int64_t count,
+void add_origin(Element& parent, const std::string& volume, std::int64_t count,
                 const Json& limits) {
-  xml.begin("originVolume");
-  xml.element("name", volume);
-  xml.element("snapCount", count);
-  xml.element("snapRemaining", snapshots_left(limits, count));
-  xml.end();
+  Element& origin = parent.group("originVolume");
+  origin.add("name", volume);
+  origin.add("snapCount", count);
+  origin.add("snapRemaining", snapshots_left(limits, count));
 }
 
 Output snapshot_info_xml(const Reply& reply, const std::string& volume) {
   const Json& snapshots = list(reply.data, "snapshots");
-  const auto count = static_cast<std::int64_t>(snapshots.size());
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("snapInfo");
-  if (!volume.empty()) add_origin(xml, volume, count, reply.data);
-  xml.element("count", count);
-  xml.begin("snapshots");
+  const std::int64_t count = std::ssize(snapshots);
+  Element body("snapInfo");
+  if (!volume.empty()) add_origin(body, volume, count, reply.data);
+  body.add("count", count);
+  Element& group = body.group("snapshots", {"snapshot"});
   for (const Json& one : snapshots) {
-    xml.begin("snapshot");
-    for (const char* name : {"name", "uuid", "description"}) xml.element(name, text(one, name));
-    xml.element("createTime", creation_time(one));
-    xml.element("volCount", 1);
-    xml.begin("snapVolume");
-    xml.element("name", text(one, "snapshot_volume"));
-    xml.element("status", activation_text(one));
-    if (volume.empty()) add_origin(xml, text(one, "volume"), number(one, "snapshot_count"), one);
-    xml.end();
-    xml.end();
+    Element& item = group.group("snapshot");
+    for (const char* name : {"name", "uuid", "description"}) item.add(name, text(one, name));
+    item.add("createTime", creation_time(one));
+    item.add("volCount", 1);
+    Element& copy = item.group("snapVolume");
+    copy.add("name", text(one, "snapshot_volume"));
+    copy.add("status", activation_text(one));
+    if (volume.empty()) add_origin(copy, text(one, "volume"), number(one, "snapshot_count"), one);
   }
-  return document(xml.finish());
+  return document(reply, std::move(body));
 }
 
 std::string snapshot_text(const Json& snapshot, bool is_of_one_volume) {
@@ -158,7 +149,7 @@ std::string snapshot_text(const Json& snapshot, bool is_of_one_volume) {
 }  // namespace
 
 Output snapshot_failure(const Exchange& exchange, std::string_view prefix) {
-  if (exchange.xml) return document(envelope_only(exchange.reply));
+  if (exchange.xml) return document(envelope(exchange.reply));
   return {.out = "Snapshot command failed\n",
           .err = failed_line(prefix, exchange.reply),
           .exit_code = exchange.exit_code()};
@@ -212,37 +203,31 @@ Output show_snapshot_restore(const Exchange& exchange) {
 Output show_snapshot_status(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "Snapshot status ");
   const Json& snapshots = list(exchange.reply.data, "snapshots");
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("snapStatus");
-  xml.begin("snapshots");
+  Element body("snapStatus");
+  Element& group = body.group("snapshots", {"snapshot"});
   std::string lines(snapshots.empty() ? no_snapshots : "");
   for (const Json& one : snapshots) {
     lines +=
         fmt::format("\nSnap Name : {}\nSnap UUID : {}\n", text(one, "name"), text(one, "uuid"));
-    xml.begin("snapshot");
-    for (const char* name : {"name", "uuid"}) xml.element(name, text(one, name));
-    xml.element("volCount", 1);
-    xml.begin("volume");
-    xml.element("brickCount", std::ssize(list(one, "bricks")));
+    Element& item = group.group("snapshot");
+    for (const char* name : {"name", "uuid"}) item.add(name, text(one, name));
+    item.add("volCount", 1);
+    Element& volume = item.group("volume", {"brick"});
+    volume.add("brickCount", std::ssize(list(one, "bricks")));
     for (const Json& brick : list(one, "bricks"))
-      lines += add_snapshot_brick(xml, brick, flag(one, "is_active"));
-    xml.end();
-    xml.end();
+      lines += add_snapshot_brick(volume, brick, flag(one, "is_active"));
   }
-  return exchange.xml ? document(xml.finish()) : success(lines);
+  return exchange.xml ? document(exchange.reply, std::move(body)) : success(lines);
 }
 
 Output show_snapshot_list(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_failure(exchange, "Snapshot list ");
   const Json& snapshots = list(exchange.reply.data, "snapshots");
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(exchange.reply);
-    xml.begin("snapList");
-    xml.element("count", static_cast<std::int64_t>(snapshots.size()));
-    for (const Json& one : snapshots) xml.element("snapshot", text(one, "name"));
-    return document(xml.finish());
+    Element body("snapList", {"snapshot"});
+    body.add("count", snapshots.size());
+    for (const Json& one : snapshots) body.add("snapshot", text(one, "name"));
+    return document(exchange.reply, std::move(body));
   }
   std::string lines(snapshots.empty() ? no_snapshots : "");
   for (const Json& one : snapshots) lines += text(one, "name") + "\n";
@@ -266,21 +251,18 @@ Output show_snapshot_info(const Exchange& exchange) {
 Output show_snapshot_delete(const Exchange& exchange) {
   if (exchange.failed()) return snapshot_delete_failure(exchange);
   const Json& snapshots = list(exchange.reply.data, "snapshots");
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
-  xml.begin("snapDelete");
-  xml.begin("snapshots");
-  if (text(exchange.request.args, "name").empty()) xml.element("snapCount", std::ssize(snapshots));
+  Element body("snapDelete");
+  Element& group = body.group("snapshots", {"snapshot"});
+  if (text(exchange.request.args, "name").empty()) group.add("snapCount", std::ssize(snapshots));
   std::string lines(snapshots.empty() ? no_snapshots : ""), devices;
   for (const Json& one : snapshots) {
-    xml.begin("snapshot");
-    xml.element("status", "Success");
-    for (const char* name : {"name", "uuid"}) xml.element(name, text(one, name));
-    xml.end();
+    Element& item = group.group("snapshot");
+    item.add("status", "Success");
+    for (const char* name : {"name", "uuid"}) item.add(name, text(one, name));
     lines += fmt::format("snapshot delete: {}: snap removed successfully\n", text(one, "name"));
     for (const Json& device : list(one, "devices")) devices += as_text(device) + "\n";
   }
-  Output output = exchange.xml ? document(xml.finish()) : success(lines);
+  Output output = exchange.xml ? document(exchange.reply, std::move(body)) : success(lines);
   if (!devices.empty())
     output.err =
         "These logical volumes still hold the data. To free the space, unmount them and "

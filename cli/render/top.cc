@@ -1,9 +1,9 @@
 // Renders `volume top` as text and XML.
 #include <fmt/format.h>
 
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -54,28 +54,26 @@ std::string brick_text(const Json& brick, std::string_view what) {
   return lines + (is_performance(what) ? performance_files(brick) : counted_files(brick));
 }
 
-void add_top_of_brick(XmlDocument& xml, const Json& brick, std::string_view what) {
+void add_top_of_brick(Element& parent, const Json& brick, std::string_view what) {
   const Json& files = list(brick, "files");
-  xml.begin("brick");
-  xml.element("name", text(brick, "name"));
-  xml.element("members", static_cast<std::int64_t>(files.size()));
+  Element& item = parent.group("brick", {"file"});
+  item.add("name", text(brick, "name"));
+  item.add("members", files.size());
   if (what == "open") {
-    xml.element("currentOpen", number(brick, "current_open"));
-    xml.element("maxOpen", number(brick, "max_open"));
-    xml.element("maxOpenTime", open_time(brick));
+    item.add("currentOpen", number(brick, "current_open"));
+    item.add("maxOpen", number(brick, "max_open"));
+    item.add("maxOpenTime", open_time(brick), JsonType::optional_text);
   }
   if (is_performance(what) && !field(brick, "throughput").is_null()) {
-    xml.element("throughput", fmt::format("{:.6f}", real(brick, "throughput")));
-    xml.element("timeTaken", fmt::format("{:.6f}", real(brick, "time_us")));
+    item.add("throughput", fmt::format("{:.6f}", real(brick, "throughput")), JsonType::number);
+    item.add("timeTaken", fmt::format("{:.6f}", real(brick, "time_us")), JsonType::number);
   }
   for (const Json& file : files) {
-    xml.begin("file");
-    xml.element("filename", text(file, "name"));
-    xml.element("count", number(file, "count"));
-    if (is_performance(what)) xml.element("time", optional_text(file, "time"));
-    xml.end();
+    Element& entry = item.group("file");
+    entry.add("filename", text(file, "name"));
+    entry.add("count", number(file, "count"));
+    if (is_performance(what)) entry.add("time", optional_text(file, "time"));
   }
-  xml.end();
 }
 
 }  // namespace
@@ -89,16 +87,14 @@ std::string render_text_top(const Json& data, const Json& args) {
   return lines;
 }
 
-std::string render_xml_top(const Reply& reply, const Json& args) {
+Element render_xml_top(const Reply& reply, const Json& args) {
   const std::string& what = text(args, "what");
   const Json& bricks = list(reply.data, "bricks");
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("volTop");
-  xml.element("brickCount", static_cast<std::int64_t>(bricks.size()));
-  xml.element("topOp", top_code(what));
-  for (const Json& brick : bricks) add_top_of_brick(xml, brick, what);
-  return xml.finish();
+  Element body("volTop", {"brick"});
+  body.add("brickCount", bricks.size());
+  body.add("topOp", top_code(what));
+  for (const Json& brick : bricks) add_top_of_brick(body, brick, what);
+  return body;
 }
 
 }  // namespace ashlar::cli

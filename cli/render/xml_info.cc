@@ -1,80 +1,74 @@
 // Renders `volume info` as XML.
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
 
-void add_counts(XmlDocument& xml, const nlohmann::json& volume) {
-  xml.element("snapshotCount", number(volume, "snapshot_count"));
-  xml.element("brickCount", number(volume, "brick_count"));
-  xml.element("distCount", number(volume, "dist_count"));
-  xml.element("replicaCount", number(volume, "replica_count"));
-  xml.element("arbiterCount", number(volume, "arbiter_count"));
-  xml.element("disperseCount", number(volume, "disperse_count"));
-  xml.element("redundancyCount", number(volume, "redundancy_count"));
+void add_counts(Element& parent, const nlohmann::json& volume) {
+  parent.add("snapshotCount", number(volume, "snapshot_count"));
+  parent.add("brickCount", number(volume, "brick_count"));
+  parent.add("distCount", number(volume, "dist_count"));
+  parent.add("replicaCount", number(volume, "replica_count"));
+  parent.add("arbiterCount", number(volume, "arbiter_count"));
+  parent.add("disperseCount", number(volume, "disperse_count"));
+  parent.add("redundancyCount", number(volume, "redundancy_count"));
 }
 
 /// A brick's name appears both as text and as an element, as in GlusterFS: parsers use either.
-void add_bricks(XmlDocument& xml, const nlohmann::json& volume) {
-  xml.begin("bricks");
+void add_bricks(Element& parent, const nlohmann::json& volume) {
+  Element& bricks = parent.group("bricks", {"brick"});
   for (const nlohmann::json& brick : list(volume, "bricks")) {
-    xml.begin("brick");
-    xml.attribute("uuid", text(brick, "host_uuid"));
-    xml.raw_text(text(brick, "name"));
-    xml.element("name", text(brick, "name"));
-    xml.element("hostUuid", text(brick, "host_uuid"));
-    xml.element("isArbiter", flag(brick, "is_arbiter") ? 1 : 0);
-    if (brick.contains("class")) xml.element("class", text(brick, "class"));
-    xml.end();
+    Element& item = bricks.group("brick");
+    item.add_attribute("uuid", text(brick, "host_uuid"));
+    item.add_content("name", text(brick, "name"));
+    item.add("name", text(brick, "name"));
+    item.add("hostUuid", text(brick, "host_uuid"), JsonType::optional_text);
+    item.add("isArbiter", flag(brick, "is_arbiter"));
+    if (brick.contains("class")) item.add("class", text(brick, "class"));
   }
-  xml.end();
 }
 
-void add_options(XmlDocument& xml, const nlohmann::json& volume) {
+void add_options(Element& parent, const nlohmann::json& volume) {
   const nlohmann::json& options = list(volume, "options");
-  xml.element("optCount", static_cast<std::int64_t>(options.size()));
+  parent.add("optCount", options.size());
   if (options.empty()) return;
-  xml.begin("options");
+  Element& group = parent.group("options", {"option"});
   for (const nlohmann::json& option : options) {
-    xml.begin("option");
-    xml.element("name", text(option, "name"));
-    xml.element("value", text(option, "value"));
-    xml.end();
+    Element& item = group.group("option");
+    item.add("name", text(option, "name"));
+    item.add("value", text(option, "value"));
   }
-  xml.end();
 }
 
-void add_volume_info(XmlDocument& xml, const nlohmann::json& volume) {
-  xml.begin("volume");
-  xml.element("name", text(volume, "name"));
-  xml.element("id", text(volume, "id"));
-  xml.element("status", number(volume, "status"));
-  xml.element("statusStr", volume_status_name(number(volume, "status")));
-  add_counts(xml, volume);
-  xml.element("type", number(volume, "type"));
-  xml.element("typeStr", volume_type_name(number(volume, "type")));
-  xml.element("transport", number(volume, "transport"));
-  add_bricks(xml, volume);
-  add_options(xml, volume);
-  xml.end();
+void add_volume_info(Element& parent, const nlohmann::json& volume) {
+  Element& item = parent.group("volume");
+  item.add("name", text(volume, "name"));
+  item.add("id", text(volume, "id"));
+  item.add("status", number(volume, "status"));
+  item.add("statusStr", volume_status_name(number(volume, "status")));
+  add_counts(item, volume);
+  item.add("type", number(volume, "type"));
+  item.add("typeStr", volume_type_name(number(volume, "type")));
+  item.add("transport", number(volume, "transport"));
+  add_bricks(item, volume);
+  add_options(item, volume);
 }
 
 }  // namespace
 
-std::string render_xml_volume_info(const Reply& reply) {
-  XmlDocument xml;
-  xml.begin_envelope(reply);
-  xml.begin("volInfo");
-  xml.begin("volumes");
-  std::int64_t count = 0;
+Element render_xml_volume_info(const Reply& reply) {
+  Element body("volInfo");
+  Element& volumes = body.group("volumes", {"volume"});
+  std::size_t count = 0;
   if (reply.op_ret == 0) {
-    for (const nlohmann::json& volume : list(reply.data, "volumes")) add_volume_info(xml, volume);
-    count = static_cast<std::int64_t>(list(reply.data, "volumes").size());
+    for (const nlohmann::json& volume : list(reply.data, "volumes"))
+      add_volume_info(volumes, volume);
+    count = list(reply.data, "volumes").size();
   }
-  xml.element("count", count);
-  return xml.finish();
+  volumes.add("count", count);
+  return body;
 }
 
 }  // namespace ashlar::cli

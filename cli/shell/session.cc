@@ -73,7 +73,8 @@ int Session::execute(const Command& command, Args args, const Words& words) {
     if (!reply) return report_no_answer(command, reply.error());
     Output shown = command.show({*request, *reply, options_.xml || options_.json,
                                  console_.shows_on_terminal(), options_.json});
-    return print(options_.json ? as_json(*reply, std::move(shown)) : shown);
+    if (options_.json) shown = as_json(*reply, std::move(shown));
+    return print(shown);
   } catch (const BadReply& bad) {
     log_.error("reply to {}: {}", request->op, bad.what());
     return print({.out = "",
@@ -120,6 +121,8 @@ Refusal Session::no_answer(const Error& error) {
 }
 
 int Session::print(const Output& output) {
+  if (output.document)
+    console_.out(options_.json ? json_text(*output.document) : xml_text(*output.document));
   if (!output.out.empty()) console_.out(output.out);
   if (!output.err.empty()) console_.err(output.err);
   return output.exit_code;

@@ -10,9 +10,9 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::cli {
@@ -41,35 +41,32 @@ Parsed parse_console_token(Session&, Args args) {
   return std::unexpected(Refusal::usage());
 }
 
-void add_console_token_xml(XmlDocument& xml, const Json& token) {
-  xml.begin("token");
-  for (const char* name : {"name", "role"}) xml.element(name, text(token, name));
-  if (token.contains("token")) xml.element("secret", text(token, "token"));
-  xml.end();
+void add_console_token_xml(Element& parent, const Json& token) {
+  Element& item = parent.group("token");
+  for (const char* name : {"name", "role"}) item.add(name, text(token, name));
+  if (token.contains("token")) item.add("secret", text(token, "token"));
 }
 
 Output console_xml(const Exchange& exchange) {
   const Json& data = exchange.reply.data;
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
   if (data.contains("note")) {
-    xml.element("note", text(data, "note"));
-    return document(xml.finish());
+    Element root = envelope(exchange.reply);
+    root.add("note", text(data, "note"));
+    return document(std::move(root));
   }
-  xml.begin("console");
+  Element body("console", {"node", "token"});
   if (exchange.request.op == op::console_add_token) {
-    add_console_token_xml(xml, data);
-    return document(xml.finish());
+    add_console_token_xml(body, data);
+    return document(exchange.reply, std::move(body));
   }
-  xml.element("enabled", flag(data, "is_enabled") ? 1 : 0);
+  body.add("enabled", flag(data, "is_enabled"));
   for (const Json& node : list(data, "nodes")) {
-    xml.begin("node");
-    xml.element("hostname", text(node, "node"));
-    for (const char* name : {"url", "fingerprint", "failure"}) xml.element(name, text(node, name));
-    xml.end();
+    Element& item = body.group("node");
+    item.add("hostname", text(node, "node"));
+    for (const char* name : {"url", "fingerprint", "failure"}) item.add(name, text(node, name));
   }
-  for (const Json& token : list(data, "tokens")) add_console_token_xml(xml, token);
-  return document(xml.finish());
+  for (const Json& token : list(data, "tokens")) add_console_token_xml(body, token);
+  return document(exchange.reply, std::move(body));
 }
 
 std::string console_tables(const Json& data) {

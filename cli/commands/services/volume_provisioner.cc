@@ -6,9 +6,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -29,21 +29,19 @@ Parsed parse_provisioner(Session&, Args args) {
 
 Output provisioner_xml(const Exchange& exchange) {
   const Json& data = exchange.reply.data;
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
+  Element root = envelope(exchange.reply);
   if (exchange.request.op == op::volume_provisioner_add) {
-    xml.begin("volProvisioner");
-    xml.element("token", text(data, "token"));
+    Element& added = root.group("volProvisioner");
+    added.add("token", text(data, "token"));
   } else if (exchange.request.op == op::volume_provisioner_list) {
-    xml.begin("volProvisioners");
+    Element& listed = root.group("volProvisioners", {"provisioner"});
     for (const Json& one : list(data, "provisioners")) {
-      xml.begin("provisioner");
-      xml.element("name", text(one, "name"));
-      xml.element("directory", text(one, "directory"));
-      xml.end();
+      Element& item = listed.group("provisioner");
+      item.add("name", text(one, "name"));
+      item.add("directory", text(one, "directory"));
     }
   }
-  return document(xml.finish());
+  return document(std::move(root));
 }
 
 Output show_provisioner(const Exchange& exchange) {

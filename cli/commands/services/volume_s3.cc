@@ -12,9 +12,9 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 
 namespace ashlar::cli {
 namespace {
@@ -127,53 +127,47 @@ std::string s3_keys_text(const Json& data) {
   return out;
 }
 
-void add_s3_gateways(XmlDocument& xml, const Json& data) {
-  xml.element("enabled", std::int64_t{flag(data, "is_enabled")});
+void add_s3_gateways(Element& parent, const Json& data) {
+  parent.add("enabled", flag(data, "is_enabled"));
   for (const Json& gateway : list(data, "gateways")) {
-    xml.begin("gateway");
-    xml.element("node", text(gateway, "node"));
-    xml.element("url", text(gateway, "url"));
-    xml.element("pid", number(gateway, "pid"));
-    xml.element("online", std::int64_t{text(gateway, "failure").empty()});
-    xml.element("failure", text(gateway, "failure"));
-    xml.end();
+    Element& item = parent.group("gateway");
+    item.add("node", text(gateway, "node"));
+    item.add("url", text(gateway, "url"));
+    item.add("pid", number(gateway, "pid"));
+    item.add("online", text(gateway, "failure").empty());
+    item.add("failure", text(gateway, "failure"));
   }
 }
 
-void add_s3_keys(XmlDocument& xml, const Json& data) {
+void add_s3_keys(Element& parent, const Json& data) {
   for (const Json& key : list(data, "keys")) {
-    xml.begin("key");
-    xml.element("name", text(key, "name"));
-    xml.element("accessKey", text(key, "access_key"));
-    xml.element("uid", number(key, "uid"));
-    xml.element("gid", number(key, "gid"));
-    xml.begin("groups");
-    for (const std::string& gid : s3_groups_of(key)) xml.element("gid", gid);
-    xml.end();
-    xml.element("createBuckets", std::int64_t{flag(key, "create_buckets")});
-    xml.element("readOnly", std::int64_t{flag(key, "read_only")});
-    xml.end();
+    Element& item = parent.group("key");
+    item.add("name", text(key, "name"));
+    item.add("accessKey", text(key, "access_key"));
+    item.add("uid", number(key, "uid"));
+    item.add("gid", number(key, "gid"));
+    Element& groups = item.group("groups", {"gid"});
+    for (const std::string& gid : s3_groups_of(key)) groups.add("gid", gid, JsonType::number);
+    item.add("createBuckets", flag(key, "create_buckets"));
+    item.add("readOnly", flag(key, "read_only"));
   }
 }
 
 Output s3_xml(const Exchange& exchange) {
   const Json& data = exchange.reply.data;
-  XmlDocument xml;
-  xml.begin_envelope(exchange.reply);
+  Element root = envelope(exchange.reply);
   if (exchange.request.op == op::volume_s3_status) {
-    xml.begin("volS3Status");
-    add_s3_gateways(xml, data);
+    add_s3_gateways(root.group("volS3Status", {"gateway"}), data);
   } else if (exchange.request.op == op::volume_s3_list_keys) {
-    xml.begin("volS3Keys");
-    add_s3_keys(xml, data);
+    add_s3_keys(root.group("volS3Keys", {"key"}), data);
   } else if (exchange.request.op == op::volume_s3_add_key) {
-    xml.begin("volS3Key");
-    xml.element("accessKey", text(data, "access_key"));
-    xml.element("secretKey", text(data, "secret_key"));
+    Element& key = root.group("volS3Key");
+    key.add("accessKey", text(data, "access_key"));
+    key.add("secretKey", text(data, "secret_key"));
   } else {
-    xml.element("note", optional_text(data, "note"));
+    root.add("note", optional_text(data, "note"));
   }
-  return document(xml.finish());
+  return document(std::move(root));
 }
 
 Output show_s3(const Exchange& exchange) {
