@@ -39,6 +39,8 @@ struct Refusal {
 
   /// Wrong arguments: an optional specific line, then the usage.
   static Refusal usage(std::string_view line = {});
+  /// As usage, for the lines that GlusterFS prints on standard output.
+  static Refusal usage_after(std::string_view line);
   /// The user answered no to a question, and the command exits with 0.
   static Refusal declined();
   /// A failure that the usage would not explain.

@@ -47,9 +47,8 @@ Parsed parse_get_state(Session&, Args args) {
     }
     is_first = false;
   }
-  return Request{.op = std::string(cli_protocol::op::get_state),
-                 .args = {{"odir", directory}, {"file", file}, {"what", what}},
-                 .command = ""};
+  return request(cli_protocol::op::get_state,
+                 {{"odir", directory}, {"file", file}, {"what", what}});
 }
 
 Output show_get_state(const Exchange& exchange) {
@@ -62,20 +61,16 @@ Output show_get_state(const Exchange& exchange) {
 Parsed parse_nfs_ganesha(Session& session, Args args) {
   if (args.size() != 1) return std::unexpected(Refusal::usage());
   const bool enable = args[0] == "enable";
-  if (!enable && args[0] != "disable") {
-    Refusal refusal;
-    refusal.out = "Invalid global option \nUsage : nfs-ganesha <enable/disable>\n";
-    return std::unexpected(std::move(refusal));
-  }
+  if (!enable && args[0] != "disable")
+    return std::unexpected(
+        Refusal::usage_after("Invalid global option \nUsage : nfs-ganesha <enable/disable>"));
   const char* question =
       enable ? "Enabling NFS-Ganesha requires Gluster-NFS to be disabled across the trusted pool. "
                "Do you still want to continue?\n"
              : "Disabling NFS-Ganesha will tear down the entire ganesha cluster across the trusted "
                "pool. Do you still want to continue?\n";
   if (!session.confirm(question)) return std::unexpected(Refusal::usage());
-  return Request{.op = std::string(cli_protocol::op::nfs_ganesha),
-                 .args = {{"enable", enable}},
-                 .command = ""};
+  return request(cli_protocol::op::nfs_ganesha, {{"enable", enable}});
 }
 
 Output show_nfs_ganesha(const Exchange& exchange) {

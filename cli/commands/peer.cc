@@ -28,11 +28,8 @@ Output peer_document(const Reply& reply, std::string_view name, std::string_view
 Parsed request_with_token(std::string_view op, Args args) {
   const bool has_token = args.size() == 3 && args[1] == "token";
   if (args.size() != 1 && !has_token) return std::unexpected(Refusal::usage());
-  if (!is_internet_address(args[0])) {
-    Refusal refusal;
-    refusal.out = fmt::format("{} is an invalid address\n", args[0]);
-    return std::unexpected(std::move(refusal));
-  }
+  if (!is_internet_address(args[0]))
+    return std::unexpected(Refusal::usage_after(fmt::format("{} is an invalid address", args[0])));
   return request(op, {{"hostname", args[0]}, {"token", has_token ? args[2] : ""}});
 }
 

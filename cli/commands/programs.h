@@ -11,7 +11,8 @@ namespace ashlar::cli {
 
 /// Runs a program of Ashlar's libexec directory with the standard streams of this process, and
 /// returns its exit status.
-/// errors  it cannot be started, or a signal has ended it; the detail is a sentence for the user
+/// errors  intr: a signal has ended it · others: it cannot be started. The detail is a sentence for
+///         the user.
 Result<int> run_libexec_program(std::string_view name, std::vector<std::string> words);
 
 }  // namespace ashlar::cli

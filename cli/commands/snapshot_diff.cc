@@ -2,16 +2,12 @@
 #include "cli/commands/snapshot_diff.h"
 
 #include <fmt/format.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <string>
 #include <vector>
 
-#include "cli/libexec_dir.h"
+#include "cli/commands/programs.h"
 #include "cli/shell/session.h"
 #include "protocol/json/bytes.h"
 
@@ -47,8 +43,7 @@ Output diff_snapshots(Session& session, Args args) {
     return diff_failure(session, "name two snapshots, the older one first");
   if (options.xml && !options.json) return diff_failure(session, "use --json instead of --xml");
   const bool is_remote = !options.remote_host.empty();
-  std::vector<std::string> words = {ASHLAR_LIBEXEC_DIR "/snapshot-diff",
-                                    options.json ? "json" : "text", is_remote ? "tcp" : "unix",
+  std::vector<std::string> words = {options.json ? "json" : "text", is_remote ? "tcp" : "unix",
                                     is_remote ? options.remote_host : options.socket_path};
   std::string volume;
   for (const std::string& name : args) {
@@ -59,17 +54,10 @@ Output diff_snapshots(Session& session, Args args) {
     volume = *source;
     words.push_back(fmt::format("/snaps/{}/{}", name, volume));
   }
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  pid_t child = 0;
-  if (const int error = ::posix_spawn(&child, argv[0], nullptr, nullptr, argv.data(), environ))
-    return diff_failure(session, fmt::format("cannot run {}: {}", words[0], std::strerror(error)));
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0)
-    if (errno != EINTR) return diff_failure(session, std::strerror(errno));
-  return {.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 1};
+  const Result<int> status = run_libexec_program("snapshot-diff", std::move(words));
+  // A signal needs no message, because it usually means that the reader of a pipe has left.
+  if (!status && status.error() != Errno::intr) return diff_failure(session, status.error().detail);
+  return {.exit_code = status.value_or(1)};
 }
 
 }  // namespace ashlar::cli

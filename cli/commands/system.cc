@@ -20,14 +20,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::unexpected<Refusal> usage_with(std::string_view line_on_output) {
-  Refusal refusal;
-  refusal.out = fmt::format("{}\n", line_on_output);
-  return std::unexpected(std::move(refusal));
-}
-
 Parsed parse_getspec(Session&, Args args) {
-  if (args.size() != 1) return usage_with("Fetching spec for volume (null) failed");
+  if (args.size() != 1)
+    return std::unexpected(Refusal::usage_after("Fetching spec for volume (null) failed"));
   return request(cli_protocol::op::system_getspec, {{"key", args[0]}});
 }
 
@@ -53,7 +48,8 @@ Output show_getwd(const Exchange& exchange) {
 }
 
 Parsed parse_portmap(Session&, Args args) {
-  if (args.size() != 1) return usage_with("Fetching spec for volume (null) failed");
+  if (args.size() != 1)
+    return std::unexpected(Refusal::usage_after("Fetching spec for volume (null) failed"));
   return request(cli_protocol::op::system_portmap, {{"brick", args[0]}});
 }
 
@@ -110,7 +106,7 @@ Output show_fsm_log(const Exchange& exchange) {
 }
 
 Parsed parse_mount(Session&, Args args) {
-  if (args.size() < 2) return usage_with("Mount command failed");
+  if (args.size() < 2) return std::unexpected(Refusal::usage_after("Mount command failed"));
   return request(cli_protocol::op::system_mount,
                  {{"label", args[0]}, {"args", Words(args.begin() + 1, args.end())}});
 }
@@ -122,7 +118,8 @@ Output show_mount(const Exchange& exchange) {
 
 Parsed parse_umount(Session&, Args args) {
   const bool lazy = args.size() == 2 && args[1] == "lazy";
-  if (args.size() != 1 && !lazy) return usage_with("Umount command failed");
+  if (args.size() != 1 && !lazy)
+    return std::unexpected(Refusal::usage_after("Umount command failed"));
   return request(cli_protocol::op::system_umount, {{"path", args[0]}, {"lazy", lazy}});
 }
 

@@ -49,11 +49,9 @@ bool is_value_of(const BitrotVerb& verb, const std::string& value) {
 Parsed parse_bitrot(Session& session, Args args) {
   if (args.size() < 2 || args.size() > 3) return std::unexpected(Refusal::usage());
   const auto verb = std::ranges::find(bitrot_verbs, std::string_view(args[1]), &BitrotVerb::word);
-  if (verb == bitrot_verbs.end()) {
-    Refusal refusal;
-    refusal.out = fmt::format("Invalid bit rot option : {}\n", args[1]);
-    return std::unexpected(std::move(refusal));
-  }
+  if (verb == bitrot_verbs.end())
+    return std::unexpected(
+        Refusal::usage_after(fmt::format("Invalid bit rot option : {}", args[1])));
   if (verb->values.empty() != (args.size() == 2)) {
     if (args.size() == 3) return std::unexpected(Refusal::usage());
     return std::unexpected(

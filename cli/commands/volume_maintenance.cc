@@ -19,9 +19,7 @@ namespace {
 using Json = nlohmann::json;
 
 std::unexpected<Refusal> wrong_options() {
-  Refusal refusal;
-  refusal.out = "Error parsing options\n";
-  return std::unexpected(std::move(refusal));
+  return std::unexpected(Refusal::usage_after("Error parsing options"));
 }
 
 /// HOST:PID
@@ -79,13 +77,11 @@ Parsed parse_clear_locks(Session&, Args args) {
   if (args[2] != "kind" || std::ranges::find(kinds, args[3]) == kinds.end() ||
       std::ranges::find(types, args[4]) == types.end())
     return wrong_options();
-  return Request{.op = std::string(cli_protocol::op::volume_clear_locks),
-                 .args = {{"volname", args[0]},
-                          {"path", args[1]},
-                          {"kind", args[3]},
-                          {"type", args[4]},
-                          {"opts", args.size() == 6 ? args[5] : ""}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_clear_locks, {{"volname", args[0]},
+                                                        {"path", args[1]},
+                                                        {"kind", args[3]},
+                                                        {"type", args[4]},
+                                                        {"opts", args.size() == 6 ? args[5] : ""}});
 }
 
 Output show_clear_locks(const Exchange& exchange) {
@@ -107,9 +103,7 @@ Parsed parse_log(Session&, Args args) {
     if (!parsed) return std::unexpected(std::move(parsed).error());
     brick = *std::move(parsed);
   }
-  return Request{.op = std::string(cli_protocol::op::volume_log_rotate),
-                 .args = {{"volname", args[0]}, {"brick", brick}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_log_rotate, {{"volname", args[0]}, {"brick", brick}});
 }
 
 Output show_log(const Exchange& exchange) {
@@ -122,9 +116,7 @@ Output show_log(const Exchange& exchange) {
 /// glusterd validates the value, because a wrong one must produce glusterd's error text.
 Parsed parse_barrier(Session&, Args args) {
   if (args.size() != 2) return std::unexpected(Refusal::usage());
-  return Request{.op = std::string(cli_protocol::op::volume_barrier),
-                 .args = {{"volname", args[0]}, {"value", args[1]}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_barrier, {{"volname", args[0]}, {"value", args[1]}});
 }
 
 Output show_barrier(const Exchange& exchange) {
@@ -140,9 +132,7 @@ Parsed parse_sync(Session& session, Args args) {
                        "you want to continue?"))
     return std::unexpected(Refusal::declined());
   const std::string volume = args.size() == 2 && args[1] != "all" ? args[1] : "";
-  return Request{.op = std::string(cli_protocol::op::volume_sync),
-                 .args = {{"hostname", args[0]}, {"volname", volume}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_sync, {{"hostname", args[0]}, {"volname", volume}});
 }
 
 Output show_sync(const Exchange& exchange) {

@@ -149,8 +149,7 @@ Parsed parse_top(Session&, Args args) {
   if (!parsed) return std::unexpected(std::move(parsed).error());
   (*parsed)["volname"] = args[0];
   (*parsed)["what"] = verb;
-  return Request{
-      .op = std::string(cli_protocol::op::volume_top), .args = *std::move(parsed), .command = ""};
+  return request(cli_protocol::op::volume_top, *std::move(parsed));
 }
 
 Output show_top(const Exchange& exchange) {

@@ -16,10 +16,7 @@
 namespace ashlar::cli {
 namespace {
 
-Parsed parse_list(Session&, Args) {
-  return Request{
-      .op = std::string(cli_protocol::op::volume_list), .args = Reply{}.data, .command = ""};
-}
+Parsed parse_list(Session&, Args) { return request(cli_protocol::op::volume_list); }
 
 Output show_list(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
@@ -41,9 +38,7 @@ Output show_list(const Exchange& exchange) {
 Parsed parse_info(Session&, Args args) {
   if (args.size() > 1) return std::unexpected(Refusal::usage());
   const std::string volume = args.empty() || args[0] == "all" ? "" : args[0];
-  return Request{.op = std::string(cli_protocol::op::volume_info),
-                 .args = {{"volname", volume}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_info, {{"volname", volume}});
 }
 
 Output show_info(const Exchange& exchange) {

@@ -20,6 +20,8 @@ Refusal Refusal::usage(std::string_view line) {
   return refusal;
 }
 
+Refusal Refusal::usage_after(std::string_view line) { return {.out = fmt::format("{}\n", line)}; }
+
 Refusal Refusal::declined() { return {.out = "", .err = "", .with_usage = false, .exit_code = 0}; }
 
 Refusal Refusal::failure(std::string_view line) {
