@@ -10,9 +10,9 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 
 namespace ashlar::cli {
@@ -20,14 +20,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::unexpected<Refusal> usage_with(std::string_view line_on_output) {
-  Refusal refusal;
-  refusal.out = fmt::format("{}\n", line_on_output);
-  return std::unexpected(std::move(refusal));
-}
-
 Parsed parse_getspec(Session&, Args args) {
-  if (args.size() != 1) return usage_with("Fetching spec for volume (null) failed");
+  if (args.size() != 1)
+    return std::unexpected(Refusal::usage_after("Fetching spec for volume (null) failed"));
   return request(cli_protocol::op::system_getspec, {{"key", args[0]}});
 }
 
@@ -53,7 +48,8 @@ Output show_getwd(const Exchange& exchange) {
 }
 
 Parsed parse_portmap(Session&, Args args) {
-  if (args.size() != 1) return usage_with("Fetching spec for volume (null) failed");
+  if (args.size() != 1)
+    return std::unexpected(Refusal::usage_after("Fetching spec for volume (null) failed"));
   return request(cli_protocol::op::system_portmap, {{"brick", args[0]}});
 }
 
@@ -70,11 +66,9 @@ Parsed parse_uuid_get(Session&, Args args) {
 Output show_uuid_get(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    xml.begin("uuidGenerate");
-    if (!exchange.failed()) xml.element("uuid", text(reply.data, "uuid"));
-    return document(xml.finish());
+    Element body("uuidGenerate");
+    if (!exchange.failed()) body.add("uuid", text(reply.data, "uuid"));
+    return document(reply, std::move(body));
   }
   if (exchange.failed()) return refused(exchange);
   return success(fmt::format("UUID: {}\n", text(reply.data, "uuid")));
@@ -89,12 +83,7 @@ Parsed parse_uuid_reset(Session& session, Args args) {
 }
 
 Output show_uuid_reset(const Exchange& exchange) {
-  if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(exchange.reply);
-    xml.begin("uuidReset");
-    return document(xml.finish());
-  }
+  if (exchange.xml) return document(exchange.reply, Element("uuidReset"));
   if (exchange.failed()) return refused(exchange);
   return success("resetting the peer uuid has been successful\n");
 }
@@ -117,7 +106,7 @@ Output show_fsm_log(const Exchange& exchange) {
 }
 
 Parsed parse_mount(Session&, Args args) {
-  if (args.size() < 2) return usage_with("Mount command failed");
+  if (args.size() < 2) return std::unexpected(Refusal::usage_after("Mount command failed"));
   return request(cli_protocol::op::system_mount,
                  {{"label", args[0]}, {"args", Words(args.begin() + 1, args.end())}});
 }
@@ -129,7 +118,8 @@ Output show_mount(const Exchange& exchange) {
 
 Parsed parse_umount(Session&, Args args) {
   const bool lazy = args.size() == 2 && args[1] == "lazy";
-  if (args.size() != 1 && !lazy) return usage_with("Umount command failed");
+  if (args.size() != 1 && !lazy)
+    return std::unexpected(Refusal::usage_after("Umount command failed"));
   return request(cli_protocol::op::system_umount, {{"path", args[0]}, {"lazy", lazy}});
 }
 
@@ -182,18 +172,16 @@ Parsed parse_export_classic(Session&, Args args) {
 Output show_export_classic(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (exchange.failed()) return document(xml.finish());
-    xml.element("path", text(reply.data, "path"));
-    xml.begin("dropped");
+    Element root = envelope(reply);
+    if (exchange.failed()) return document(std::move(root));
+    root.add("path", text(reply.data, "path"));
+    Element& dropped = root.group("dropped", {"option"});
     for (const Json& one : list(reply.data, "dropped")) {
-      xml.begin("option");
-      xml.element("volume", text(one, "volume"));
-      xml.element("name", text(one, "option"));
-      xml.end();
+      Element& item = dropped.group("option");
+      item.add("volume", text(one, "volume"));
+      item.add("name", text(one, "option"));
     }
-    return document(xml.finish());
+    return document(std::move(root));
   }
   if (exchange.failed()) return failure(exchange, failed_line("system export-classic", reply));
   std::string lines = fmt::format(

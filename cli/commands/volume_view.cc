@@ -6,33 +6,27 @@
 
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "cli/render/show.h"
-#include "cli/render/xml.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
 
 namespace ashlar::cli {
 namespace {
 
-Parsed parse_list(Session&, Args) {
-  return Request{
-      .op = std::string(cli_protocol::op::volume_list), .args = Reply{}.data, .command = ""};
-}
+Parsed parse_list(Session&, Args) { return request(cli_protocol::op::volume_list); }
 
 Output show_list(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
   if (exchange.xml) {
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    if (!exchange.failed()) {
-      const nlohmann::json& volumes = list(reply.data, "volumes");
-      xml.begin("volList");
-      xml.element("count", static_cast<std::int64_t>(volumes.size()));
-      for (const nlohmann::json& name : volumes) xml.element("volume", as_text(name));
-    }
-    return document(xml.finish());
+    if (exchange.failed()) return document(envelope(reply));
+    const nlohmann::json& volumes = list(reply.data, "volumes");
+    Element body("volList", {"volume"});
+    body.add("count", volumes.size());
+    for (const nlohmann::json& name : volumes) body.add("volume", as_text(name));
+    return document(reply, std::move(body));
   }
   if (exchange.failed()) return failure(exchange, failed_line("volume list", reply));
   std::string lines;
@@ -44,14 +38,12 @@ Output show_list(const Exchange& exchange) {
 Parsed parse_info(Session&, Args args) {
   if (args.size() > 1) return std::unexpected(Refusal::usage());
   const std::string volume = args.empty() || args[0] == "all" ? "" : args[0];
-  return Request{.op = std::string(cli_protocol::op::volume_info),
-                 .args = {{"volname", volume}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_info, {{"volname", volume}});
 }
 
 Output show_info(const Exchange& exchange) {
   const Reply& reply = exchange.reply;
-  if (exchange.xml) return document(render_xml_volume_info(reply));
+  if (exchange.xml) return document(reply, render_xml_volume_info(reply));
   if (exchange.failed()) {
     // glusterd's error text is worded for XML and lacks the volume's name.
     if (reply.op_errno == cli_protocol::op_errno::no_such_volume)
@@ -132,11 +124,8 @@ Output show_volume_status(const Exchange& exchange) {
   const std::string& what = text(exchange.request.args, "what");
   const std::string& process = text(exchange.request.args, "process");
   if (exchange.xml) {
-    if (!exchange.failed()) return document(render_xml_volume_status(reply, what, process));
-    XmlDocument xml;
-    xml.begin_envelope(reply);
-    xml.generic("volStatus", reply.op_errstr);
-    return document(xml.finish());
+    if (exchange.failed()) return document(generic_form(reply, "volStatus", reply.op_errstr));
+    return document(reply, render_xml_volume_status(reply, what, process));
   }
   if (exchange.failed()) return failure(exchange, reply.op_errstr + "\n");
   if (list(reply.data, "volumes").empty())
