@@ -34,7 +34,7 @@ cli_sources = files(
   'commands/volume_class.cc',
   'commands/services/console.cc',
 )
-cli_deps = [cli_protocol_dep, libxml2_dep, libedit_dep, fmt_dep]
+cli_deps = [cli_protocol_dep, volfiles_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,
   override_options: off_data_path,
   include_directories: root_inc,

@@ -6,9 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/delegation_options.h"
 #include "core/log.h"
 #include "protocol/recycle.h"
+#include "volfiles/option_lists.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar {
 namespace {
@@ -39,6 +40,61 @@ void log_missing_anchor(const GraphSpec& spec, const ImplicitXlator& rule) {
                rule.lost_without_anchor, rule.anchor_type, rule.type);
 }
 
+/// Whether `option` is not at its default in the last translator of this type.
+bool is_changed(const GraphSpec& spec, const VolumeOption& option, std::string_view type,
+                std::string_view name) {
+  const XlatorSpec* xlator = find_type(spec, type);
+  if (!xlator) return false;
+  const auto set = xlator->options.find(name);
+  return set != xlator->options.end() && !is_default(option, set->second);
+}
+
+/// Whether the graph carries a volume option that switches the feature off. The options that add
+/// or remove a translator are not carried, so the caller must look for that translator.
+bool is_switched_off(std::string_view feature, const GraphSpec& spec) {
+  return std::ranges::any_of(volume_options(), [&](const VolumeOption& option) {
+    const std::string_view type = option.xlators.substr(0, option.xlators.find(','));
+    return lists(option.switches_off, feature) && !option.is_special &&
+           is_changed(spec, option, type, option.xlator_option);
+  });
+}
+
+/// The translator is there even if it grants nothing, because options change without a restart.
+std::optional<OptionMap> brick_delegation_options(const XlatorSpec&, const GraphSpec& spec,
+                                                  const Arguments&) {
+  const XlatorSpec* storage = find_type(spec, "storage/posix");
+  if (!storage || !storage->options.contains("directory") || !find_type(spec, "protocol/server"))
+    return {};
+  const bool has_unknown_xlator = std::ranges::any_of(spec, [](const XlatorSpec& one) {
+    return one.type.starts_with("user/") || one.type == "debug/error-gen";
+  });
+  const bool may_read = !is_switched_off("delegations", spec) && !has_unknown_xlator;
+  // A volfile that is written by hand can enable quota without features/marker.
+  const bool may_write =
+      !is_switched_off("write-delegations", spec) &&
+      !is_changed(spec, *find_option("features.quota"), "features/quota", "server-quota");
+  const char* granted = may_write ? "write" : "read";
+  return OptionMap{{"grant", may_read ? granted : "none"},
+                   {"lease-file", storage->options.at("directory") + "/.glusterfs/leases"}};
+}
+
+/// Shard and stripe keep a file's data in other objects than the one that a delegation covers.
+std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, const GraphSpec& spec,
+                                                   const Arguments& arguments) {
+  const XlatorSpec* distribute = find_type(spec, "cluster/distribute");
+  if (!distribute || utime.children != std::vector{distribute->name} ||
+      find_type(spec, "cluster/stripe") || find_type(spec, "protocol/server") ||
+      !find_type(spec, "protocol/client") || arguments.mount.client_pid.value_or(0) < 0)
+    return {};
+  OptionMap options;
+  for (const auto& [name, own_name] :
+       {std::pair("ashlar.delegations", "mode"), {"ashlar.delegation-cache-size", "cache-size"}})
+    if (const auto set = utime.options.find(name); set != utime.options.end())
+      options[own_name] = set->second;
+  if (is_switched_off("delegations", spec)) options["mode"] = "off";
+  return options;
+}
+
 /// Quota is configured through the two translators with which GlusterFS implements it.
 std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const GraphSpec& spec,
                                             const Arguments&) {
@@ -63,13 +119,10 @@ std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind,
 
 /// Only features/utime lets a client know a ctime in advance. Shard and stripe split the write that
 /// carries the attributes.
-std::optional<OptionMap> new_files_options(const XlatorSpec& write_behind, const GraphSpec& spec,
+std::optional<OptionMap> new_files_options(const XlatorSpec&, const GraphSpec& spec,
                                            const Arguments&) {
-  const auto off = write_behind.options.find("pass-through");
-  if (off != write_behind.options.end() && option_text::parse_bool(off->second).value_or(false))
-    return {};
   if (!find_type(spec, "features/utime") || find_type(spec, "features/shard") ||
-      find_type(spec, "cluster/stripe"))
+      find_type(spec, "cluster/stripe") || is_switched_off("new-files", spec))
     return {};
   return OptionMap{};
 }

@@ -22,7 +22,7 @@ MAY_INCLUDE = {
     "client": ["core", "protocol", "rpc", "volfiles", "xlators/mount"],
     "glusterfsd": ["core", "protocol", "rpc", "volfiles", "xlators/mount", "client"],
     "glusterd": ["core", "protocol", "rpc", "volfiles"],
-    "cli": ["core", "protocol"],
+    "cli": ["core", "protocol", "volfiles"],
     "csi": ["core", "protocol", "rpc"],
 }
 SHARED_BY_XLATORS = ("xlators/mount/front/", "xlators/pass-through/", "xlators/cluster/common/",

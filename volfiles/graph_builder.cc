@@ -4,19 +4,12 @@
 #include <algorithm>
 #include <array>
 
+#include "volfiles/option_lists.h"
+
 namespace ashlar {
 namespace {
 
 std::string_view last_part(std::string_view type) { return type.substr(type.rfind('/') + 1); }
-
-bool lists(std::string_view comma_list, std::string_view item) {
-  while (!comma_list.empty()) {
-    const std::string_view head = comma_list.substr(0, comma_list.find(','));
-    if (head == item) return true;
-    comma_list.remove_prefix(std::min(head.size() + 1, comma_list.size()));
-  }
-  return false;
-}
 
 constexpr std::string_view user_xlator_prefix = "user.xlator.";
 

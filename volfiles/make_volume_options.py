@@ -9,25 +9,30 @@ import sys
 sys.dont_write_bytecode = True
 from option_reasons import reason_for  # noqa: E402
 
-FIELDS = 13
+FIELDS = 17
 SCOPES = {"volume", "all", "command"}
 # What `volume set help` adds to the description, by the effect column.
 EFFECTS = {"yes": "", "none": " Has no effect in Ashlar.", "refused": " Not built in Ashlar."}
 SUPPORT = {"yes": "works", "none": "unnecessary", "refused": "not_built"}
-FLAGS = {
-    "client", "help", "get", "written", "toggles-translator", "never-reset", "reset-needs-force",
-}
+# The flags that are members of VolumeOption, in their order there.
+BOOLEANS = ("client", "help", "get", "written", "never-reset", "reset-needs-force", "kept-by-reset", "protects-files")
+SEPARATORS = {"comma-list": ",", "colon-list": ":"}
+FLAGS = {*BOOLEANS, *SEPARATORS, "toggles-translator"}
 
 
 def quoted(text):
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
+def column(text):
+    return quoted("" if text == "-" else text)
+
+
 def limits(text):
     """The values of an option, its least and its greatest number, as C++ expressions."""
     numbers = re.fullmatch(r"(-?\d+)\.\.(-?\d*)", text)
     if numbers is None:
-        return quoted("" if text == "-" else text), "option_no_minimum", "option_no_maximum"
+        return column(text), "option_no_minimum", "option_no_maximum"
     return '""', numbers[1], numbers[2] or "option_no_maximum"
 
 
@@ -37,7 +42,8 @@ def default(text):
 
 
 def initialiser(fields):
-    key, value, kind, limit, only, op_version, xlators, option, scope, flags, _topic, effect, text = fields
+    (key, value, kind, limit, only, op_version, xlators, option, scope, flags, _topic, effect, pool_version, clone,
+     deletes, switches_off, text) = fields
     flags = set() if flags == "-" else set(flags.split(","))
     if scope not in SCOPES or flags - FLAGS:
         raise ValueError(f"unknown scope or flag: {scope} {flags - FLAGS}")
@@ -46,16 +52,15 @@ def initialiser(fields):
     reason = reason_for(key, effect)
     values, least, greatest = limits(limit)
     kind = {"enum": "enumeration"}.get(kind, kind.replace("-", "_"))
-    booleans = [name in flags for name in (
-        "client", "help", "get", "written", "toggles-translator", "never-reset",
-        "reset-needs-force")]
     parts = [
         quoted(key), default(value), f"OptionType::{kind}", values, least, greatest,
-        quoted("" if only == "-" else only), str(int(op_version)), quoted(xlators),
+        column(only), str(int(op_version)), quoted(xlators),
         quoted(option.removeprefix("!")), str(option.startswith("!")).lower(),
         f"OptionScope::{scope if scope != 'all' else 'cluster'}",
-        *(str(flag).lower() for flag in booleans), quoted(text + EFFECTS[effect]),
+        *(str(name in flags).lower() for name in BOOLEANS), quoted(text + EFFECTS[effect]),
         f"OptionSupport::{SUPPORT[effect]}", quoted(reason["text"]), str(reason.get("blocks_start", False)).lower(),
+        quoted("".join(SEPARATORS.get(flag, "") for flag in flags)), str(int(pool_version.removesuffix("-if-on"))),
+        str(pool_version.endswith("-if-on")).lower(), f"CloneValue::{clone}", column(deletes), column(switches_off),
     ]
     return "{" + ", ".join(parts) + "},\n"
 
@@ -68,8 +73,8 @@ def main(source, target):
     for number, line in rows[1:]:
         fields = line.split("\t")
         try:
-            if len(fields) != FIELDS:
-                raise ValueError(f"{len(fields)} fields instead of {FIELDS}")
+            if len(fields) != FIELDS or not all(fields):
+                raise ValueError(f"a row needs {FIELDS} fields, none of them empty")
             out.append(initialiser(fields))
         except ValueError as error:
             sys.exit(f"{source}:{number}: {error}")

@@ -5,24 +5,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <vector>
 
 namespace ashlar {
 namespace {
 
 constexpr std::string_view blanks = " \t", list_separators = " \t,";
-
-constexpr auto comma_lists = std::to_array<std::string_view>(
-    {"auth.ssl-allow", "debug.error-fops", "debug.exclude-ops", "debug.include-ops",
-     "delay-gen.enable", "performance.xattr-cache-list", "s3.public-buckets"});
-// These values go to OpenSSL, which separates items with colons.
-constexpr auto colon_lists = std::to_array<std::string_view>({"ssl.cipher-list", "ssl.ec-curve"});
-
-bool is_among(std::span<const std::string_view> keys, const VolumeOption& option) {
-  return std::ranges::find(keys, option.key) != keys.end();
-}
 
 std::string_view without_leading(std::string_view text, std::string_view characters) {
   return text.substr(std::min(text.find_first_not_of(characters), text.size()));
@@ -91,14 +79,22 @@ Result<std::string> stored_addresses(const VolumeOption& option, std::string_vie
 
 }  // namespace
 
+bool lists(std::string_view comma_list, std::string_view item) {
+  while (!comma_list.empty()) {
+    const std::string_view head = comma_list.substr(0, comma_list.find(','));
+    if (head == item) return true;
+    comma_list.remove_prefix(std::min(head.size() + 1, comma_list.size()));
+  }
+  return false;
+}
+
 bool blanks_separate_items(const VolumeOption& option) {
-  return is_among(comma_lists, option) || is_among(colon_lists, option) ||
-         option.type == OptionType::addresses;
+  return !option.list_separator.empty() || option.type == OptionType::addresses;
 }
 
 Result<std::string> stored_form(const VolumeOption& option, std::string_view typed) {
-  if (is_among(comma_lists, option)) return rejoined(typed, list_separators, ",");
-  if (is_among(colon_lists, option)) return rejoined(typed, " \t,:", ":");
+  if (const std::string_view separator = option.list_separator; !separator.empty())
+    return rejoined(typed, std::string(list_separators).append(separator), separator);
   if (option.type == OptionType::addresses) return stored_addresses(option, typed);
   return rejoined(typed, blanks, "");
 }

@@ -9,6 +9,9 @@
 
 namespace ashlar {
 
+/// Whether `item` is in a column of the table that is a list.
+bool lists(std::string_view comma_list, std::string_view item);
+
 /// Whether the option is a list in which a blank separates items, as a comma does.
 bool blanks_separate_items(const VolumeOption& option);
 

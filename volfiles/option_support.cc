@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <map>
-#include <optional>
 
 #include "volfiles/option_value.h"
 
@@ -28,10 +27,7 @@ const VolumeOption* unbuilt_option(const std::string& key, const std::string& va
 }  // namespace
 
 bool enables_unbuilt(const VolumeOption& option, std::string_view value) {
-  if (option.support != OptionSupport::not_built) return false;
-  const std::string_view off = option.default_value.value_or("off");
-  const std::optional<bool> is_on = parse_boolean(value);
-  return value != off && !(is_on && is_on == parse_boolean(off));
+  return option.support == OptionSupport::not_built && !is_default(option, value);
 }
 
 Result<Void> check_is_built(const VolumeOption& option, std::string_view value) {

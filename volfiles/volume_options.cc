@@ -116,6 +116,12 @@ std::string effective_value(const Volume& volume, std::string_view key) {
   return option == nullptr ? std::string() : std::string(default_for(volume, *option).value_or(""));
 }
 
+bool is_default(const VolumeOption& option, std::string_view value) {
+  const std::string_view usual = option.default_value.value_or("off");
+  const std::optional<bool> is_on = parse_boolean(value);
+  return value == usual || (is_on && is_on == parse_boolean(usual));
+}
+
 bool is_enabled(const Volume& volume, std::string_view key) {
   if (const std::optional<bool> value = parse_boolean(effective_value(volume, key))) return *value;
   const VolumeOption* option = find_exact(key);

@@ -48,6 +48,9 @@ enum class OptionSupport {
   not_built,    // switching it on is refused
 };
 
+/// The clone column of the table: which of its origin's values a snapshot clone gets.
+enum class CloneValue { current, recorded, no };
+
 inline constexpr std::int64_t option_no_minimum = std::numeric_limits<std::int64_t>::min();
 inline constexpr std::int64_t option_no_maximum = std::numeric_limits<std::int64_t>::max();
 
@@ -69,13 +72,20 @@ struct VolumeOption {
   bool is_in_help;      // listed by `volume set help`
   bool is_in_get;       // listed by `volume get … all`
   bool is_written;      // volfiles carry the default too; `volume get` shows it without (DEFAULT)
-  bool toggles_xlator;
   bool is_never_reset;
   bool reset_needs_force;
+  bool is_kept_by_reset;
+  bool protects_files;
   std::string_view help;
   OptionSupport support;
-  std::string_view reason;  // why it has no effect, or the alternative; empty if it works
-  bool blocks_start;        // a volume that has this unbuilt feature on must not be served
+  std::string_view reason;          // why it has no effect, or the alternative; empty if it works
+  bool blocks_start;                // a volume that has this unbuilt feature on must not be served
+  std::string_view list_separator;  // empty unless the value is a list
+  std::uint32_t pool_version;
+  bool is_off_in_any_version;  // only switching it on needs `pool_version`
+  CloneValue clone_value;
+  std::string_view deletes;       // what a value that retains less deletes, or empty
+  std::string_view switches_off;  // comma list of features
 };
 
 /// Every option, in the order in which commands list them. Static.
@@ -96,6 +106,9 @@ std::string effective_value(const Volume& volume, std::string_view key);
 
 /// As effective_value, for a switch; a value that is not a boolean counts as the default.
 bool is_enabled(const Volume& volume, std::string_view key);
+
+/// Whether `value` is the option's default. An option without one counts as off.
+bool is_default(const VolumeOption& option, std::string_view value);
 
 /// Checks `value` against the option's type and limits. Returns the form to store (stored_form).
 /// errors  inval, in GlusterFS's wording

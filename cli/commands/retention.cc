@@ -3,57 +3,36 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
-
 #include "cli/render/fields.h"
 #include "cli/shell/session.h"
 #include "core/options.h"
 #include "core/units.h"
 #include "core/units_text.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::cli {
 namespace {
 
-/// Returns a number that grows with the amount of data that the value retains.
-using Retained = Result<double> (*)(std::string_view value);
-
-Result<double> retained_days(std::string_view value) {
-  return units::parse_duration(value, units::day_s);
-}
-Result<double> retained_seconds(std::string_view value) { return units::parse_duration(value); }
-Result<double> retained_bytes(std::string_view value) {
-  TRY(const std::uint64_t bytes, units::parse_size(value));
-  return static_cast<double>(bytes);
-}
-Result<double> retained_percent(std::string_view value) {
-  TRY(const double free_percent, units::parse_percent(value));
-  return 100 - free_percent;
-}
-
-struct RetentionOption {
-  std::string_view key;
-  Retained retained;
-  std::string_view loss;
-  bool is_lost_by_reset = true;
-};
-
-constexpr std::string_view journal_loss =
-    "the oldest records of the change journal, which glusterfind, volume audit and "
-    "geo-replication read";
 constexpr std::string_view recycle_days = "features.recycle-days";
-constexpr std::array<RetentionOption, 4> retention_options = {
-    {{recycle_days, retained_days, "older files from the recycle bins of all users", false},
-     {"features.recycle-min-free", retained_percent,
-      "the oldest files from the recycle bins of all users"},
-     {"changelog.retention-time", retained_seconds, journal_loss},
-     {"changelog.max-size", retained_bytes, journal_loss}}};
 
-/// glusterd also accepts a key without its prefix, and with the colon that `volume info` prints.
-bool is_key_of(const RetentionOption& option, std::string_view typed) {
+/// Returns a number that grows with the amount of data that the value retains.
+Result<double> retained(const VolumeOption& option, std::string_view value) {
+  if (option.type == OptionType::percent) {
+    TRY(const double free_percent, units::parse_percent(value));
+    return 100 - free_percent;
+  }
+  if (option.type == OptionType::size) {
+    TRY(const std::uint64_t bytes, units::parse_size(value));
+    return static_cast<double>(bytes);
+  }
+  return units::parse_duration(value, option.key == recycle_days ? units::day_s : 1);
+}
+
+/// glusterd also accepts a key with the colon that `volume info` prints.
+const VolumeOption* find_typed_option(std::string_view typed) {
   typed = units::trimmed(typed);
   if (typed.ends_with(':')) typed.remove_suffix(1);
-  return typed == option.key || typed == option.key.substr(option.key.find('.') + 1);
+  return find_option(typed);
 }
 
 /// Returns the list `name` of glusterd's reply. It is empty if glusterd refuses the question, as
@@ -81,13 +60,12 @@ Confirmed ask_about_loss(Session& session, const std::string& consequence) {
 
 Confirmed confirm_option_retention(Session& session, const std::string& volume,
                                    std::string_view key, std::string_view value) {
-  const auto option = std::ranges::find_if(
-      retention_options, [&](const RetentionOption& one) { return is_key_of(one, key); });
-  if (!session.is_interactive() || option == retention_options.end()) return {};
+  const VolumeOption* option = find_typed_option(key);
+  if (!session.is_interactive() || option == nullptr || option->deletes.empty()) return {};
   // glusterd ignores the blanks in a value, and refuses one that is still invalid.
   std::string compact(value);
   std::erase_if(compact, [](char c) { return units::blanks.contains(c); });
-  const Result<double> wanted = option->retained(compact);
+  const Result<double> wanted = retained(*option, compact);
   if (!wanted) return {};
   const auto current = current_option(session, volume, option->key);
   if (!current) return std::unexpected(current.error());
@@ -100,10 +78,10 @@ Confirmed confirm_option_retention(Session& session, const std::string& volume,
                       "users",
                       option->key));
     const std::string old_value = setting.value("value", "");
-    if (*wanted < option->retained(old_value).value_or(*wanted))
+    if (*wanted < retained(*option, old_value).value_or(*wanted))
       return ask_about_loss(
           session, fmt::format("Changing {} from {} to {} can permanently delete {}", option->key,
-                               old_value, value, option->loss));
+                               old_value, value, option->deletes));
   }
   return {};
 }
@@ -111,13 +89,15 @@ Confirmed confirm_option_retention(Session& session, const std::string& volume,
 Confirmed confirm_reset_retention(Session& session, const std::string& volume,
                                   std::string_view key) {
   if (!session.is_interactive()) return {};
-  for (const RetentionOption& option : retention_options) {
-    if (!option.is_lost_by_reset || !(key.empty() || is_key_of(option, key))) continue;
+  for (const VolumeOption& option : volume_options()) {
+    // The bin keeps its files after a reset of the days.
+    if (option.deletes.empty() || option.key == recycle_days) continue;
+    if (!key.empty() && find_typed_option(key) != &option) continue;
     const auto current = current_option(session, volume, option.key);
     if (!current) return std::unexpected(current.error());
     if (current->empty() || current->front().value("is_default", false)) continue;
     Confirmed confirmed = ask_about_loss(
-        session, fmt::format("Resetting {} can permanently delete {}", option.key, option.loss));
+        session, fmt::format("Resetting {} can permanently delete {}", option.key, option.deletes));
     if (!confirmed) return confirmed;
   }
   return {};

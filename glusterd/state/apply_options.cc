@@ -51,9 +51,8 @@ void set_transport(Volume& volume, const std::string& value) {
 }
 
 std::string restart_message(const OptionSetting& setting) {
-  static constexpr std::string_view inserting[] = {"debug.trace", "debug.error-gen",
-                                                   "debug.delay-gen"};
-  const bool inserts = std::ranges::find(inserting, setting.key) != std::end(inserting);
+  const VolumeOption* option = find_option(setting.key);
+  const bool inserts = option != nullptr && option->type == OptionType::xlator_key;
   if (!inserts || setting.value == "client" || parse_boolean(setting.value) == false) return "";
   return fmt::format(
       "{} translator has been added to the server volume file. Please restart the volume for "
@@ -121,11 +120,11 @@ Outcome<Change> set_cluster_options(ClusterState& state, const SetOptions& comma
 
 // Rejects, with GlusterFS's texts, the reset of quota options and of protected options.
 Outcome<Void> check_may_reset(const VolumeOption& option, bool is_set, bool force) {
-  if (option.key == "features.quota" || option.key == "features.inode-quota") {
+  if (option.is_never_reset) {
     return refuse(fmt::format(
         "'gluster volume reset <VOLNAME> {}' is deprecated. Use 'gluster volume {} <VOLNAME> "
         "disable' instead.",
-        option.key, option.key == "features.quota" ? "quota" : "inode-quota"));
+        option.key, option.xlator_option));
   }
   if (is_set && option.reset_needs_force && !force) {
     return refuse(fmt::format("'{}' is protected. To reset use 'force'.", option.key));
@@ -141,19 +140,13 @@ constexpr std::string_view reset_done = "reset volume successful";
 constexpr std::string_view protected_left =
     "All unprotected fields were reset. To reset the protected fields, use 'force'.";
 
-// Options that volume creation sets and that a reset of all options leaves in place.
-bool is_kept(std::string_view key) {
-  return key == "storage.fips-mode-rchecksum" || key == "transport.address-family" ||
-         key == "nfs.disable";
-}
-
 std::string reset_every_option(VolumeRecord& record, bool force) {
   bool has_protected = false;
   for (const std::string& key : std::vector(record.option_order)) {
     const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
-    const bool is_quota = key == "features.quota" || key == "features.inode-quota";
+    const bool is_quota = option != nullptr && option->is_never_reset;
     const bool is_protected = option != nullptr && option->reset_needs_force;
-    if (is_kept(key)) continue;
+    if (option != nullptr && option->is_kept_by_reset) continue;
     if (is_quota || (is_protected && !force)) {
       has_protected = has_protected || !is_quota || is_on(record.volume.options[key]);
       continue;

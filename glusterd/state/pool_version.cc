@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 
 #include "glusterd/state/state_text.h"
 #include "protocol/json/bytes.h"
@@ -19,47 +18,23 @@ bool is_one_of(const Command& command) {
   return (std::holds_alternative<Types>(command) || ...);
 }
 
-bool is_key_in(std::span<const std::string_view> keys, const std::string& key) {
+/// Earlier versions do not know the key, have other rules for it, or cannot run the feature.
+std::uint32_t version_of_option(const std::string& key, bool is_switched_on) {
   const VolumeOption* option = find_option(key);
-  return option != nullptr && std::ranges::find(keys, option->key) != keys.end();
+  if (option == nullptr || (option->is_off_in_any_version && !is_switched_on)) return 1;
+  return option->pool_version;
 }
 
-/// Version 1 does not know these keys, or has other rules for them.
-constexpr std::string_view keys_of_version_2[] = {"network.checksums",
-                                                  "performance.delegations",
-                                                  "performance.delegation-cache-size",
-                                                  "performance.read-ahead-size",
-                                                  "storage.linux-aio",
-                                                  "storage.linux-io_uring",
-                                                  "changelog.retention-time",
-                                                  "changelog.max-size",
-                                                  "features.recycle-days",
-                                                  "features.recycle-exclude",
-                                                  "features.recycle-min-free",
-                                                  "cluster.failure-domain",
-                                                  "cluster.spare-after",
-                                                  "diagnostics.trace-sample",
-                                                  "diagnostics.trace-url",
-                                                  "diagnostics.trace-format",
-                                                  "cluster.hedged-reads",
-                                                  "qos.background-share",
-                                                  "qos.rules"};
-/// Version 1 accepts only "off" for these keys, or cannot run a volume that has them on.
-constexpr std::string_view features_of_version_2[] = {
-    "cluster.enable-shared-storage", "cluster.nufa",        "features.uss",
-    "features.worm-file-level",      "changelog.changelog", "geo-replication.indexing"};
-/// Version 2 does not know these keys.
-constexpr std::string_view keys_of_version_3[] = {"cluster.brick-restart"};
-/// Version 3 does not know these keys.
-constexpr std::string_view keys_of_version_4[] = {"cluster.class-interval",
-                                                  "cluster.rebalance-equal-ranges",
-                                                  "cluster.relay-writes",
-                                                  "s3.address",
-                                                  "s3.domain",
-                                                  "s3.public-buckets",
-                                                  "s3.tls-certificate",
-                                                  "s3.tls-key",
-                                                  "storage.require-encryption"};
+/// Returns 1 for a command that sets and resets no option.
+std::uint32_t version_of_options(const Command& command) {
+  if (const auto* reset = std::get_if<ResetOptions>(&command))
+    return version_of_option(reset->key, false);
+  std::uint32_t version = 1;
+  if (const auto* set = std::get_if<SetOptions>(&command))
+    for (const auto& [key, value] : set->options)
+      version = std::max(version, version_of_option(key, parse_boolean(value).value_or(true)));
+  return version;
+}
 
 bool needs_version_5(const Command& command) {
   if (const auto* reset = std::get_if<ResetOptions>(&command)) return is_user_key(reset->key);
@@ -72,22 +47,10 @@ bool needs_version_5(const Command& command) {
 }
 
 bool needs_version_4(const Command& command) {
-  if (const auto* set = std::get_if<SetOptions>(&command))
-    return std::ranges::any_of(set->options, [](const auto& setting) {
-      return is_key_in(keys_of_version_4, setting.first);
-    });
-  if (const auto* reset = std::get_if<ResetOptions>(&command))
-    return is_key_in(keys_of_version_4, reset->key);
   if (const auto* add = std::get_if<AddBricks>(&command)) return !add->class_name.empty();
   return is_one_of<SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner, RemoveProvisioner,
                    ChangeClasses, SwitchConsole, AddConsoleToken, RemoveConsoleToken, SetMute>(
       command);
-}
-
-bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting) {
-  return is_key_in(keys_of_version_2, setting.first) ||
-         (is_key_in(features_of_version_2, setting.first) &&
-          parse_boolean(setting.second).value_or(true));
 }
 
 }  // namespace
@@ -96,17 +59,10 @@ bool is_setting_of_version_2(const std::pair<std::string, std::string>& setting)
 std::uint32_t required_pool_version(const Command& command) {
   if (needs_version_5(command)) return 5;
   if (needs_version_4(command)) return 4;
+  const std::uint32_t of_options = version_of_options(command);
   // Earlier versions would store another name in place of one that is not UTF-8.
-  if (json_bytes::has_escaped_bytes(encode(command))) return 3;
-  if (const auto* set = std::get_if<SetOptions>(&command)) {
-    for (const auto& [key, value] : set->options)
-      if (is_key_in(keys_of_version_3, key)) return 3;
-    return std::ranges::any_of(set->options, is_setting_of_version_2) ? 2 : 1;
-  }
-  if (const auto* reset = std::get_if<ResetOptions>(&command)) {
-    if (is_key_in(keys_of_version_3, reset->key)) return 3;
-    return is_key_in(keys_of_version_2, reset->key) ? 2 : 1;
-  }
+  if (json_bytes::has_escaped_bytes(encode(command))) return std::max(of_options, 3U);
+  if (is_one_of<SetOptions, ResetOptions>(command)) return of_options;
   if (is_one_of<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
                 Decommission, ReplaceBrick, ProfileVolume, SwitchGranularHeal, BarrierVolume,
                 ResetUuid>(command))

@@ -28,39 +28,21 @@ VolumeRecord recorded_origin(const ClusterState& state, const Snapshot& snapshot
   return record;
 }
 
-/// These options describe the role of one volume, such as a geo-replication secondary or a share.
-bool belongs_to_origin(const std::string& key) {
-  constexpr std::string_view prefixes[] = {
-      "changelog.", "features.barrier", "features.read-only", "geo-replication.", "s3.", "user."};
-  return std::ranges::any_of(prefixes,
-                             [&](std::string_view prefix) { return key.starts_with(prefix); });
+/// A volume from GlusterFS can have keys that the table lacks. Such a key is treated like the first
+/// option with the same prefix.
+CloneValue clone_value(const std::string& key) {
+  if (is_user_key(key)) return CloneValue::no;
+  if (const VolumeOption* option = find_option(key); option != nullptr && option->key == key)
+    return option->clone_value;
+  const std::string prefix = key.substr(0, key.find('.')) + '.';
+  for (const VolumeOption& option : volume_options())
+    if (option.key.starts_with(prefix)) return option.clone_value;
+  return CloneValue::recorded;
 }
 
 }  // namespace
 
-bool follows_origin(const std::string& key) {
-  constexpr std::string_view prefixes[] = {"auth.",
-                                           "client.",
-                                           "cluster.",
-                                           "diagnostics.",
-                                           "features.acl",
-                                           "features.ctime",
-                                           "features.selinux",
-                                           "network.",
-                                           "nfs.disable",
-                                           "performance.",
-                                           "server.",
-                                           "ssl.",
-                                           "storage.fips-mode-rchecksum",
-                                           "storage.gfid2path",
-                                           "transport."};
-  // A snapshot must heal itself, and may have another replica count than its volume has now.
-  constexpr std::string_view exceptions[] = {"cluster.disperse-self-heal-daemon",
-                                             "cluster.granular-entry-heal", "cluster.quorum-",
-                                             "cluster.self-heal-daemon"};
-  const auto matches = [&](std::string_view prefix) { return key.starts_with(prefix); };
-  return std::ranges::any_of(prefixes, matches) && std::ranges::none_of(exceptions, matches);
-}
+bool follows_origin(const std::string& key) { return clone_value(key) == CloneValue::current; }
 
 std::map<std::string, std::string> reading_options(const ClusterState& state,
                                                    const Snapshot& snapshot) {
@@ -88,7 +70,7 @@ CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) 
   CloneSettings settings;
   for (const auto& [key, value] : origin.volume.options) {
     if (follows_origin(key) || key == "features.shard") continue;
-    if (is_supported && !belongs_to_origin(key) &&
+    if (is_supported && clone_value(key) == CloneValue::recorded &&
         (has_same_sets || !key.starts_with("cluster.quorum-")))
       settings.options[key] = value;
     else if (parse_boolean(value).value_or(true))
@@ -99,26 +81,12 @@ CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) 
 }
 
 std::vector<std::string> lost_protections(const ClusterState& state, const Snapshot& snapshot) {
-  constexpr const char* keys[] = {"features.auto-commit-period",
-                                  "features.bitrot",
-                                  "features.default-retention-period",
-                                  "features.quota",
-                                  "features.recycle-days",
-                                  "features.retention-mode",
-                                  "features.worm",
-                                  "features.worm-file-level",
-                                  "features.worm-files-deletable",
-                                  "storage.create-directory-mask",
-                                  "storage.create-mask",
-                                  "storage.force-create-mode",
-                                  "storage.force-directory-mode",
-                                  "storage.max-hardlinks"};
   const VolumeRecord then = recorded_origin(state, snapshot), now = current_origin(state, snapshot);
   std::vector<std::string> lost;
-  for (const char* key : keys) {
-    const auto old = then.volume.options.find(key);
-    if (old != then.volume.options.end() && old->second != effective_value(now.volume, key))
-      lost.push_back(fmt::format("{} {}", key, old->second));
+  for (const auto& [key, old] : then.volume.options) {
+    const VolumeOption* option = find_option(key);
+    if (option != nullptr && option->protects_files && old != effective_value(now.volume, key))
+      lost.push_back(fmt::format("{} {}", key, old));
   }
   for (const QuotaLimit& old : then.quota_limits) {
     const bool remains = std::ranges::any_of(now.quota_limits, [&](const QuotaLimit& limit) {

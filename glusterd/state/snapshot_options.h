@@ -10,8 +10,9 @@
 
 namespace ashlar::glusterd {
 
-/// Whether snapshots and new clones have the origin's current value of the option. This lists what
-/// is safe, because many features change or expire files in the background.
+/// Whether snapshots and new clones have the origin's current value of the option. Only those that
+/// are safe do, because many features change or expire files in the background. A snapshot must
+/// also heal itself, and may have another replica count than its volume has now.
 bool follows_origin(const std::string& key);
 
 /// The options with which the snapshot's bricks verify checksums and its clients hide the bin.

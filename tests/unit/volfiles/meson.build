@@ -5,3 +5,4 @@ test('volfiles',
     include_directories: include_directories('..'),
     override_options: jumbo, dependencies: [volfiles_dep, places_dep, gtest_main_dep, gmock_dep]),
   suite: 'unit')
+test('option-table', find_program('python3'), args: files('option_table_test.py'), suite: 'unit')
