@@ -68,6 +68,14 @@ class Extensions(unittest.TestCase):
     def test_the_page_lists_exactly_the_defined_keys(self):
         self.assertEqual(set(self.files), self.documented, f"update {PAGE.relative_to(ROOT)}")
 
+    def test_the_table_of_ipc_requests_has_a_row_for_each_number(self):
+        headers = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "protocol").rglob("*.h"))
+        constants = re.findall(r"\w+ = 0x41[0-9a-f]{6}\b", headers)
+        bitrot = re.search(r"list_damage = (.*?)^};", headers, re.S | re.M)[1]
+        numbers = len(constants) + len(re.findall(r"^  \w+,", bitrot, re.M))
+        table = (ROOT / "protocol/brick/ipc_requests.h").read_text(encoding="utf-8")
+        self.assertEqual(len(re.findall(r'^ +\{.+, ".+", \w+\},', table, re.M)), numbers)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -64,7 +64,7 @@ void Accounting::follow_options() {
 /// A command reaches the brick at about the same time as the volfile that enables quota.
 Result<Ipc::Reply> Accounting::control(Call& call, Ipc& op) {
   constexpr Nanos volfile_wait = std::chrono::seconds(3);
-  if (op.op != quota_keys::control_ipc || call.client) return next(call, op);
+  if (op.op != quota_keys::control_ipc) return next(call, op);
   const std::optional<std::int64_t> version = op.xdata.get_int(quota_keys::version);
   const auto is_ready = [&] { return !is_switching_ && quota_ && quota_->version() == version; };
   if (changed_.wait_until(is_ready, lane().now() + volfile_wait) != Wake::signaled)

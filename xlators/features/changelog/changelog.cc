@@ -241,8 +241,8 @@ class Changelog final : public EveryFopXlator<Changelog> {
     if (!is_request(op.op)) {
       // features/index reports each sync of the file system, the last one when the brick stops.
       const auto request = static_cast<bitrot::Request>(op.op);
-      if (!call.client && request == bitrot::Request::checkpoint) writer_->checkpoint();
-      if (!call.client && request == bitrot::Request::failed_checkpoint) writer_->add_gap();
+      if (request == bitrot::Request::checkpoint) writer_->checkpoint();
+      if (request == bitrot::Request::failed_checkpoint) writer_->add_gap();
       return next(call, op);
     }
     if (!options_.is_on) return raise(Errno::nodata, "the change journal is off");

@@ -68,8 +68,8 @@ class Receiver final : public EveryFopXlator<Receiver> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Ipc>) {
       if (op.op == ipc::probe || op.op == ipc::begin) return greet(call, op);
-      if (op.op == ipc::promote && !call.client) return promote();
-      if (op.op == ipc::salvage && !call.client) return report_salvage();
+      if (op.op == ipc::promote) return promote();
+      if (op.op == ipc::salvage) return report_salvage();
     }
     if (worker_ && call.client == worker_) TRY_VOID(confirm_authority());
     if (!worker_ || call.client != worker_) return dismissal<F>();

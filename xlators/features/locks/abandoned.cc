@@ -134,7 +134,7 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
 Result<Ipc::Reply> Locks::fop(Call& call, Ipc& op) {
   // Reads and writes can wait for a mandatory lock, and a copy cannot.
   if (clones::is_query(op) && has_mandatory_locking()) return clones::answer(clones::Support::none);
-  if (op.op != capture::control_ipc || call.client) return next(call, op);
+  if (op.op != capture::control_ipc) return next(call, op);
   const std::string request(op.xdata.get_text(capture::fields::request).value_or(""));
   if (request == capture::requests::resume) TRY_VOID(flag_in_copy());
   TRY(Ipc::Reply reply, next(call, op));

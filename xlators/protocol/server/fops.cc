@@ -2,14 +2,13 @@
 #include <array>
 
 #include "protocol/all_groups.h"
-#include "protocol/check/messages.h"
+#include "protocol/brick/ipc_requests.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
-#include "protocol/journal.h"
 #include "protocol/local_file.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
@@ -173,6 +172,13 @@ Result<Getxattr::Reply> report_outcome(Server& server, const Session& session, c
   return reply;
 }
 
+bool may_send(const Session& session, const Call& call, ipc_requests::Sender sender) {
+  using enum ipc_requests::Sender;
+  if (sender == heal_daemon && !session.can_be_trusted)
+    return call.uid == 0 && call.pid == pids::self_heal;
+  return sender == any_client || (sender != own_process && session.is_trusted);
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
@@ -188,11 +194,10 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == request_log::outcome.text) return report_outcome(server, session, op);
   if constexpr (std::same_as<F, Ipc>) {
-    if (!session.is_trusted && journal::is_request(op.op))
-      return fail(Errno::perm, "server", "only root on a node of the pool may read the journal");
-    if (!session.is_trusted && fsck::is_for_brick(op.op))
-      return fail(Errno::perm, "server", "only root on a node of the pool may check a volume");
-    if (session.is_trusted && op.op == seal::set_ipc) return server.seal().set(server.lane());
+    const ipc_requests::Row* request = ipc_requests::find(op.op);
+    if (request && !may_send(session, call, request->sender))
+      return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
+    if (op.op == seal::set_ipc) return server.seal().set(server.lane());
   }
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))

@@ -226,6 +226,8 @@ bool Server::authorize(const Connection& connection, Session& session,
   const Verdict login = judge_login(raw_options_, brick, applicant, options_.strict_auth);
   const Verdict certificate = judge_certificate(raw_options_, brick, applicant);
   session.is_trusted = login == Verdict::accept;
+  const auto users = raw_options_.find("auth.login." + std::string(brick) + ".allow");
+  session.can_be_trusted = users != raw_options_.end() && !users->second.empty();
   return is_let_in({address, login, certificate});
 }
 

@@ -250,7 +250,7 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 
 Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
-  if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(call, op);
+  if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);

@@ -375,7 +375,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve_check(const Ipc& op);
   Result<std::optional<fsck::Finding>> examine_while_paused(const fsck::Examination& request);
   // snapshots/capture.cc
-  Result<Ipc::Reply> serve_capture(const Call& call, const Ipc& op);
+  Result<Ipc::Reply> serve_capture(const Ipc& op);
   Result<Void> begin_capture(const std::string& directory, const Dict& request);
   // checksums/requests.cc
   /// Returns nothing if the request is not about checksums.

@@ -34,16 +34,11 @@ std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ip
   using bitrot::Request;
   const auto request = static_cast<Request>(op.op);
   if (request < Request::list_damage || request > Request::name_restored) return std::nullopt;
-  const bool is_daemon = call.uid == 0 && call.pid == pids::self_heal;
-  const bool is_for_daemon = request == Request::list_damage || request == Request::last_scrub ||
-                             request == Request::name_restored;
-  if (call.client && !(is_daemon && is_for_daemon))
-    return raise(Errno::perm, "a client may not control the brick's checksums");
   Checksums& checksums = brick_->checksums();
   Ipc::Reply reply;
   switch (request) {
     case Request::list_damage:
-      if (is_daemon)
+      if (call.pid == pids::self_heal)
         offload_brief([&] {
           for (const auto& [gfid, ranges] : checksums.damage().contents().damage)
             checksums.recheck_name(gfid);

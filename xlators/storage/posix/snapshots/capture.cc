@@ -259,9 +259,8 @@ Result<Void> Posix::begin_capture(const std::string& directory, const Dict& requ
   return prepared;
 }
 
-Result<Ipc::Reply> Posix::serve_capture(const Call& call, const Ipc& op) {
+Result<Ipc::Reply> Posix::serve_capture(const Ipc& op) {
   namespace requests = capture::requests;
-  if (call.client) return raise(Errno::perm, "a client may not take a snapshot");
   if (op.op == capture::mark_ipc) {
     if (capture_) capture_->add_marks(op.xdata);
     return Ipc::Reply{};

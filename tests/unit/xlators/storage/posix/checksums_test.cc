@@ -481,13 +481,5 @@ TEST_F(ChecksumsTest, NoDescriptorOfARemovedCopyStandsInForTheNewOne) {
   });
 }
 
-TEST_F(ChecksumsTest, ClientsCannotReportACheckpoint) {
-  serve([&] {
-    call.client = ClientPtr(new Client("client"));
-    EXPECT_EQ(error_of(bitrot::request(Request::checkpoint)), Errno::perm);
-    EXPECT_EQ(error_of(bitrot::request(Request::list_damage)), Errno::perm);
-  });
-}
-
 }  // namespace
 }  // namespace ashlar::posix

@@ -1,0 +1,98 @@
+// Every IPC request of Ashlar, and who may send it. protocol/server enforces this table, and passes
+// on the numbers that are not in it. The header that defines a number describes the request.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "protocol/bitrot.h"
+#include "protocol/check/messages.h"
+#include "protocol/cluster/clones.h"
+#include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/seal.h"
+#include "protocol/cluster/stray_objects.h"
+#include "protocol/cluster/unsynced_changes.h"
+#include "protocol/delegation.h"
+#include "protocol/georep.h"
+#include "protocol/journal.h"
+#include "protocol/mount/unwritten.h"
+#include "protocol/quota_keys.h"
+#include "protocol/recycle.h"
+#include "protocol/s3/status.h"
+#include "protocol/snapshot.h"
+
+namespace ashlar::ipc_requests {
+
+enum class Sender {
+  any_client,
+  trusted_client,  ///< It has logged in with the volume's credentials.
+  heal_daemon,     ///< A trusted client, or a call with its pid if the brick has no credentials.
+  own_process,
+};
+
+struct Row {
+  std::uint32_t number;
+  std::string_view name;
+  Sender sender;
+};
+
+inline constexpr auto table = [] {
+  using enum Sender;
+  using Bitrot = bitrot::Request;
+  return std::to_array<Row>({
+      {std::to_underlying(Bitrot::list_damage), "list damage", heal_daemon},
+      {std::to_underlying(Bitrot::last_scrub), "last scrub", heal_daemon},
+      {std::to_underlying(Bitrot::name_restored), "name restored", heal_daemon},
+      {std::to_underlying(Bitrot::status), "scrub status", own_process},
+      {std::to_underlying(Bitrot::start_scrub), "start scrub", own_process},
+      {std::to_underlying(Bitrot::accept), "accept damage", own_process},
+      {std::to_underlying(Bitrot::checkpoint), "checkpoint", own_process},
+      {std::to_underlying(Bitrot::failed_checkpoint), "failed checkpoint", own_process},
+      {capture::control_ipc, "control snapshot", own_process},
+      {capture::mark_ipc, "mark snapshot for heal", own_process},
+      {clones::support_ipc, "clone support", any_client},
+      {delegation::renew_op, "renew lease", any_client},
+      {fsck::scan_ipc, "scan handles", trusted_client},
+      {fsck::probe_ipc, "probe handle", trusted_client},
+      {fsck::examine_handle_ipc, "examine handle", trusted_client},
+      {fsck::list_names_ipc, "list names", own_process},
+      {fsck::examine_name_ipc, "examine name", own_process},
+      {fsck::list_shards_ipc, "list shards", own_process},
+      {fsck::examine_shard_ipc, "examine shard", own_process},
+      // A worker belongs to another pool, so the receiver decides whether to admit it.
+      {georep::ipc::probe, "probe receiver", any_client},
+      {georep::ipc::begin, "begin replication", any_client},
+      {georep::ipc::save, "save progress", any_client},
+      {georep::ipc::promote, "promote secondary", own_process},
+      {georep::ipc::salvage, "salvage secondary", own_process},
+      {georep::ipc::status, "worker status", own_process},
+      {journal::read_ipc, "read journal", trusted_client},
+      {journal::scan_ipc, "scan for changes", trusted_client},
+      {journal::status_ipc, "journal status", trusted_client},
+      {lost_writes::query_ipc, "query lost writes", any_client},
+      {lost_writes::make_final_ipc, "make loss final", any_client},
+      {lost_writes::known_crash_ipc, "query known crash", own_process},
+      {quota_keys::control_ipc, "control quota", own_process},
+      {quota_keys::repairs_ipc, "count repairs", own_process},
+      {recycle::status_ipc, "recycle bin status", own_process},
+      {s3::status_ipc, "gateway status", own_process},
+      {seal::set_ipc, "seal brick", trusted_client},
+      {strays::set_aside_ipc, "set stray aside", any_client},  // every client heals names
+      {unsynced::query_ipc, "query unsynced changes", own_process},
+      {unwritten::query_ipc, "query unwritten changes", own_process},
+  });
+}();
+
+/// Returns the first row with this number, or nullptr.
+constexpr const Row* find(std::uint32_t number) {
+  const auto* const found = std::ranges::find(table, number, &Row::number);
+  return found == table.end() ? nullptr : found;
+}
+
+static_assert(std::ranges::all_of(table, [](const Row& row) { return find(row.number) == &row; }),
+              "two IPC requests have the same number");
+
+}  // namespace ashlar::ipc_requests

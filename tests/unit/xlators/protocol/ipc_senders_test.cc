@@ -1,0 +1,97 @@
+// protocol/server admits each IPC request only from the senders that its table names.
+#include <set>
+#include <string_view>
+
+#include "protocol/brick/ipc_requests.h"
+#include "tests/unit/xlators/protocol/pair.h"
+
+namespace ashlar {
+namespace {
+
+class IpcSendersTest : public PairTest {
+ public:
+  using Names = std::set<std::string_view>;
+
+  IpcSendersTest() {
+    script = [this](FakeChild& child) {
+      child.on<Ipc>([this](Call&, Ipc& op) -> Result<Ipc::Reply> {
+        arrived.insert(op.op);
+        return Ipc::Reply{};
+      });
+    };
+  }
+
+  void give_brick_credentials() {
+    server_options = {{"auth.login./b1.allow", "user"}, {"auth.login.user.password", "secret"}};
+  }
+
+  /// Sends every row that leaves protocol/client, and returns the names of those that succeed.
+  Names admitted(std::int32_t pid) {
+    Names names;
+    for (const ipc_requests::Row& row : ipc_requests::table) {
+      if (row.number == unsynced::query_ipc || row.number == lost_writes::known_crash_ipc) continue;
+      arrived.clear();
+      const Result<Ipc::Reply> reply = send(Ipc{.op = row.number}, {.pid = pid});
+      if (reply)
+        names.insert(row.name);
+      else
+        EXPECT_EQ(reply.error().code, Errno::perm) << row.name;
+      // The server itself answers a seal.
+      EXPECT_EQ(arrived.contains(row.number), reply && row.number != seal::set_ipc) << row.name;
+    }
+    return names;
+  }
+
+  static Names joined(Names first, const Names& second) {
+    first.insert(second.begin(), second.end());
+    return first;
+  }
+
+  const Names of_any_client = {"clone support",     "renew lease",    "probe receiver",
+                               "begin replication", "save progress",  "query lost writes",
+                               "make loss final",   "set stray aside"};
+  const Names of_heal_daemon =
+      joined(of_any_client, {"list damage", "last scrub", "name restored"});
+  std::set<std::uint32_t> arrived;
+};
+
+INSTANTIATE_TEST_SUITE_P(Seeds, IpcSendersTest, testing::Values(1));
+
+TEST_P(IpcSendersTest, AnOrdinaryClientGainsNothingByThePidOfTheDaemon) {
+  give_brick_credentials();
+  with([&] {
+    EXPECT_EQ(admitted(100), of_any_client);
+    EXPECT_EQ(admitted(pids::self_heal), of_any_client);
+  });
+}
+
+TEST_P(IpcSendersTest, ATrustedClientMaySendAllButTheRequestsOfTheProcessItself) {
+  give_brick_credentials();
+  client_options = {{"username", "user"}, {"password", "secret"}};
+  with([&] {
+    EXPECT_EQ(
+        admitted(pids::self_heal),
+        joined(of_heal_daemon, {"scan handles", "probe handle", "examine handle", "read journal",
+                                "scan for changes", "journal status", "seal brick"}));
+  });
+}
+
+TEST_P(IpcSendersTest, ABrickWithoutCredentialsKnowsTheDaemonByItsPid) {
+  with([&] {
+    EXPECT_EQ(admitted(100), of_any_client);
+    EXPECT_EQ(admitted(pids::self_heal), of_heal_daemon);
+  });
+}
+
+TEST_P(IpcSendersTest, NumbersThatAreNotInTheTableReachTheBrick) {
+  give_brick_credentials();
+  with([&] {
+    for (const std::uint32_t number : {0U, 1U, 2U, 0x41ffff01U}) {
+      EXPECT_TRUE(send(Ipc{.op = number})) << number;
+      EXPECT_TRUE(arrived.contains(number)) << number;
+    }
+  });
+}
+
+}  // namespace
+}  // namespace ashlar
