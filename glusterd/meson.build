@@ -90,6 +90,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'heal/copy_reader.cc', 'heal/giving_up.cc', 'heal/set_survey.cc', 'georep/losses.cc',
   'commands/checks/forced_removal.cc',
   'doctor/check_migrations.cc',
+  'server/exclusion_notes.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

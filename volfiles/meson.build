@@ -4,12 +4,18 @@ volume_options_inc = custom_target('volume_options.inc',
   depend_files: ['option_reasons.py', 'option_reasons.toml'],
   command: [find_program('python3'), '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 
+feature_exclusions_inc = custom_target('feature_exclusions.inc',
+  input: 'feature_exclusions.py',
+  output: 'feature_exclusions.inc',
+  depend_files: ['feature_exclusions.toml', 'volume_options.tsv'],
+  command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+
 volfiles_lib = shared_library('ashlar-volfiles',
   files('brick_graph.cc', 'client_graph.cc', 'georep_graph.cc', 'graph_builder.cc', 'graph_parts.cc', 'lexer.cc', 'option_check.cc',
     'option_lists.cc', 'option_value.cc', 'parser.cc', 'service_graph.cc', 'volfile.cc', 'volfile_names.cc',
     'option_input.cc', 'option_support.cc', 'text_file.cc',
-    'volume.cc', 'volume_options.cc', 'geometry.cc'),
-  volume_options_inc,
+    'volume.cc', 'volume_options.cc', 'geometry.cc', 'feature_exclusions.cc'),
+  volume_options_inc, feature_exclusions_inc,
   override_options: off_data_path,
   include_directories: root_inc,
   dependencies: [core_dep, fmt_dep],

@@ -110,9 +110,6 @@ Output show_set(const Exchange& exchange) {
   const std::string message = optional_text(exchange.reply.data, "message");
   if (exchange.xml || exchange.failed()) return output;
   if (!message.empty()) output.out += message + "\n";
-  if (exchange.reply.data.contains("notes"))
-    for (const Json& note : list(exchange.reply.data, "notes"))
-      output.err += fmt::format("Note: {}\n", as_text(note));
   return output;
 }
 

@@ -73,6 +73,9 @@ int Session::execute(const Command& command, Args args, const Words& words) {
     if (!reply) return report_no_answer(command, reply.error());
     Output shown = command.show({*request, *reply, options_.xml || options_.json,
                                  console_.shows_on_terminal(), options_.json});
+    if (!options_.xml && !options_.json && reply->data.contains("notes"))
+      for (const nlohmann::json& note : list(reply->data, "notes"))
+        shown.err += fmt::format("Note: {}\n", as_text(note));
     return print(options_.json ? as_json(*reply, std::move(shown)) : shown);
   } catch (const BadReply& bad) {
     log_.error("reply to {}: {}", request->op, bad.what());

@@ -12,6 +12,7 @@
 #include "glusterd/commands/remote_brick_ops.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/pool/frames.h"
+#include "glusterd/server/exclusion_notes.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -130,7 +131,10 @@ Reply CliServer::execute(const Operation& operation, const Request& request) {
   if (only_reads(operation, request)) return run(operation, request);
   if (Outcome<Void> fits = check_quorum(request); !fits) return error_reply(fits.error());
   const std::lock_guard lock(changing_);
-  return run(operation, request);
+  const std::optional<VolumeFeatures> before = features_of(services_.cluster.state(), request);
+  Reply reply = run(operation, request);
+  add_exclusion_notes(before, services_.cluster.state(), request, reply);
+  return reply;
 }
 
 Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {

@@ -7,6 +7,7 @@ import zlib
 
 from lib import bitrot, classes, rebalance, restarts
 from lib.pairs import witness, workload
+from lib.pairs.features import switching_off
 from lib.pairs.site import TREE, is_redundant
 from lib.pool import connected, kill_host
 from lib.shell import run, wait_for
@@ -134,7 +135,7 @@ class PowerLoss(Event):
 class KilledClient(Event):
     """The writer's client is killed after the first half of the changes, and its supervisor starts another."""
 
-    excludes = ("write-delegations",)  # such a mount is not resumed
+    excludes = switching_off(["mount-resumption"])
     mount_options = "acl,supervise"
     write_errors = (errno.ENOTCONN, errno.EIO)
 

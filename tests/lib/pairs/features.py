@@ -1,11 +1,14 @@
 """The features of the table. A new feature gets a class here, and a name in FEATURES."""
 
 import contextlib
+import functools
 import itertools
 import json
 import os
+import runpy
 import shutil
 import subprocess
+from pathlib import Path
 
 from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
                  volume_check)
@@ -19,22 +22,44 @@ from lib.request_counts import counter
 from lib.shell import wait_for
 from lib.volume import Volume
 
+_SOURCE = Path(__file__).resolve().parents[3] / "volfiles/feature_exclusions.py"
+_EXCLUSIONS = list(runpy.run_path(str(_SOURCE))["exclusions"]())
+
+
+def _is_switched_off(provided, causes):
+    return any(pair.feature in provided and pair.cause in causes for pair in _EXCLUSIONS)
+
+
+def switching_off(provided):
+    """The names of the features here that switch off one of these features of volfiles/feature_exclusions.toml."""
+    return [name for name, other in FEATURES.items()
+            if _is_switched_off(provided, (*other.causes, *dict(other.options), *map("=".join, other.options)))]
+
 
 class Feature:
     """The test calls the methods in their order here.
 
     options     are set before the volume starts
     needs       the names of the features that this one switches on
-    excludes    the names of the features that would take away its effect
+    provides    its names in volfiles/feature_exclusions.toml
+    causes      the conditions of that table that it brings about, apart from its options
     needs_disk  whether the bricks must be on a LoopDisk
     """
 
-    options = needs = excludes = ()
+    options = needs = provides = causes = ()
     needs_disk = False
 
-    @staticmethod
-    def is_active_on(volume_type, is_sharded):
-        return True
+    @classmethod
+    @functools.cache
+    def excludes(cls):
+        """The names of the features that would take away its effect."""
+        return switching_off(cls.provides)
+
+    @classmethod
+    @functools.cache
+    def is_active_on(cls, volume_type, is_sharded):
+        causes = ["striped"] * _is_striped(volume_type) + ["features.shard"] * is_sharded
+        return not _is_switched_off(cls.provides, causes)
 
     def switch_on(self, site):
         """The volume has started, and is not mounted yet."""
@@ -65,6 +90,8 @@ def _delete_new_file(site, name):
 
 
 class Quota(Feature):
+    causes = ("features.quota",)
+
     def switch_on(self, site):
         quota.quota(site.volume, "enable")
 
@@ -96,6 +123,8 @@ class Quota(Feature):
 
 
 class Bitrot(Feature):
+    causes = ("features.bitrot",)
+
     def switch_on(self, site):
         bitrot.enable(site.volume)
 
@@ -143,7 +172,7 @@ class RecycleBin(Feature):
 
 class Trash(Feature):
     options = (("features.trash", "on"),)
-    excludes = ("bin",)  # a file that the recycle bin keeps does not reach the trash
+    provides = ("trash",)
 
     def prove(self, site):
         _delete_new_file(site, "for-the-trash")
@@ -190,9 +219,7 @@ class GeoReplication(Feature):
 class ReadDelegations(Feature):
     """They are on by default. A row with this feature begins its event with the tree in the writer's cache."""
 
-    @staticmethod
-    def is_active_on(volume_type, is_sharded):
-        return not is_sharded and not _is_striped(volume_type)
+    provides = ("delegations",)
 
     def prove(self, site):
         before = counter(site.writer, "hits")
@@ -207,7 +234,7 @@ class ReadDelegations(Feature):
 
 class WriteDelegations(ReadDelegations):
     options = (("performance.delegations", "write"),)
-    excludes = ("quota", "trash")
+    provides = ("delegations", "write-delegations")
 
     def prove(self, site):
         numbers, before = itertools.count(), counter(site.writer, "logged-changes")
@@ -293,12 +320,8 @@ class ClientRestart(Feature):
 class Clones(Feature):
     """The tree gets a clone, which outlasts the changes of its source. Another clone is made after the event."""
 
-    excludes = ("bitrot",)
+    provides = ("shared-extents",)
     needs_disk = True
-
-    @staticmethod
-    def is_active_on(volume_type, is_sharded):
-        return not _is_striped(volume_type)
 
     def prove(self, site):
         source, target = site.writer / TREE / "anna/sparse", site.writer / TREE / "anna/clone"

@@ -57,14 +57,15 @@ class Row(NamedTuple):
         features = [FEATURES[name] for name in self.features]
         return ((is_redundant(self.volume_type) or not event.needs_redundancy)
                 and all(feature.is_active_on(self.volume_type, self.sharding == "sharded") for feature in features)
-                and all(self.features.isdisjoint(one.excludes) for one in (event, *features)))
+                and self.features.isdisjoint(event.excludes)
+                and all(self.features.isdisjoint(feature.excludes()) for feature in features))
 
 
 def _exclude_each_other(first, second):
     def with_needs(name):
         return (name, *FEATURES[name].needs)
 
-    return any(one in FEATURES[other].excludes or other in FEATURES[one].excludes
+    return any(one in FEATURES[other].excludes() or other in FEATURES[one].excludes()
                for one, other in itertools.product(with_needs(first), with_needs(second)))
 
 
