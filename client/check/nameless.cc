@@ -94,8 +94,7 @@ class NamelessFile {
     bool has_valid_name = false;
     for (const Entry& name : copies.names) {
       const Loc loc = Loc::of(subvolume_.inodes().intern(name.gfid, S_IFDIR), name.name);
-      const Result<Lookup::Reply> found = send(subvolume_, volume_.call(), Lookup{.loc = loc});
-      if (!found && !is_gone(found.error())) return std::unexpected(found.error());
+      TRY(const auto found, unless_gone(send(subvolume_, volume_.call(), Lookup{.loc = loc})));
       has_valid_name |= found && found->stat.gfid == inode_->gfid();
     }
     // Disperse heals in the background.
@@ -180,8 +179,7 @@ class NamelessFile {
   Result<std::string> save_unless_identical(const Iatt& file, Xlator& rival,
                                             const Finding& finding) {
     const FileRange data{subvolume_, inode_, 0, file.size};
-    const auto other = send(rival, volume_.call(), Lookup{.loc = Loc::of(inode_)});
-    if (!other && !is_gone(other.error())) return std::unexpected(other.error());
+    TRY(const auto other, unless_gone(send(rival, volume_.call(), Lookup{.loc = Loc::of(inode_)})));
     TRY(const bool is_identical,
         other ? is_copy_of(volume_.call(), data, rival, other->stat) : false);
     if (is_identical) return "both have the same data";

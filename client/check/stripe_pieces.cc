@@ -6,6 +6,8 @@
 
 #include <set>
 
+#include "protocol/fops/file_client.h"
+
 namespace ashlar::fsck {
 namespace {
 
@@ -13,14 +15,11 @@ namespace {
 Result<Void> for_each_name_on(Xlator& child, const Call& call, const Gfid& directory,
                               const std::function<void(const std::string&)>& visit) {
   const Loc loc = Loc::of(child.inodes().intern(directory, S_IFDIR));
-  const Result<Opendir::Reply> opened = send(child, call, Opendir{.loc = loc});
-  if (!opened) return is_gone(opened.error()) ? Result<Void>() : std::unexpected(opened.error());
-  for (Readdir read{.fd = opened->fd, .size = 128 * 1024};;) {
-    TRY(const Readdir::Reply batch, send(child, call, read));
-    for (const DirEntry& entry : batch.entries) visit(entry.name);
-    if (batch.at_end || batch.entries.empty()) return Void{};
-    read.offset = batch.entries.back().d_off;
-  }
+  const FileClient files(child, call);
+  TRY(const auto opened, unless_gone(files.send(Opendir{.loc = loc})));
+  if (!opened) return Void{};
+  return files.read_entries(Readdir{.fd = opened->fd, .size = listing_bytes},
+                            [&](const DirEntry& entry) { visit(entry.name); });
 }
 
 }  // namespace
@@ -33,10 +32,10 @@ Result<std::vector<Suspect>> find_stray_pieces(const Volume& volume, Xlator& str
   TRY_VOID(for_each_name_on(*stripe.children().front(), volume.call(), directory.directory,
                             [&](const std::string& name) { names.erase(name); }));
   std::vector<Suspect> suspects;
+  suspects.reserve(names.size());
   for (const std::string& name : names)
-    if (name != "." && name != "..")
-      suspects.push_back(
-          {.parent = directory.directory, .name = name, .path = directory.path + '/' + name});
+    suspects.push_back(
+        {.parent = directory.directory, .name = name, .path = directory.path + '/' + name});
   return suspects;
 }
 

@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "protocol/fops/file_client.h"
 #include "protocol/names/reserved_names.h"
 
 namespace ashlar::journal {
@@ -17,12 +18,9 @@ namespace {
 constexpr std::string_view paths_xattr = "glusterfs.gfidtopath";
 /// The default of storage.gfid2path-separator, and the slash that begins the next path.
 constexpr std::string_view paths_separator = ":/";
-constexpr std::uint32_t listing_bytes = 128 << 10;
-
-bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
 /// This pid is exempt from root-squash.
-Call reader_call() { return {.pid = pids::gsyncd}; }
+FileClient reader_of(Xlator& top) { return {top, {.pid = pids::gsyncd}}; }
 
 std::unexpected<Error> cannot(std::string_view action, std::string_view object,
                               const Error& error) {
@@ -48,10 +46,8 @@ bool is_hidden(std::string_view path) {
 }
 
 Result<std::optional<Iatt>> VolumeTree::look_up(Loc loc) {
-  Call call = reader_call();
   const std::string object = describe(loc);
-  Lookup op{.loc = std::move(loc)};
-  const Result<Lookup::Reply> reply = top_.fop(call, op);
+  const Result<Lookup::Reply> reply = reader_of(top_).send(Lookup{.loc = std::move(loc)});
   if (!reply && !is_gone(reply.error())) return cannot("look up", object, reply.error());
   if (!reply || reply->stat.nlink == 0) return std::nullopt;
   top_.inodes().intern(reply->stat);
@@ -86,9 +82,8 @@ Result<std::optional<Gfid>> VolumeTree::resolve(std::string_view path) {
 
 /// The result lacks its first slash.
 Result<std::string> VolumeTree::read_paths(const Iatt& object) {
-  Call call = reader_call();
   Getxattr op{.loc = Loc::of(top_.inodes().intern(object)), .name_ = std::string(paths_xattr)};
-  TRY(const Getxattr::Reply reply, top_.fop(call, op));
+  TRY(const Getxattr::Reply reply, reader_of(top_).send(std::move(op)));
   const std::string_view text = reply.dict.get_text(paths_xattr).value_or("");
   if (!text.starts_with('/')) return fail(Errno::nodata);
   return std::string(text.substr(1));
@@ -128,30 +123,23 @@ Result<std::vector<VolumeTree::Entry>> VolumeTree::list(const Entry& directory) 
   std::vector<Entry> entries;
   TRY(const std::optional<Iatt> found, find(directory.gfid));
   if (!found) return entries;
-  const auto failed = [&](const Error& error) -> Result<std::vector<Entry>> {
-    // Distribute also ends a listing with such an error if one subvolume lacks the directory.
-    if (is_gone(error) && !find(directory.gfid).value_or(found)) return std::vector<Entry>();
-    return cannot("list", '/' + directory.path, error);
+  std::vector<std::string> without_attributes;
+  const auto add = [&](const DirEntry& entry) {
+    std::string path = join(directory.path, entry.name);
+    if (is_hidden(path)) return;
+    if (entry.stat.is_valid())
+      entries.push_back({std::move(path), entry.stat.gfid, entry.stat.is_dir()});
+    else
+      without_attributes.push_back(entry.name);
   };
-  Call call = reader_call();
-  Opendir open{.loc = Loc::of(top_.inodes().intern(*found))};
-  const Result<Opendir::Reply> opened = top_.fop(call, open);
-  if (!opened) return failed(opened.error());
-  for (std::uint64_t offset = 0;;) {
-    Readdirp op{.fd = opened->fd, .offset = offset, .size = listing_bytes};
-    const Result<Readdirp::Reply> page = top_.fop(call, op);
-    if (!page) return failed(page.error());
-    for (const DirEntry& entry : page->entries) {
-      offset = entry.d_off;
-      std::string path = join(directory.path, entry.name);
-      if (entry.name == "." || entry.name == ".." || is_hidden(path)) continue;
-      std::optional<Iatt> stat = entry.stat;
-      if (!entry.stat.is_valid()) {
-        TRY(stat, find(Name{directory.gfid, entry.name}));
-      }
-      if (stat) entries.push_back({std::move(path), stat->gfid, stat->is_dir()});
-    }
-    if (page->entries.empty() || page->at_end) break;
+  const Result<Void> read = reader_of(top_).read_directory(top_.inodes().intern(*found),
+                                                           Readdirp{.size = listing_bytes}, add);
+  // Distribute also ends a listing with such an error if one subvolume lacks the directory.
+  if (is_gone(read) && !find(directory.gfid).value_or(found)) return std::vector<Entry>();
+  if (!read) return cannot("list", '/' + directory.path, read.error());
+  for (const std::string& name : without_attributes) {
+    TRY(const std::optional<Iatt> stat, find(Name{directory.gfid, name}));
+    if (stat) entries.push_back({join(directory.path, name), stat->gfid, stat->is_dir()});
   }
   std::ranges::sort(entries, {}, &Entry::path);
   return entries;

@@ -26,6 +26,7 @@
 #include "client/places.h"
 #include "client/snapview-server/snapshot_client.h"
 #include "core/xlator.h"
+#include "protocol/fops/gone.h"
 #include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::snapview {
@@ -92,8 +93,6 @@ Dict file_xattrs(const Dict& xattrs) {
     if (is_file_xattr(key.text())) kept.set(key, value);
   return kept;
 }
-
-bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
 }  // namespace
 

@@ -7,15 +7,15 @@
 #include <nlohmann/json.hpp>
 #include <variant>
 
+#include "protocol/fops/file_client.h"
 #include "protocol/heal.h"
 
 namespace ashlar {
 namespace {
 
 Result<std::string> get_text(Graph& graph, InodePtr inode, const std::string& name) {
-  Call call;
-  Getxattr op{.loc = Loc::of(std::move(inode)), .name_ = name};
-  TRY(const auto reply, brick_xlator(graph).fop(call, op));
+  const FileClient brick(brick_xlator(graph), {});
+  TRY(const auto reply, brick.send(Getxattr{.loc = Loc::of(std::move(inode)), .name_ = name}));
   const auto text = reply.dict.get_text(name);
   if (!text) return fail(Errno::nodata, "brick", fmt::format("no answer to {}", name));
   return std::string(*text);
@@ -42,15 +42,14 @@ Result<nlohmann::json> ipc_as_json(Xlator& xlator, Ipc op, Call call) {
 
 Result<InodePtr> find_path(Graph& graph, std::string_view path) {
   if (!path.starts_with('/')) return fail(Errno::inval, "brick", "the path is not absolute");
+  const FileClient brick(brick_xlator(graph), {});
   InodePtr at = graph.inodes().root();
   while (!path.empty()) {
     path.remove_prefix(1);
     const std::string_view name = path.substr(0, path.find('/'));
     path.remove_prefix(name.size());
     if (name.empty()) continue;
-    Call call;
-    Lookup op{.loc = Loc::of(at, name)};
-    TRY(const Lookup::Reply reply, brick_xlator(graph).fop(call, op));
+    TRY(const Lookup::Reply reply, brick.send(Lookup{.loc = Loc::of(at, name)}));
     at = graph.inodes().intern(reply.stat);
   }
   return at;
@@ -74,11 +73,9 @@ Result<Void> blame_replicas(Graph& graph, const std::vector<std::string>& counte
   std::string everything;  // 32 bits each, in network order
   for (const std::uint32_t changes : all_changes(is_granular))
     everything.append(3, '\0').push_back(static_cast<char>(changes));
-  Call call{.pid = pids::self_heal};
   Xattrop op{.loc = Loc::of(graph.inodes().root())};
   for (const std::string& name : counters) op.dict.set_bytes(DictKey(name), everything);
-  TRY_VOID(brick_xlator(graph).fop(call, op));
-  return Void{};
+  return FileClient(brick_xlator(graph), {.pid = pids::self_heal}).perform(std::move(op));
 }
 
 }  // namespace ashlar

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/fops/file_client.h"
 #include "protocol/index_keys.h"
 
 namespace ashlar {
@@ -21,8 +22,7 @@ class IndexReader {
     for (const KeyName& list : index_keys::lists) {
       Result<Void> added = add(list.text);
       // A brick that never recorded such a change does not have the directory.
-      if (!added && added.error() != Errno::noent && added.error() != Errno::stale &&
-          added.error() != Errno::nodata)
+      if (!added && !is_gone(added.error()) && added.error() != Errno::nodata)
         return std::unexpected(added.error());
     }
     std::ranges::sort(gfids_);
@@ -38,19 +38,12 @@ class IndexReader {
     if (!bytes || bytes->size() != gfid.bytes.size())
       return fail(Errno::nodata, leaf_.name(), "the brick has no index");
     std::ranges::copy(*bytes, gfid.bytes.begin());
-    Call call = heal_tool_call();
-    Opendir open{.loc = Loc::of(graph_.inodes().intern(gfid, S_IFDIR))};
-    TRY(const Opendir::Reply opened, leaf_.fop(call, open));
-    Readdir readdir{.fd = opened.fd, .size = readdir_bytes};
-    for (;;) {
-      TRY(const Readdir::Reply reply, leaf_.fop(call, readdir));
-      for (const DirEntry& entry : reply.entries) {
-        readdir.offset = entry.d_off;
-        if (const auto object = Gfid::parse(entry.name)) gfids_.push_back(*object);
-      }
-      if (reply.entries.empty() || reply.at_end) break;
-    }
-    return Void{};
+    const auto add_object = [&](const DirEntry& entry) {
+      if (const auto object = Gfid::parse(entry.name)) gfids_.push_back(*object);
+    };
+    const FileClient brick(leaf_, heal_tool_call());
+    return brick.read_directory(graph_.inodes().intern(gfid, S_IFDIR),
+                                Readdir{.size = readdir_bytes}, add_object);
   }
 
   Graph& graph_;

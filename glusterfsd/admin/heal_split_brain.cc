@@ -8,6 +8,7 @@
 
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/name_conflicts.h"
+#include "protocol/fops/file_client.h"
 
 namespace ashlar {
 namespace {
@@ -53,37 +54,23 @@ class Resolver {
   /// whether there were any; false also if `inode` is not a directory.
   /// errors  the last one, after all names were tried
   Result<bool> heal_names_in(Xlator& group, Xlator& source, const InodePtr& inode) const {
-    Call call = heal_tool_call();
-    Lookup look{.loc = Loc::of(inode)};
-    const Result<Lookup::Reply> found = source.fop(call, look);
+    const FileClient brick(source, heal_tool_call());
+    const Result<Lookup::Reply> found = brick.send(Lookup{.loc = Loc::of(inode)});
     if (!found || !found->stat.is_dir()) return false;  // heal() reports a failed lookup
-    Opendir open{.loc = look.loc};
-    TRY(const Opendir::Reply opened, source.fop(call, open));
     bool was_healed = false;
     Result<Void> outcome = Void{};
-    for (std::uint64_t offset = 0;;) {
-      Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-      TRY(const Readdir::Reply batch, source.fop(call, read));
-      for (const DirEntry& entry : batch.entries) {
-        offset = entry.d_off;
-        if (entry.name == "." || entry.name == "..") continue;
-        if (auto healed = look_up(group, Loc::of(inode, entry.name), was_healed); !healed)
-          outcome = std::unexpected(std::move(healed).error());
-      }
-      if (batch.at_end || batch.entries.empty()) break;
-    }
+    TRY_VOID(brick.read_directory(inode, Readdir{.size = listing_bytes}, [&](DirEntry& entry) {
+      if (auto healed = look_up(group, Loc::of(inode, entry.name), was_healed); !healed)
+        outcome = std::unexpected(std::move(healed).error());
+    }));
     TRY_VOID(outcome);
     return was_healed;
   }
 
  private:
   Result<InodePtr> look_up(Xlator& group, const Loc& loc, bool& was_healed) const {
-    Call call = heal_tool_call();
-    Lookup op{.loc = loc, .xdata = xdata_};
-    const Result<Lookup::Reply> found = group.fop(call, op);
-    if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
-      return InodePtr();
-    if (!found) return std::unexpected(found.error());
+    TRY(const auto found, FileClient(group, heal_tool_call()).find({.loc = loc, .xdata = xdata_}));
+    if (!found) return InodePtr();
     // A linkto file: distribute stores the real file on another subvolume.
     if (found->stat.is_regular() && (found->stat.mode & 07777) == S_ISVTX && found->stat.size == 0)
       return InodePtr();

@@ -8,6 +8,7 @@
 
 #include "core/name_text.h"
 #include "glusterfsd/admin/heal_index.h"
+#include "protocol/fops/file_client.h"
 
 namespace ashlar {
 namespace {
@@ -45,25 +46,19 @@ std::string describe_copies(const std::string& path, const ListedCopy& first,
 Result<std::string> describe_name_conflict(Xlator& group, const InodePtr& directory,
                                            const std::string& path) {
   std::map<std::string, ListedCopy> seen;
-  Call call = heal_tool_call();
+  std::string conflict;
   for (Xlator* leaf : group.children()) {
-    Opendir open{.loc = Loc::of(directory)};
-    TRY(const Opendir::Reply opened, leaf->fop(call, open));
-    for (std::uint64_t offset = 0;;) {
-      Readdirp read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-      TRY(const Readdirp::Reply batch, leaf->fop(call, read));
-      for (const DirEntry& entry : batch.entries) {
-        offset = entry.d_off;
-        if (entry.name == "." || entry.name == "..") continue;
-        const ListedCopy copy{leaf, entry.stat};
-        const ListedCopy& other = seen.try_emplace(entry.name, copy).first->second;
-        if (other.stat.gfid != copy.stat.gfid)
-          return describe_copies(path + (path.ends_with('/') ? "" : "/") + entry.name, other, copy);
-      }
-      if (batch.at_end || batch.entries.empty()) break;
-    }
+    const FileClient brick(*leaf, heal_tool_call());
+    TRY_VOID(brick.read_directory(directory, Readdirp{.size = listing_bytes}, [&](DirEntry& entry) {
+      const ListedCopy copy{leaf, entry.stat};
+      const ListedCopy& other = seen.try_emplace(entry.name, copy).first->second;
+      if (other.stat.gfid == copy.stat.gfid) return true;
+      conflict = describe_copies(path + (path.ends_with('/') ? "" : "/") + entry.name, other, copy);
+      return false;
+    }));
+    if (!conflict.empty()) break;
   }
-  return std::string();
+  return conflict;
 }
 
 }  // namespace ashlar

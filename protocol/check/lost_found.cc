@@ -89,10 +89,8 @@ Loc LostFound::numbered(const std::string& wanted, unsigned number) const {
 }
 
 Result<std::optional<Iatt>> LostFound::find(const Loc& name) const {
-  const Result<Lookup::Reply> found = send(volume_, call_, Lookup{.loc = name});
-  if (found) return found->stat;
-  if (is_gone(found.error())) return std::nullopt;
-  return std::unexpected(found.error());
+  TRY(const auto found, unless_gone(send(volume_, call_, Lookup{.loc = name})));
+  return found ? std::optional(found->stat) : std::nullopt;
 }
 
 Result<Loc> LostFound::free_name(const std::string& wanted) const {
@@ -124,9 +122,7 @@ Result<std::string> LostFound::save(const FileRange& range, const std::string& w
 Result<Void> LostFound::write_copy(const FileRange& range, const Loc& name,
                                    const Finding& finding) const {
   const Loc partial = Loc::of(directory_, name.name + ".partial");
-  if (const auto removed = send(volume_, call_, Unlink{.loc = partial});
-      !removed && !is_gone(removed.error()))
-    return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(send(volume_, call_, Unlink{.loc = partial})));
   Create create{.loc = partial, .flags = O_RDWR | O_CREAT | O_EXCL, .mode = S_IFREG | 0600};
   create.xdata.set_gfid(keys::gfid_req, volume_.lane().new_gfid());
   TRY(const Create::Reply copy, send(volume_, call_, std::move(create)));

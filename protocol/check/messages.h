@@ -10,6 +10,7 @@
 
 #include "core/xlator.h"
 #include "protocol/encoding/fields.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::fsck {
 
@@ -36,9 +37,6 @@ inline constexpr KeyName message_key{"ashlar.check.message"};
 
 /// A check holds an inode lock on the root in this domain, so that only one check runs at a time.
 inline constexpr std::string_view lock_domain = "ashlar.check";
-
-/// Only these two errors mean that an object does not exist.
-inline bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
 enum class Mode : std::uint8_t { report, repair, purge };
 

@@ -8,7 +8,7 @@
 #include "client/libgfapi/instance/open_file.h"
 #include "client/places.h"
 #include "protocol/caller_flags.h"
-#include "xlators/mount/front/gone.h"
+#include "protocol/fops/gone.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/statedump.h"
@@ -193,7 +193,7 @@ void Volume::reopen(Graph& graph, const glfs_fd& file) {
   if (!old || &old->inode()->table() != &graph.inodes()) return;
   const Result<FdPtr> opened = front::open_again(graph, old);
   const auto found = files_.find(&file);
-  if (found == files_.end() || file.fd != old || (!opened && !front::is_gone(opened))) return;
+  if (found == files_.end() || file.fd != old || (!opened && !is_gone(opened))) return;
   glfs_fd& waiting = **found;
   if (opened) waiting.fd = *opened;
   waiting.broken = opened ? Errno::ok : opened.error().code;

@@ -8,11 +8,9 @@
 #include "client/libgfapi/instance/volume.h"
 #include "client/libgfapi/request/caller.h"
 #include "core/lease.h"
-#include "xlators/mount/front/gone.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::gfapi {
-
-using front::is_gone;
 
 /// The result of resolving a path: a name in a directory, and the object if the name exists.
 struct ResolvedPath {

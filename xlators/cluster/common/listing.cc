@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "protocol/fops/file_client.h"
 #include "protocol/names/reserved_names.h"
 
 namespace ashlar::cluster {
@@ -16,21 +17,10 @@ template <class F>
 Result<std::vector<DirEntry>> read_all_entries(ChildGroup& group, Call& call,
                                                const InodePtr& directory, std::size_t child,
                                                const Dict& xdata) {
-  constexpr std::uint32_t bytes = 131072;
   std::vector<DirEntry> entries;
-  Xlator& xlator = *group[child].xlator;
-  Opendir open{.loc = Loc::of(directory)};
-  TRY(const Opendir::Reply opened, xlator.fop(call, open));
-  std::uint64_t offset = 0;
-  for (bool at_end = false; !at_end;) {
-    F op{.fd = opened.fd, .offset = offset, .size = bytes, .xdata = xdata};
-    TRY(Readdir::Reply reply, xlator.fop(call, op));
-    at_end = reply.at_end || reply.entries.empty();
-    for (DirEntry& entry : reply.entries) {
-      offset = entry.d_off;
-      if (entry.name != "." && entry.name != "..") entries.push_back(std::move(entry));
-    }
-  }
+  const FileClient files(*group[child].xlator, call);
+  TRY_VOID(files.read_directory(directory, F{.size = listing_bytes, .xdata = xdata},
+                                [&](DirEntry& entry) { entries.push_back(std::move(entry)); }));
   return entries;
 }
 

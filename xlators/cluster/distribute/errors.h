@@ -5,11 +5,12 @@
 #include "core/result.h"
 #include "protocol/cluster/lost_locks.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::distribute {
 
 /// The subvolume does not have the object.
-inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
+inline bool is_absent(Errno code) { return is_gone(code); }
 
 /// The error can end when a brick reconnects or self-heal runs.
 inline bool is_transient(Errno code) { return code == Errno::notconn || code == Errno::io; }

@@ -47,7 +47,7 @@ class Stripe::NameLock {
         Shield shield;  // a leaked lock would block every client
         const auto done =
             owner->group_.wind(held.child, call, request(*owner, held.loc, EntrylkCmd::unlock));
-        if (!done && !is_absent(done.error().code) && done.error() != Errno::notconn)
+        if (!done && !is_gone(done.error()) && done.error() != Errno::notconn)
           owner->log_.warning("cannot unlock {}: {}", describe(held.loc), describe(done.error()));
       });
     held_.clear();
@@ -93,7 +93,7 @@ Result<Lookup::Reply> Stripe::fop(Call& call, Lookup& op) {
     std::vector<const Iatt*> pieces = {&(*answers[0])->stat};
     for (const std::size_t child : others()) {
       const Result<Lookup::Reply>& answer = *answers[child];
-      if (!answer && !is_absent(answer.error().code)) return std::unexpected(answer.error());
+      if (!answer && !is_gone(answer.error())) return std::unexpected(answer.error());
       const bool fits = answer && answer->stat.gfid == reply.stat.gfid;
       differs |= !fits;
       pieces.push_back(fits ? &answer->stat : nullptr);
@@ -156,7 +156,7 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
     const Result<Lookup::Reply> there = group_.wind(child, root, Lookup{.loc = name});
     if (!there) {
       // A repair of its correct name may just have taken a directory away.
-      if (!is_absent(there.error().code)) return std::unexpected(there.error());
+      if (!is_gone(there.error())) return std::unexpected(there.error());
     } else if (there->stat.gfid != gfid) {
       TRY_VOID(remove_stray(call, name, there->stat, child));
     } else if constexpr (std::same_as<F, Mkdir>) {
@@ -207,7 +207,7 @@ Result<Create::Reply> Stripe::fop(Call& caller, Create& op) {
                            .preparent = found.postparent,
                            .postparent = found.postparent};
     }
-    if (!is_absent(there.error().code)) return std::unexpected(there.error());
+    if (!is_gone(there.error())) return std::unexpected(there.error());
   }
   first.flags |= O_EXCL;
   TRY(Answers<Create> answers, make_everywhere<Create>(call, first, op.loc, [&](std::size_t child) {
@@ -304,7 +304,7 @@ Result<typename F::Reply> Stripe::change_names(Call& caller, const F& op,
   const Result<Void> synced = repaired.back()->has_other_data ? sync_first(call) : Void{};
   parallel(others(), [&](std::size_t child) {
     const Result<Void> done = synced ? follow(as_root(call), child, *reply) : synced;
-    if (!done && !is_absent(done.error().code))
+    if (!done && !is_gone(done.error()))
       log_.info("{}: {} failed on {}: {}; the next use of the name repairs it",
                 describe(names.front()), F::name, group_[child].xlator->name(),
                 describe(done.error()));

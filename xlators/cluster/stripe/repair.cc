@@ -33,7 +33,7 @@ Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) 
   xattrs_.ask(look.xdata);
   const Answers<Lookup> answers = group_.wind_all(group_.all(), call, look);
   for (const auto& answer : answers)
-    if (!*answer && !is_absent(answer->error().code)) return std::unexpected(answer->error());
+    if (!*answer && !is_gone(answer->error())) return std::unexpected(answer->error());
   const Result<Lookup::Reply>& first = *answers[0];
   const bool has_pieces = first && (first->stat.is_regular() || first->stat.is_dir());
   RepairResult repaired{.exists = first.has_value()};
@@ -54,8 +54,7 @@ Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Repl
                                   std::size_t child) {
   const Iatt& stat = first.stat;
   const InodePtr inode = inodes().intern(stat);
-  const Result<Lookup::Reply> elsewhere = group_.wind(child, call, Lookup{.loc = Loc::of(inode)});
-  if (!elsewhere && !is_absent(elsewhere.error().code)) return std::unexpected(elsewhere.error());
+  TRY(const auto elsewhere, unless_gone(group_.wind(child, call, Lookup{.loc = Loc::of(inode)})));
   log_.info("{}: repairing the entry on {}", describe(loc), group_[child].xlator->name());
   if (elsewhere && stat.is_dir()) {
     const auto move_here = [&]() -> Result<Rename::Reply> {
@@ -64,14 +63,13 @@ Result<Void> Stripe::restore_name(Call& call, const Loc& loc, const Lookup::Repl
     };
     Result<Rename::Reply> moved = move_here();
     // Its other name is not locked, and a repair of that name may just have parked it.
-    if (!moved && is_absent(moved.error().code)) moved = move_here();
+    if (!moved && is_gone(moved.error())) moved = move_here();
     TRY_VOID(std::move(moved));
     return Void{};
   }
   if (elsewhere) {
     TRY_VOID(group_.wind(child, call, Link{.from = Loc::of(inode), .to = loc}));
-    const auto dropped = group_.wind(child, call, Unlink{.loc = parking_name(stat.gfid)});
-    if (!dropped && !is_absent(dropped.error().code)) return std::unexpected(dropped.error());
+    TRY_VOID(unless_gone(group_.wind(child, call, Unlink{.loc = parking_name(stat.gfid)})));
     return Void{};
   }
   Call owner = cluster::as_owner(call, stat);
@@ -99,8 +97,7 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
                                   std::size_t child) {
   Call call = as_root(caller);
   const Loc object = Loc::of(inodes().intern(stat));
-  const Result<Lookup::Reply> first = group_.wind(0, call, Lookup{.loc = object});
-  if (!first && !is_absent(first.error().code)) return std::unexpected(first.error());
+  TRY(const auto first, unless_gone(group_.wind(0, call, Lookup{.loc = object})));
   const bool lives = first && first->stat.type() == stat.type();
   log_.info("{}: stray entry <gfid:{}> on {} is {}", describe(loc), stat.gfid.text(),
             group_[child].xlator->name(), lives ? "parked in the root" : "removed");
@@ -109,7 +106,7 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
     // A repair of the directory's correct name may just have taken it away.
     const auto parked =
         group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)});
-    if (!parked && !is_absent(parked.error().code)) return std::unexpected(parked.error());
+    if (!parked && !is_gone(parked.error())) return std::unexpected(parked.error());
     return Void{};
   }
   if (lives)

@@ -164,7 +164,7 @@ Result<Stripe::FileState*> Stripe::state_of(const Call& caller, const InodePtr& 
   Call call = as_root(caller);
   Lookup look{.loc = Loc::of(inode)};
   const Result<Lookup::Reply> found = fop(call, look);
-  if (!found && known && is_absent(found.error().code)) return known;  // unlinked, but still open
+  if (!found && known && is_gone(found.error())) return known;  // unlinked, but still open
   if (!found) return std::unexpected(found.error());
   inode->set_type(found->stat.mode);
   // A symbolic link may have replaced its linkto file.
@@ -199,8 +199,7 @@ Result<StatReply> Stripe::merged_stat(Call& call, F& op) {
   for (std::size_t child = 0; child < group_.size(); ++child) {
     const Result<StatReply>& answer = *answers[child];
     // A missing piece counts as empty. The next lookup creates it.
-    if (!answer && (child == 0 || !is_absent(answer.error().code)))
-      return std::unexpected(answer.error());
+    if (!answer && (child == 0 || !is_gone(answer.error()))) return std::unexpected(answer.error());
     pieces.push_back(answer ? &answer->stat : nullptr);
   }
   StatReply reply = **answers.front();
@@ -375,7 +374,7 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       const Errno code = answers[child]->error().code;
       // A piece that is missing at a sync may have been lost with its writes.
       const bool is_harmless =
-          !AnyOf<F, Fsync, Fsyncdir> && (is_absent(code) || code == Errno::nodata);
+          !AnyOf<F, Fsync, Fsyncdir> && (is_gone(code) || code == Errno::nodata);
       if (!is_harmless) return std::move(*answers[child]);
     }
     typename F::Reply reply = std::move(**answers[0]);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/cluster/common/lock/probed_locks.h"
@@ -129,7 +130,6 @@ class Stripe final : public EveryFopXlator<Stripe> {
     return cluster::with_probed_locks(lane(), call, [&] { return check_locks(call, fd); }, guarded);
   }
   ChildSet others() const { return group_.all() - ChildSet::of(0); }
-  static bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
   static Call as_root(const Call& call);
   template <class F>
   Result<StatReply> merged_stat(Call& call, F& op);
@@ -216,7 +216,7 @@ Result<std::vector<std::size_t>> Stripe::lock_children(Send send) {
   std::vector<std::size_t> all(group_.size());
   std::iota(all.begin(), all.end(), std::size_t{0});
   return cluster::lock_on_all(std::move(all), send, [](std::size_t child, const Error& error) {
-    return child != 0 && is_absent(error.code);
+    return child != 0 && is_gone(error.code);
   });
 }
 

@@ -15,8 +15,6 @@ constexpr std::size_t transfer_bytes_max = std::size_t{1} << 20;
 
 }  // namespace
 
-bool means_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
-
 /// The bit keeps the gfid apart from the fixed ones.
 Iatt new_own_file() {
   return {.gfid = own_gfid(Lane::current().random() | std::uint64_t{1} << 63), .mode = S_IFREG};
@@ -32,10 +30,8 @@ Loc Site::loc(const Name& name, const Iatt& object) const {
 }
 
 Result<Site::Found> Site::look_up(Lookup lookup) {
-  Result<Lookup::Reply> reply = send(std::move(lookup));
-  if (reply) return reply->stat;
-  if (means_gone(reply.error())) return std::nullopt;
-  return std::unexpected(std::move(reply).error());
+  TRY(const auto reply, client().find(std::move(lookup)));
+  return reply ? Found(reply->stat) : std::nullopt;
 }
 
 Result<Site::Found> Site::find(const Gfid& gfid) {
@@ -54,16 +50,9 @@ Result<Site::Listing> Site::list(const Gfid& directory) {
   Listing listing;
   TRY(const Found found, find(directory));
   if (!found) return listing;
-  TRY(const Opendir::Reply opened, send(Opendir{.loc = loc(*found)}));
-  for (std::uint64_t offset = 0;;) {
-    TRY(const Readdirp::Reply batch,
-        send(Readdirp{.fd = opened.fd, .offset = offset, .size = 128 << 10}));
-    for (const DirEntry& entry : batch.entries) {
-      if (entry.name != "." && entry.name != "..") listing[entry.name] = entry.stat.gfid;
-      offset = entry.d_off;
-    }
-    if (batch.at_end || batch.entries.empty()) return listing;
-  }
+  const auto add = [&](const DirEntry& entry) { listing[entry.name] = entry.stat.gfid; };
+  TRY_VOID(client().read_directory(loc(*found).inode, Readdirp{.size = listing_bytes}, add));
+  return listing;
 }
 
 Result<std::string> Site::read(const FdPtr& file, std::uint64_t offset, std::size_t size) {
@@ -80,12 +69,9 @@ Result<std::string> Site::read(const FdPtr& file, std::uint64_t offset, std::siz
 }
 
 Result<Void> Site::write(const FdPtr& file, std::uint64_t offset, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const Payload data(IoBuf::copy_of(bytes.substr(0, transfer_bytes_max)));
-    TRY(const Write::Reply reply, send(Write{.fd = file, .offset = offset, .data = data}));
-    if (reply.written == 0 || reply.written > data.size()) return fail(Errno::io, "georep");
-    offset += reply.written;
-    bytes.remove_prefix(reply.written);
+  for (std::size_t at = 0; at < bytes.size(); at += transfer_bytes_max) {
+    const Payload data(IoBuf::copy_of(bytes.substr(at, transfer_bytes_max)));
+    TRY_VOID(client().write(file, offset + at, data));
   }
   return Void{};
 }
@@ -109,30 +95,22 @@ Result<Iatt> Site::create(const Name& name, const Iatt& like, const std::string&
 }
 
 Result<Void> Site::link(const Iatt& object, const Name& name) {
-  TRY_VOID(send(Link{.from = loc(object), .to = loc(name)}));
-  return Void{};
+  return client().perform(Link{.from = loc(object), .to = loc(name)});
 }
 
 Result<Void> Site::rename(const Iatt& object, const Name& from, const Name& to,
                           const Iatt& replaced) {
-  TRY_VOID(send(Rename{.from = loc(from, object), .to = loc(to, replaced)}));
-  return Void{};
+  return client().perform(Rename{.from = loc(from, object), .to = loc(to, replaced)});
 }
 
 Result<Void> Site::remove(const Iatt& object, const Name& name) {
-  if (object.is_dir())
-    TRY_VOID(send(Rmdir{.loc = loc(name, object)}));
-  else
-    TRY_VOID(send(Unlink{.loc = loc(name, object)}));
-  return Void{};
+  if (object.is_dir()) return client().perform(Rmdir{.loc = loc(name, object)});
+  return client().perform(Unlink{.loc = loc(name, object)});
 }
 
 Result<Void> Site::sync(const Iatt& object) {
-  if (object.is_dir())
-    TRY_VOID(send(Fsyncdir{.fd = fd(object, O_RDONLY)}));
-  else
-    TRY_VOID(send(Fsync{.fd = fd(object, O_RDWR)}));
-  return Void{};
+  if (object.is_dir()) return client().perform(Fsyncdir{.fd = fd(object, O_RDONLY)});
+  return client().perform(Fsync{.fd = fd(object, O_RDWR)});
 }
 
 }  // namespace ashlar::georep

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/journal.h"
 #include "protocol/names/reserved_names.h"
 
@@ -39,8 +40,6 @@ inline constexpr std::string_view vanished_suffix = ".vanished-";
 
 /// Describes a new file for /.georep.
 Iatt new_own_file();
-/// Whether the error says that an object or a name does not exist.
-bool means_gone(const Error& error);
 
 /// All members that return a Result suspend.
 class Site {
@@ -57,8 +56,7 @@ class Site {
 
   template <class F>
   Result<typename F::Reply> send(F op) {
-    Call call{.pid = pids::gsyncd, .lk_owner = LkOwner::from_number(++last_lock_owner_)};
-    return owner_.children()[child_]->fop(call, op);
+    return client().send(std::move(op));
   }
 
   /// Returns nothing only if a quorum of bricks agrees that the object or the name does not exist.
@@ -94,6 +92,11 @@ class Site {
   }
 
  private:
+  /// Each client has a lock owner of its own.
+  FileClient client() {
+    return {*owner_.children()[child_],
+            {.pid = pids::gsyncd, .lk_owner = LkOwner::from_number(++last_lock_owner_)}};
+  }
   Result<Found> look_up(Lookup lookup);
 
   Xlator& owner_;

@@ -73,7 +73,7 @@ Result<Xattrs> Xattrs::read(Site& site, const Iatt& object) {
 Result<std::optional<Source>> Source::open(Site& primary, const Iatt& stat) {
   Result<Source> source = read_source(primary, stat);
   if (source) return *std::move(source);
-  if (!means_gone(source.error())) return std::unexpected(std::move(source).error());
+  if (!is_gone(source.error())) return std::unexpected(std::move(source).error());
   // A file that migrates to another subvolume can cause the same errors.
   TRY(const Site::Found found, primary.find(stat.gfid));
   if (found) return std::unexpected(std::move(source).error());

@@ -43,12 +43,9 @@ Call Bin::own_call() const {
 /// The volume's create masks and forced modes also apply to the bin's objects.
 Result<Void> Bin::set_mode(const Iatt& stat, std::uint32_t mode) {
   if ((stat.mode & 0777) == mode) return Void{};
-  Call call = own_call();
-  Setattr set{.loc = Loc::of(owner_.inodes().intern(stat)),
-              .stbuf = {.mode = mode},
-              .valid = setattr_valid::mode};
-  TRY_VOID(owner_.next(call, set));
-  return Void{};
+  const Loc loc = Loc::of(owner_.inodes().intern(stat));
+  return files().perform(
+      Setattr{.loc = loc, .stbuf = {.mode = mode}, .valid = setattr_valid::mode});
 }
 
 /// Accepts a directory that another client has created.
@@ -123,24 +120,23 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
 Result<Void> Bin::make_record(const Loc& name, const FullRecord& record) {
   constexpr std::size_t xattr_bytes_max = 2000;  // ext4 has 4 KiB for all xattrs of a file
   constexpr std::uint32_t mode = 0444;
-  Call call = own_call();
+  const FileClient own = files();
   Dict xdata;
   xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
   const std::string bytes = record.open.encode();
   if (bytes.size() + add_hidden_part(record, xdata) <= xattr_bytes_max) {
     xdata.set_bytes(record_xattr, bytes);
     Mknod make{.loc = name, .mode = S_IFREG | mode, .xdata = std::move(xdata)};
-    TRY(const Mknod::Reply made, owner_.next(call, make));
+    TRY(const Mknod::Reply made, own.send(std::move(make)));
     return set_mode(made.stat, mode);
   }
   Create create{
       .loc = name, .flags = O_WRONLY | O_CREAT | O_EXCL, .mode = mode, .xdata = std::move(xdata)};
-  TRY(const Create::Reply made, owner_.next(call, create));
+  TRY(const Create::Reply made, own.send(std::move(create)));
   Write write{.fd = made.fd, .data = Payload(IoBuf::copy_of(bytes))};
-  TRY(const Write::Reply written, owner_.next(call, write));
+  TRY(const Write::Reply written, own.send(std::move(write)));
   if (written.written != bytes.size()) return fail(Errno::nospc, owner_.name());
-  Flush flush{.fd = made.fd};
-  TRY_VOID(owner_.next(call, flush));
+  TRY_VOID(own.send(Flush{.fd = made.fd}));
   return set_mode(made.stat, mode);
 }
 
@@ -151,25 +147,23 @@ Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const FullRe
     set_salt(name.name, attempt);
     const Result<Void> made = make_record(name, record);
     if (made) return name;
-    if (is_missing(made.error())) forget(caller);
-    if (attempt == name_attempts || !(is_missing(made.error()) || made.error() == Errno::notconn))
+    if (is_gone(made.error())) forget(caller);
+    if (attempt == name_attempts || !(is_gone(made.error()) || made.error() == Errno::notconn))
       return std::unexpected(made.error());
   }
 }
 
 Result<FullRecord> Bin::read_record(const Iatt& file) {
   constexpr std::uint32_t read_bytes = 128 << 10;
-  Call call = own_call();
+  const FileClient own = files();
   const Loc loc = Loc::of(owner_.inodes().intern(file));
-  Getxattr list{.loc = loc};
-  TRY(const Getxattr::Reply xattrs, owner_.next(call, list));
+  TRY(const Getxattr::Reply xattrs, own.send(Getxattr{.loc = loc}));
   std::string open_part(xattrs.dict.get_bytes(record_xattr).value_or(""));
   if (open_part.empty()) {
-    Open open{.loc = loc, .flags = O_RDONLY};
-    TRY(const Open::Reply opened, owner_.next(call, open));
+    TRY(const Open::Reply opened, own.send(Open{.loc = loc, .flags = O_RDONLY}));
     for (std::size_t got = read_bytes; got == read_bytes;) {
       Read read{.fd = opened.fd, .offset = open_part.size(), .size = read_bytes};
-      TRY(const Read::Reply piece, owner_.next(call, read));
+      TRY(const Read::Reply piece, own.send(std::move(read)));
       open_part += piece.data.to_string();
       got = piece.data.size();
     }
@@ -184,11 +178,8 @@ Result<FullRecord> Bin::read_record(const Iatt& file) {
 }
 
 Result<Void> Bin::remove(const Loc& name, Dict xdata) {
-  Call call = own_call();
-  Unlink op{.loc = name, .xdata = std::move(xdata)};
-  const Result<Unlink::Reply> removed = owner_.next(call, op);
-  if (removed || is_missing(removed.error())) return Void{};
-  return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(files().send(Unlink{.loc = name, .xdata = std::move(xdata)})));
+  return Void{};
 }
 
 }  // namespace ashlar::recycle

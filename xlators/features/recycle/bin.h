@@ -7,15 +7,12 @@
 #include <string_view>
 
 #include "core/xlator.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::recycle {
 
 inline constexpr std::int64_t seconds_per_hour = 3600;
-
-inline bool is_missing(const Error& error) {
-  return error == Errno::noent || error == Errno::stale;
-}
 
 struct FullRecord {
   Record open;         ///< The user can read this part.
@@ -47,6 +44,7 @@ class Bin {
   Result<Void> remove(const Loc& name, Dict xdata = {});
 
   Call own_call() const;
+  FileClient files() const { return FileClient::below(owner_, own_call()); }
 
  private:
   struct Current {

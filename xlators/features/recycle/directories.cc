@@ -45,17 +45,14 @@ Call privileged(const Call& caller) {
 
 Result<FullRecord> Directories::describe_removal(const Call& caller, const Loc& loc) {
   const auto list_xattrs = [&](const InodePtr& directory) {
-    Call own = bin_.own_call();
-    Getxattr list{.loc = Loc::of(directory)};
-    return owner_.next(own, list);
+    return bin_.files().send(Getxattr{.loc = Loc::of(directory)});
   };
   Result<Getxattr::Reply> listed = fail(Errno::stale);
   Nursery beside;
   if (loc.inode) beside.spawn([&] { listed = list_xattrs(loc.inode); });
-  Call call = caller;
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
   for (const KeyName acl : {keys::acl_access, keys::acl_default}) look.xdata.set_int(acl, 0);
-  const Result<Lookup::Reply> found = owner_.next(call, look);
+  const Result<Lookup::Reply> found = acting_as(caller).send(std::move(look));
   beside.join();
   if (!found) return std::unexpected(found.error());
   const Iatt& stat = found->stat;
@@ -95,9 +92,7 @@ Result<Directories::Removal> Directories::read(const Call& caller, std::string_v
   InodePtr at = owner_.inodes().root();
   for (const std::string& name : names) {
     if (&name != &names.front() && !is_bin(at->gfid())) return fail(Errno::noent, owner_.name());
-    Call call = caller;
-    Lookup look{.loc = Loc::of(at, name)};
-    TRY(const Lookup::Reply found, owner_.next(call, look));
+    TRY(const Lookup::Reply found, acting_as(caller).send(Lookup{.loc = Loc::of(at, name)}));
     stat = found.stat;
     at = owner_.inodes().intern(stat);
   }
@@ -111,9 +106,7 @@ Result<Iatt> Directories::create(const Call& caller, const Loc& name, const Full
   const Iatt& old = record.open.stat;
   Call call = changing(caller, atime | ctime | mtime | parent_ctime | parent_mtime);
   if (!is_owner_or_root(caller, old)) {
-    Call checked = caller;
-    Access check{.loc = Loc::of(name.parent), .mask = W_OK | X_OK};
-    TRY_VOID(owner_.next(checked, check));
+    TRY_VOID(acting_as(caller).send(Access{.loc = Loc::of(name.parent), .mask = W_OK | X_OK}));
     call = caller_flags::for_housekeeping(call);
     call.uid = old.uid;
     call.gid = old.gid;
@@ -153,10 +146,8 @@ Result<Void> Directories::set_acls(const Call& caller, const InodePtr& directory
 
 Result<Void> Directories::set_attributes(const Call& caller, const InodePtr& directory,
                                          const Iatt& stat, std::uint32_t valid) {
-  Call call = privileged(caller);
-  Setattr set{.loc = Loc::of(directory), .stbuf = stat, .valid = valid};
-  TRY_VOID(owner_.next(call, set));
-  return Void{};
+  const Setattr set{.loc = Loc::of(directory), .stbuf = stat, .valid = valid};
+  return acting_as(privileged(caller)).perform(set);
 }
 
 /// A change of mode alters three entries of an ACL, and finish() changes them back.
@@ -185,15 +176,12 @@ Result<Void> Directories::finish(const Call& caller, const InodePtr& directory,
   TRY(const Removal removal, read(caller, record));
   const Iatt& old = removal.record.open.stat;
   if (!is_same_lineage(directory->gfid(), old.gfid)) return fail(Errno::opnotsupp, owner_.name());
-  Call call = caller;
-  Stat ask{.loc = Loc::of(directory)};
-  TRY(const Stat::Reply now, owner_.next(call, ask));
+  TRY(const Stat::Reply now, acting_as(caller).send(Stat{.loc = Loc::of(directory)}));
   if (is_owner_or_root(caller, now.stat)) {
     const std::uint32_t mode = (now.stat.mode & S_ISVTX) != 0 ? what::mode : 0;
     return set_attributes(caller, directory, old, mode | what::atime | what::mtime);
   }
-  Access check{.loc = Loc::of(directory), .mask = W_OK};
-  TRY_VOID(owner_.next(call, check));
+  TRY_VOID(acting_as(caller).send(Access{.loc = Loc::of(directory), .mask = W_OK}));
   return set_attributes(caller, directory, old, what::atime | what::mtime);
 }
 

@@ -31,6 +31,7 @@ class Directories {
   Result<Void> finish(const Call& caller, const InodePtr& directory, std::string_view record);
 
  private:
+  FileClient acting_as(Call call) const { return FileClient::below(owner_, std::move(call)); }
   struct Removal {
     Gfid parent;
     FullRecord record;

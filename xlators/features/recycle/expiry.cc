@@ -84,9 +84,7 @@ Result<Void> Expiry::expire_by_age(std::uint32_t days) {
 }
 
 Result<Void> Expiry::remove_bin() {
-  Call call = bin_.own_call();
-  Lookup look{.loc = Loc::of(owner_.inodes().root(), root_name)};
-  const Result<Lookup::Reply> root = owner_.next(call, look);
+  const auto root = bin_.files().send(Lookup{.loc = Loc::of(owner_.inodes().root(), root_name)});
   if (root ? !is_bin(root->stat.gfid) : root.error() == Errno::noent) return Void{};
   TRY_VOID(expire_by_age(0));
   TRY(const std::vector<Loc> directories, users());
@@ -98,24 +96,14 @@ Result<Void> Expiry::remove_bin() {
 
 /// A directory that has been removed is empty.
 Result<Void> Expiry::list(const InodePtr& directory, const std::function<void(DirEntry&)>& visit) {
-  const auto read_all = [&]() -> Result<Void> {
-    Call call = bin_.own_call();
-    Opendir open{.loc = Loc::of(directory)};
-    TRY(const Opendir::Reply opened, owner_.next(call, open));
-    for (std::uint64_t offset = 0; !this_fiber::stopping();) {
-      Readdirp read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-      TRY(Readdirp::Reply page, owner_.next(call, read));
-      for (DirEntry& entry : page.entries) {
-        offset = entry.d_off;
-        if (entry.name != "." && entry.name != "..") visit(entry);
-      }
-      if (page.at_end || page.entries.empty()) return Void{};
-    }
-    return fail(Errno::canceled);
+  const auto visit_unless_stopping = [&](DirEntry& entry) -> Result<bool> {
+    if (this_fiber::stopping()) return fail(Errno::canceled);
+    visit(entry);
+    return true;
   };
-  Result<Void> outcome = read_all();
-  if (!outcome && is_missing(outcome.error())) return Void{};
-  return outcome;
+  TRY_VOID(unless_gone(bin_.files().read_directory(directory, Readdirp{.size = listing_bytes},
+                                                   visit_unless_stopping)));
+  return Void{};
 }
 
 /// Only those that belong to the bin.
@@ -124,10 +112,7 @@ Result<std::vector<Loc>> Expiry::subdirectories(const InodePtr& directory) {
   TRY_VOID(list(directory, [&](DirEntry& entry) { names.push_back(std::move(entry.name)); }));
   std::vector<Loc> found;
   for (const std::string& name : names) {
-    Call call = bin_.own_call();
-    Lookup look{.loc = Loc::of(directory, name)};
-    const Result<Lookup::Reply> reply = owner_.next(call, look);
-    if (!reply && !is_missing(reply.error())) return std::unexpected(reply.error());
+    TRY(const auto reply, bin_.files().find({.loc = Loc::of(directory, name)}));
     if (reply && reply->stat.is_dir() && is_bin(reply->stat.gfid))
       found.push_back(Loc::of(directory, name, owner_.inodes().intern(reply->stat)));
   }
@@ -135,9 +120,8 @@ Result<std::vector<Loc>> Expiry::subdirectories(const InodePtr& directory) {
 }
 
 Result<std::vector<Loc>> Expiry::users() {
-  Call call = bin_.own_call();
-  Lookup look{.loc = Loc::of(owner_.inodes().root(), root_name)};
-  TRY(const Lookup::Reply root, owner_.next(call, look));
+  TRY(const auto root,
+      bin_.files().send(Lookup{.loc = Loc::of(owner_.inodes().root(), root_name)}));
   if (!is_bin(root.stat.gfid)) return std::vector<Loc>();
   return subdirectories(owner_.inodes().intern(root.stat));
 }
@@ -207,10 +191,8 @@ Result<Void> Expiry::remove_entries(const Hour& hour) {
 }
 
 Result<Void> Expiry::remove_directory(const Loc& name) {
-  Call call = bin_.own_call();
-  Rmdir op{.loc = name};
-  const Result<Rmdir::Reply> removed = owner_.next(call, op);
-  if (removed || is_missing(removed.error())) return Void{};
+  const Result<Rmdir::Reply> removed = bin_.files().send(Rmdir{.loc = name});
+  if (removed || is_gone(removed.error())) return Void{};
   return fail(removed.error().code, owner_.name(),
               "cannot remove the directory \"" + name.name + "\" of the bin");
 }

@@ -60,10 +60,7 @@ std::int64_t Expiry::lack_when_settled(const Supply& supply) {
 
 /// Returns invalid attributes if `xlator` does not have the name.
 Result<Iatt> Expiry::stat_at(Xlator& xlator, const Loc& name) {
-  Call call = bin_.own_call();
-  Lookup look{.loc = name};
-  const Result<Lookup::Reply> found = xlator.fop(call, look);
-  if (!found && !is_missing(found.error())) return std::unexpected(found.error());
+  TRY(const auto found, FileClient(xlator, bin_.own_call()).find({.loc = name}));
   return found && !found->stat.is_dir() && !is_linkto_file(found->stat) ? found->stat : Iatt{};
 }
 
@@ -75,12 +72,10 @@ Result<Expiry::Share> Expiry::share_of_shards(const Subvolume& subvolume, const 
   if (shard.type() != "features/shard") return Share{};
   TRY(const Iatt file, stat_at(shard, name));
   if (file.size == 0) return Share{};
-  Call call = bin_.own_call();
   Lookup look{.loc = name};
   look.xdata.set_int(block_size_xattr, 0);
-  const Result<Lookup::Reply> first = shard.next(call, look);
-  if (!first && is_missing(first.error())) return Share{};
-  if (!first) return std::unexpected(first.error());
+  TRY(const auto first, FileClient::below(shard, bin_.own_call()).find(std::move(look)));
+  if (!first) return Share{};
   std::uint64_t block_bytes = 0;
   for (const char byte : first->xdata.get_bytes(block_size_xattr).value_or(""))
     block_bytes = block_bytes << 8 | static_cast<unsigned char>(byte);

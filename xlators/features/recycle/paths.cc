@@ -33,12 +33,11 @@ class PathWalk {
 
   Result<Object> look_up(Loc loc) {
     if (loc.name.size() > NAME_MAX) return Object{};
-    Call call = own_;
     Lookup look{.loc = std::move(loc)};
     look.xdata.set_int(keys::acl_access, 0);
-    const Result<Lookup::Reply> found = owner_.next(call, look);
+    const Result<Lookup::Reply> found = FileClient::below(owner_, own_).send(std::move(look));
     // The bricks refuse some reserved names with EPERM.
-    if (!found && (is_missing(found.error()) || found.error() == Errno::perm)) return Object{};
+    if (!found && (is_gone(found.error()) || found.error() == Errno::perm)) return Object{};
     if (!found) return std::unexpected(found.error());
     acl::Permissions permissions(found->stat);
     if (const auto bytes = found->xdata.get_bytes(keys::acl_access)) {
@@ -92,11 +91,10 @@ Result<std::string> searchable_path(Xlator& owner, const Call& own, const Call& 
   PathWalk walk(owner, own, caller);
   TRY(const PathWalk::Object object, walk.look_up(Loc::of(owner.inodes().intern(gfid))));
   if (!object.stat.is_valid()) return std::string();
-  Call call = own;
   Getxattr ask{.loc = Loc::of(owner.inodes().intern(object.stat)),
                .name_ = std::string(paths_xattr.text)};
-  const Result<Getxattr::Reply> reply = owner.next(call, ask);
-  if (!reply && (is_missing(reply.error()) || reply.error() == Errno::nodata)) return std::string();
+  const Result<Getxattr::Reply> reply = FileClient::below(owner, own).send(std::move(ask));
+  if (!reply && (is_gone(reply.error()) || reply.error() == Errno::nodata)) return std::string();
   if (!reply) return std::unexpected(reply.error());
   const std::string_view paths = reply->dict.get_text(paths_xattr).value_or("");
   if (object.stat.is_dir()) return caller.uid == 0 ? std::string(paths) : walk.follow(paths, gfid);

@@ -179,7 +179,7 @@ Entry Recycle::new_entry(Entry::Kind kind, const Loc& loc) {
 bool Recycle::is_lack_of_space(const Error& error) {
   constexpr double full_percent = 1;
   if (error == Errno::nospc || error == Errno::dquot) return true;
-  if (!is_missing(error) && error != Errno::io) return false;
+  if (!is_gone(error) && error != Errno::io) return false;
   for (const Subvolume& subvolume : subvolumes_)
     for (const Resource resource : {Resource::bytes, Resource::inodes})
       for (const Room& room : subvolume.measure(bin_.own_call(), resource))
@@ -205,7 +205,7 @@ Result<ParentReply> Recycle::cannot_keep(Call& call, F& op, const Error& why) {
           "refusals so far",
           describe(loc), describe(why), refused_);
     // These errors concern a name in the bin. The caller would apply them to its own.
-    return raise(is_missing(why) || why == Errno::exist ? Errno::io : why.code, why.detail);
+    return raise(is_gone(why) || why == Errno::exist ? Errno::io : why.code, why.detail);
   }
   TRY(ParentReply reply, next(call, op));
   if (is_logged(++failed_))
@@ -231,10 +231,9 @@ Result<ParentReply> Recycle::with_mtime(const Call& call, Inode& parent, Remove 
   if (has_copies) {
     const std::lock_guard lock(mtime.reading_copies);
     if (lane().now() >= mtime.series_end) {
-      Call own = bin_.own_call();
-      Stat ask{.loc = Loc::of(InodePtr(&parent))};
+      const Stat ask{.loc = Loc::of(InodePtr(&parent))};
       // After an error, the replies to the deletions still show the mtimes of some copies.
-      if (const Result<Stat::Reply> whole = next(own, ask)) mtime.observe(whole->stat);
+      if (const Result<Stat::Reply> whole = bin_.files().send(ask)) mtime.observe(whole->stat);
     }
     mtime.series_end = lane().now() + std::chrono::seconds(1);
   }
@@ -310,8 +309,7 @@ Result<Loc> Recycle::link_into_bin(Call& call, const Loc& from, const Entry& ent
   add.xdata.set_text(keys::internal_fop, "yes");  // may use the brick's reserve
   const Result<Link::Reply> linked = next(call, add);
   // The directory has expired, or does not suit the subvolumes that are up now.
-  if (!linked && (is_missing(linked.error()) || linked.error() == Errno::notconn))
-    bin_.forget(call);
+  if (!linked && (is_gone(linked.error()) || linked.error() == Errno::notconn)) bin_.forget(call);
   if (!linked) return std::unexpected(linked.error());
   if (const auto salted = linked->xdata.get_bytes(name_key)) kept.name = *salted;
   return kept;
@@ -329,7 +327,7 @@ Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Ent
       return raise(Errno::stale, "the name leads to another file");
     const Result<Loc> kept = link_into_bin(call, op.loc, entry, file);
     // The file may have been replaced or removed since the lookup.
-    if (!kept && is_missing(kept.error()) && attempt < attempts_max) continue;
+    if (!kept && is_gone(kept.error()) && attempt < attempts_max) continue;
     if (!kept && kept.error() == Errno::mlink && file.nlink > 1)
       return record_and_unlink(call, op, entry, file);
     if (!kept) return cannot_keep(call, op, kept.error());
@@ -381,9 +379,7 @@ bool Recycle::is_temporary(const Loc& kept, const Iatt& file) {
   if (!file.is_regular() || file.size != 0 || file.nlink != 1 || !inode ||
       !inode->slots().get<Unclosed>(index()))
     return false;
-  Call own = bin_.own_call();
-  Lookup look{.loc = Loc::of(kept.parent, kept.name)};
-  const Result<Lookup::Reply> found = next(own, look);
+  const auto found = bin_.files().send(Lookup{.loc = Loc::of(kept.parent, kept.name)});
   return found && found->stat.size == 0;
 }
 
@@ -392,10 +388,9 @@ bool Recycle::is_temporary(const Loc& kept, const Iatt& file) {
 /// their number.
 /// Suspends; cost 1 round trip, and 1 for each link
 std::uint32_t Recycle::discard_earlier_links(const Entry& entry, const Loc& kept) {
-  Call own = bin_.own_call();
   Lookup look{.loc = Loc::of(kept.parent, kept.name)};
   look.xdata.set_int(lookup_keys::all_gfid2path, 0);
-  const Result<Lookup::Reply> found = next(own, look);
+  const Result<Lookup::Reply> found = bin_.files().send(std::move(look));
   if (!found) return 0;  // the links stay until they expire
   std::uint32_t count = 0;
   for (const auto& [key, value] : found->xdata) {
@@ -455,9 +450,7 @@ Result<Setxattr::Reply> Recycle::fop(Call& call, Setxattr& op) {
 bool Recycle::is_listed_bin(const DirEntry& entry) {
   if (entry.name != root_name) return false;
   if (entry.stat.is_valid()) return is_bin(entry.stat.gfid);
-  Call own = bin_.own_call();
-  Lookup look{.loc = Loc::of(inodes().root(), root_name)};
-  const Result<Lookup::Reply> found = next(own, look);
+  const auto found = bin_.files().send(Lookup{.loc = Loc::of(inodes().root(), root_name)});
   return !found || is_bin(found->stat.gfid);
 }
 

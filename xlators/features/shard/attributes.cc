@@ -45,7 +45,7 @@ Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state
   Call call = caller_flags::for_housekeeping({.time_flags = time_flags::ctime, .time = *time});
   Fsetattr op{.fd = Fd::anonymous(inode, O_RDWR), .valid = setattr_valid::mtime};
   op.stbuf.mtime = *time;
-  if (const auto done = next(call, op); !done && !is_absent(done.error().code)) {
+  if (const auto done = next(call, op); !done && !is_gone(done.error())) {
     log_.info("<gfid:{}>: cannot store the new mtime: {}", inode->gfid().text(),
               describe(done.error()));
     return std::unexpected(done.error());

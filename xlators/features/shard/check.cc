@@ -53,10 +53,7 @@ Result<std::optional<Lookup::Reply>> ShardCheck::find(const Loc& loc) {
   request_sizes(look.xdata);
   look.xdata.set_uint(keys::open_fd_count, 0);
   look.xdata.set_int(lookup_keys::for_certain, 1);
-  Result<Lookup::Reply> found = fsck::send(volume_, call_, std::move(look));
-  if (found) return *std::move(found);
-  if (is_absent(found.error().code)) return std::nullopt;
-  return std::unexpected(found.error());
+  return unless_gone(fsck::send(volume_, call_, std::move(look)));
 }
 
 // --- Listing ------------------------------------------------------------------------------------
@@ -199,7 +196,7 @@ Result<std::optional<ShardCheck::Survey>> ShardCheck::survey(
     if (!found || !found->stat.is_regular()) continue;
     const Block block{index, found->stat, index == first ? size % *seen.block_size : 0};
     const Result<bool> counts = seen.is_valid() ? fsck::has_data(call_, excess_of(block)) : true;
-    if (!counts && !is_absent(counts.error().code)) return std::unexpected(counts.error());
+    if (!counts && !is_gone(counts.error())) return std::unexpected(counts.error());
     if (counts.value_or(false)) seen.blocks.push_back(block);
   }
   if (seen.is_valid() && seen.blocks.empty()) return std::nullopt;

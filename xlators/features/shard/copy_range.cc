@@ -82,7 +82,7 @@ class Shard::RangeCopy {
   /// Other parts may have changed the file already, so this cannot leave a part to the caller.
   Result<Void> copy(Pair& pair) {
     const Result<Void> cloned = copy_on_bricks(pair);
-    if (!cloned && cloned.error() != Errno::xdev && !is_absent(cloned.error().code)) return cloned;
+    if (!cloned && cloned.error() != Errno::xdev && !is_gone(cloned.error())) return cloned;
     if (!cloned) TRY_VOID(copy_through_client(pair));
     return pair.to.size == 0 ? Void{} : clear(pair.to);
   }

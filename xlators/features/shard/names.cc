@@ -50,10 +50,7 @@ Result<Fstat::Reply> Shard::handle(Call& call, Fstat& op) {
 /// Whether a subdirectory mount of an earlier release has created the shard directory in `parent`.
 /// Suspends; cost 1 round trip
 Result<bool> Shard::holds_shard_directory(const Call& caller, const InodePtr& parent) {
-  Call call = as_root(caller);
-  Lookup look{.loc = Loc::of(parent, directory_name)};
-  const Result<Lookup::Reply> found = next(call, look);
-  if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+  TRY(const auto found, store_.files(caller).find({.loc = Loc::of(parent, directory_name)}));
   return found && found->stat.gfid == directory_gfid;
 }
 
@@ -246,9 +243,8 @@ Result<Rmdir::Reply> Shard::handle(Call& call, Rmdir& op) {
   // A mount of this directory that runs an earlier release finds its shards only by this name, so
   // they stay while there is anything else.
   bool has_others = false;
-  TRY_VOID(store_.for_each_name(call, op.loc.inode, [&](std::string_view entry) {
-    has_others |= entry != "." && entry != ".." && entry != directory_name;
-  }));
+  TRY_VOID(store_.for_each_name(
+      call, op.loc.inode, [&](std::string_view entry) { has_others |= entry != directory_name; }));
   if (has_others) return reply;
   Call own = as_root(call);
   Rename move{.from = Loc::of(op.loc.inode, directory_name),

@@ -48,16 +48,14 @@ Result<Void> send_lock(Xlator& owner, Call& call, Entrylk& op) {
 /// holder  if set, receives the gfid of any object that has the name
 Result<std::optional<Removals::Seen>> Removals::look(const Call& caller, const Loc& loc,
                                                      Gfid* holder) {
-  Call call = as_root(caller);
   Lookup op{.loc = loc};
   op.xdata.set_uint(block_size_key, 0);
   op.xdata.set_uint(sizes_key, 32);
   op.xdata.set_uint(reach_key, 8);
   op.xdata.set_uint(keys::open_fd_count, 0);
   op.xdata.set_uint(lookup_keys::fewest_links, 0);
-  const Result<Lookup::Reply> found = owner_.next(call, op);
-  if (!found && is_absent(found.error().code)) return std::nullopt;
-  if (!found) return std::unexpected(found.error());
+  TRY(const auto found, store_.files(caller).find(std::move(op)));
+  if (!found) return std::nullopt;
   if (holder != nullptr) *holder = found->stat.gfid;
   const auto block_size = parse_block_size(found->xdata.get_bytes(block_size_key).value_or(""));
   const auto sizes = Sizes::parse(found->xdata.get_bytes(sizes_key).value_or(""));
@@ -92,7 +90,7 @@ Result<Removals::Name> Removals::begin(const Call& caller, const Loc& loc, const
     if (marked && *marked) return name;
     name.size.reset();
     end(caller, name);
-    if (!marked && !is_absent(marked.error().code)) return std::unexpected(marked.error());
+    if (!marked && !is_gone(marked.error())) return std::unexpected(marked.error());
   }
   return fail(Errno::busy, owner_.name(),
               fmt::format("cannot remove {}: other clients replaced it during each of {} attempts",
@@ -120,7 +118,7 @@ Result<bool> Removals::lock_and_add_marker(const Call& caller, const Loc& loc,
   name.covered = seen->covered();
   if (!name.is_last || seen->covered() <= seen->block_size) return true;
   Result<Void> locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
-  if (!locked && is_absent(locked.error().code)) {
+  if (!locked && is_gone(locked.error())) {
     TRY_VOID(make_directories(caller));
     locked = lock_marker(name.inode->gfid(), name.owner, EntrylkCmd::lock);
   }
@@ -135,7 +133,7 @@ void Removals::end(const Call&, const Name& name) {
   if (!name.is_locked && !name.is_marker_locked) return;
   Shield shield;
   const auto check = [&](const Result<Void>& unlocked) {
-    if (!unlocked && !is_absent(unlocked.error().code))
+    if (!unlocked && !is_gone(unlocked.error()))
       log_.debug("<gfid:{}>: cannot unlock: {}", name.inode->gfid().text(),
                  describe(unlocked.error()));
   };
@@ -175,35 +173,32 @@ Result<Void> Removals::add_marker(const Call& caller, const Gfid& file, std::uin
 
 Result<Void> Removals::write_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
                                     std::uint64_t size) {
+  const FileClient files = store_.files(caller);
   const Loc loc = Loc::of(markers(), file.text());
   for (bool is_again = false;; is_again = true) {
-    Call call = as_root(caller);
     Mknod op{.loc = loc, .mode = S_IFREG, .umask = 0644, .xdata = marker_xattrs(block_size, size)};
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
-    const Result<Mknod::Reply> made = owner_.next(call, op);
+    const Result<Mknod::Reply> made = files.send(std::move(op));
     if (made) {
       // Without a durable marker, a power loss would orphan the shards.
       Fsync sync{.fd = Fd::anonymous(owner_.inodes().intern(made->stat), O_RDWR)};
-      const Result<Fsync::Reply> synced = owner_.next(call, sync);
-      if (!synced && !is_absent(synced.error().code)) return std::unexpected(synced.error());
+      TRY_VOID(unless_gone(files.send(std::move(sync))));
       return Void{};
     }
     if (made.error() == Errno::exist) break;
-    if (is_again || !is_absent(made.error().code)) return std::unexpected(made.error());
+    if (is_again || !is_gone(made.error())) return std::unexpected(made.error());
     TRY_VOID(make_directories(caller));
   }
-  Call call = as_root(caller);
   Lookup look = lookup_of(loc, owner_.lane().new_gfid());
   look.xdata.set_uint(sizes_key, 32);
-  TRY(const Lookup::Reply found, owner_.next(call, look));
+  TRY(const Lookup::Reply found, files.send(std::move(look)));
   const auto marked = Sizes::parse(found.xdata.get_bytes(sizes_key).value_or(""));
   if (marked && marked->size >= size) return Void{};
   Xattrop change{.loc = Loc::of(owner_.inodes().intern(found.stat)),
                  .flags = XattropFlags::get_and_set,
                  .dict = marker_xattrs(block_size, size)};
-  TRY_VOID(owner_.next(call, change));
-  return Void{};
+  return files.perform(std::move(change));
 }
 
 // --- Removing shards ----------------------------------------------------------------------------
@@ -280,9 +275,8 @@ Result<std::vector<Gfid>> Removals::list() {
   Call call = caller_flags::for_housekeeping();
   // A lookup by name heals the directory on bricks that lack it.
   Lookup look = lookup_of(Loc::of(store_.directory(), markers_name), markers_gfid);
-  const Result<Lookup::Reply> found = owner_.next(call, look);
-  if (!found && is_absent(found.error().code)) return files;
-  if (!found) return std::unexpected(found.error());
+  TRY(const auto found, unless_gone(owner_.next(call, look)));
+  if (!found) return files;
   TRY_VOID(store_.for_each_name(call, markers(), [&](std::string_view name) {
     if (const auto gfid = Gfid::parse(name)) files.push_back(*gfid);
   }));
@@ -320,8 +314,7 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
   }
   Unlink op{.loc = loc};
   op.xdata.set_int(keys::internal_fop, 1);
-  const Result<Unlink::Reply> unmarked = owner_.next(call, op);
-  if (!unmarked && !is_absent(unmarked.error().code)) return std::unexpected(unmarked.error());
+  TRY_VOID(unless_gone(owner_.next(call, op)));
   kept_since_.erase(file);
   return true;
 }
@@ -338,7 +331,7 @@ Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
     op.xdata.set_int(keys::unlinked_lookup, 1);
     const Result<Lookup::Reply> found = owner_.next(call, op);
     if (found) return found->stat;
-    if (!is_absent(found.error().code)) return std::unexpected(found.error());
+    if (!is_gone(found.error())) return std::unexpected(found.error());
   }
   return std::nullopt;
 }

@@ -81,11 +81,8 @@ void Store::trim() {
 /// Suspends; cost 0 once it was found, else 1 to 3 round trips
 Result<bool> Store::has_directory(const Call& caller) {
   if (is_directory_seen_) return true;
-  Call call = as_root(caller);
   for (const Loc& loc : {Loc::of(owner_.inodes().root(), directory_name), Loc::of(directory())}) {
-    Lookup look = lookup_of(loc, directory_gfid);
-    const Result<Lookup::Reply> seen = owner_.next(call, look);
-    if (!seen && !is_absent(seen.error().code)) return std::unexpected(seen.error());
+    TRY(const auto seen, files(caller).find(lookup_of(loc, directory_gfid)));
     if (!seen || seen->stat.gfid != directory_gfid) continue;
     is_directory_seen_ = true;
     return true;
@@ -121,12 +118,10 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   }
   TRY(const bool may_exist, has_directory(caller));
   if (!may_exist) return InodePtr();
-  Call call = as_root(caller);
   Lookup look = lookup_of(Loc::of(directory(), shard_name(file, index)), owner_.lane().new_gfid());
   const std::uint64_t forgotten_before = forgotten_;
-  Result<Lookup::Reply> found = owner_.next(call, look);
-  if (!found && is_absent(found.error().code)) return InodePtr();
-  if (!found) return std::unexpected(std::move(found).error());
+  TRY(const auto found, files(caller).find(std::move(look)));
+  if (!found) return InodePtr();
   if (!found->stat.is_regular())
     return fail(Errno::io, owner_.name(),
                 fmt::format("{}/{} is not a regular file; remove it on its brick", directory_name,
@@ -140,19 +135,18 @@ Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t
                              std::uint32_t mode, const Dict& xdata) {
   constexpr int attempts_max = 4;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    Call call = as_root(caller);
     Mknod op{.loc = Loc::of(directory(), shard_name(file, index)), .mode = S_IFREG | (mode & 0777)};
     op.xdata = xdata;
     op.xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
     op.xdata.set_int(keys::internal_fop, 1);
     op.xdata.set_gfid(class_keys::beside, file);
-    Result<Mknod::Reply> made = owner_.next(call, op);
+    Result<Mknod::Reply> made = files(caller).send(std::move(op));
     if (made) {
       InodePtr shard = owner_.inodes().intern(made->stat);
       remember({file, index}, shard);
       return shard;
     }
-    if (is_absent(made.error().code)) {
+    if (is_gone(made.error())) {
       TRY_VOID(make_shard_directory(caller));
     } else if (made.error() == Errno::exist) {
       TRY(InodePtr shard, find(caller, file, index));
@@ -175,16 +169,14 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
     for (; first <= last && batch.size() < at_once; ++first) batch.push_back(first);
     const auto removed = parallel(batch, [&](std::uint64_t index) -> Result<std::uint64_t> {
       forget(file, index);
-      Call call = as_root(caller);
       Unlink op{.loc = Loc::of(directory(), shard_name(file, index))};
       op.xdata.set_uint(keys::get_file_block_count, 1);
       op.xdata.set_int(keys::iatt_in_xattr, 1);
       op.xdata.set_int(keys::internal_fop, 1);
       op.xdata.set_int(lookup_keys::for_certain, 1);
       op.xdata.set_int(unlink_keys::durable_unlink, 1);
-      const Result<Unlink::Reply> reply = owner_.next(call, op);
-      if (!reply && is_absent(reply.error().code)) return 0;
-      if (!reply) return std::unexpected(reply.error());
+      TRY(const auto reply, unless_gone(files(caller).send(std::move(op))));
+      if (!reply) return 0;
       if (const Iatt* shard = reply->xdata.get_iatt(keys::iatt_in_xattr))
         return static_cast<std::uint64_t>(blocks_in_use(*shard));
       return static_cast<std::uint64_t>(
@@ -200,17 +192,12 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
 
 Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
                                    std::string_view name, const Gfid& gfid) {
-  Call call = as_root(caller);
   Mkdir op{.loc = Loc::of(parent, name), .mode = 0755};
   op.xdata.set_gfid(keys::gfid_req, gfid);
   op.xdata.set_int(keys::internal_fop, 1);
-  const Result<Mkdir::Reply> made = owner_.next(call, op);
+  const Result<Mkdir::Reply> made = files(caller).send(std::move(op));
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
-  if (!made) {
-    Lookup look = lookup_of(Loc::of(parent, name), gfid);
-    const Result<Lookup::Reply> found = owner_.next(call, look);
-    if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
-  }
+  if (!made) TRY_VOID(files(caller).find(lookup_of(Loc::of(parent, name), gfid)));
   // A subvolume that is down has not created the directory, so it has nothing to sync.
   const Result<Void> synced = sync_names(caller);
   return synced || synced.error() == Errno::notconn ? Void{} : synced;
@@ -218,10 +205,7 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
 
 /// An fsync of any directory commits all of a brick's metadata, and every subvolume has the root.
 Result<Void> Store::sync_names(const Call& caller) {
-  Call call = as_root(caller);
-  Fsyncdir sync{.fd = Fd::anonymous(owner_.inodes().root(), O_RDONLY)};
-  TRY_VOID(owner_.next(call, sync));
-  return Void{};
+  return files(caller).perform(Fsyncdir{.fd = Fd::anonymous(owner_.inodes().root(), O_RDONLY)});
 }
 
 Result<std::vector<std::uint64_t>> Store::candidates(const Call& caller, const Gfid& file,
@@ -244,19 +228,10 @@ Result<std::vector<std::uint64_t>> Store::candidates(const Call& caller, const G
 
 Result<Void> Store::for_each_name(const Call& caller, const InodePtr& directory,
                                   const std::function<void(std::string_view)>& visit) {
-  Call call = as_root(caller);
-  Opendir open{.loc = Loc::of(directory)};
-  const Result<Opendir::Reply> opened = owner_.next(call, open);
-  if (!opened && is_absent(opened.error().code)) return Void{};
-  if (!opened) return std::unexpected(opened.error());
-  for (Readdir read{.fd = opened->fd, .size = 65536};;) {
-    TRY(const Readdir::Reply batch, owner_.next(call, read));
-    for (const DirEntry& entry : batch.entries) {
-      visit(entry.name);
-      read.offset = entry.d_off;
-    }
-    if (batch.at_end || batch.entries.empty()) return Void{};
-  }
+  TRY(const auto opened, unless_gone(files(caller).send(Opendir{.loc = Loc::of(directory)})));
+  if (!opened) return Void{};
+  return files(caller).read_entries(Readdir{.fd = opened->fd, .size = 65536},
+                                    [&](const DirEntry& entry) { visit(entry.name); });
 }
 
 }  // namespace ashlar::shard

@@ -9,11 +9,10 @@
 #include <optional>
 
 #include "core/xlator.h"
+#include "protocol/fops/file_client.h"
 #include "xlators/features/shard/format.h"
 
 namespace ashlar::shard {
-
-inline bool is_absent(Errno code) { return code == Errno::noent || code == Errno::stale; }
 
 /// Returns the call with the volume's own credentials. Shards belong to root, whoever owns the
 /// file.
@@ -41,6 +40,9 @@ class Store {
   void forget_all(const Gfid& file);
 
   InodePtr directory() const { return owner_.inodes().intern(directory_gfid, S_IFDIR); }
+
+  /// Returns a client that acts for the caller with the volume's own credentials.
+  FileClient files(const Call& caller) const { return FileClient::below(owner_, as_root(caller)); }
 
   /// Returns null if the shard does not exist. Suspends; cost 0 if cached, else 1 round trip
   Result<InodePtr> find(const Call& caller, const Gfid& file, std::uint64_t index);
@@ -85,7 +87,7 @@ class Store {
       Result<typename F::Reply> reply = owner_.next(own, copy);
       if (reply && used) *used = std::move(shard);
       if (reply) return std::optional(*std::move(reply));
-      if (!is_absent(reply.error().code)) return std::unexpected(std::move(reply).error());
+      if (!is_gone(reply.error())) return std::unexpected(std::move(reply).error());
       forget(file, index);  // another client truncated the file; it may have grown again
     }
     return fail(Errno::stale, owner_.name(), removed_concurrently(file, index, attempts_max));

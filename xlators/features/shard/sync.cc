@@ -40,7 +40,7 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   const Result<Fsync::Reply> synced = next(call, sync);
   if (synced) return Void{};
   const Errno code = synced.error().code;
-  if (code != Errno::notconn && code != Errno::canceled && !is_absent(code))
+  if (code != Errno::notconn && code != Errno::canceled && !is_gone(code))
     file.state->record_loss(code, synced.error().detail);
   return std::unexpected(synced.error());
 }
@@ -51,7 +51,7 @@ Result<Void> Shard::sync_size(const Call& call, const File& file) {
   const std::uint64_t changes = state.size_changes;
   if (changes == state.synced_size_changes) return Void{};
   const Result<Void> synced = sync_block(call, file, file.inode, false);
-  if (!synced && !is_absent(synced.error().code)) return synced;  // absent: the file was removed
+  if (!synced && !is_gone(synced.error())) return synced;  // absent: the file was removed
   state.synced_size_changes = std::max(state.synced_size_changes, changes);
   return Void{};
 }
@@ -81,7 +81,7 @@ Result<Void> Shard::sync_written(const Call& call, const File& file, bool is_dat
   for (auto& [gfid, shard] : std::exchange(state.unsynced, {})) written.push_back(std::move(shard));
   return sync_each(written, [&](const WrittenShard& shard) {
     Result<Void> synced = sync_block(call, file, shard.inode, is_data_only);
-    if (!synced && is_absent(synced.error().code)) synced = check_truncated(call, file, shard);
+    if (!synced && is_gone(synced.error())) synced = check_truncated(call, file, shard);
     if (synced) return synced;
     WrittenShard& known = state.unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
     if (!known.is_acknowledged) known = shard;
@@ -104,7 +104,7 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
     return sync_each(indexes, [&](std::uint64_t index) -> Result<Void> {
       TRY(const InodePtr shard, store_.find(call, file.gfid(), index));
       const Result<Void> synced = shard ? sync_block(call, file, shard, false) : Void{};
-      return synced || is_absent(synced.error().code) ? Void{} : synced;
+      return synced || is_gone(synced.error()) ? Void{} : synced;
     });
   };
   Result<Void> outcome = sync();

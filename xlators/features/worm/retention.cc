@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/graph.h"
+#include "protocol/fops/file_client.h"
 
 namespace ashlar::worm {
 namespace {
@@ -51,13 +52,10 @@ std::int64_t Retention::now_s(const Call& call) const {
 
 /// Returns nothing if there is no such file, or if it is not subject to retention.
 Result<std::optional<Retention::File>> Retention::read_state(const Call& call, const Loc& loc) {
-  Call own;
   Lookup look{.loc = loc.is_named() ? Loc::of(loc.parent, loc.name) : loc};
   look.xdata.set_int(start_time_xattr, 0);
   look.xdata.set_int(state_xattr, 0);
-  const Result<Lookup::Reply> found = self_.next(own, look);
-  if (!found && found.error() != Errno::noent && found.error() != Errno::stale)
-    return std::unexpected(found.error());
+  TRY(const auto found, FileClient::below(self_, {}).find(std::move(look)));
   if (!found || !found->stat.is_regular()) return std::nullopt;
   // The source of a migration keeps its xattrs when it becomes a linkto file.
   if (found->stat.mode == (S_IFREG | S_ISVTX) && found->stat.size == 0) return std::nullopt;
@@ -101,21 +99,17 @@ Result<Void> Retention::commit(const Call& call, File& file) {
 
 Result<Void> Retention::store(const File& file) {
   const Commit state = file.commit.value_or(Commit{});
-  Call own;
   Setxattr op{.loc = loc_of(file.stat)};
   op.dict.set_bytes(state_xattr, fmt::format("{}/{}/{}/{}", state.bits, state.period_s,
                                              state.auto_commit_s, state.end_s) +
                                      '\0');
-  TRY_VOID(self_.next(own, op));
-  return Void{};
+  return FileClient::below(self_, {}).perform(std::move(op));
 }
 
 Result<Void> Retention::set_time(const Iatt& file, std::uint32_t which, std::int64_t seconds) {
-  Call own;
   Setattr op{
       .loc = loc_of(file), .stbuf = {.atime = {seconds}, .mtime = {seconds}}, .valid = which};
-  TRY_VOID(self_.next(own, op));
-  return Void{};
+  return FileClient::below(self_, {}).perform(std::move(op));
 }
 
 Result<Void> Retention::check_change(const Call& call, const Loc& loc) {

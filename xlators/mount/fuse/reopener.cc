@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "xlators/mount/front/gone.h"
+#include "protocol/fops/gone.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/reopen.h"
@@ -52,7 +52,7 @@ void Reopener::run() {
 /// Does nothing if the handle has been closed, reopened or moved to another graph meanwhile.
 void Reopener::record(std::uint64_t id, const FdPtr& old, const Result<FdPtr>& opened) {
   Handle* handle = bridge_.find_handle(id);
-  if (handle == nullptr || handle->fd != old || (!opened && !front::is_gone(opened))) return;
+  if (handle == nullptr || handle->fd != old || (!opened && !is_gone(opened))) return;
   if (opened) handle->fd = *opened;
   handle->broken = opened ? Errno::ok : opened.error().code;
   handle->awaits_brick = false;

@@ -8,13 +8,11 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "xlators/mount/front/gone.h"
+#include "protocol/fops/gone.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/identity/caller.h"
 
 namespace ashlar::fuse {
-
-using front::is_gone;
 
 /// One request of the kernel, from its arrival to its reply. Lives on the request's fiber.
 class Request {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/result.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::s3 {
 
@@ -79,8 +80,5 @@ std::unexpected<Error> unsupported(std::string_view feature);
 Code code_of(const Error& error);
 /// Returns the text of the `Message` element.
 std::string message_of(const Error& error);
-
-/// Whether a fop has failed because its object or its name does not exist.
-inline bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
 
 }  // namespace ashlar::s3

@@ -7,14 +7,10 @@
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 namespace ashlar::cluster {
-namespace {
-
-bool is_gone(const Error& error) { return error == Errno::noent || error == Errno::stale; }
-
-}  // namespace
 
 std::optional<Gfid> anonymous_directory_gfid(const ChildGroup& group) {
   std::optional<Gfid> gfid = Gfid::parse(group.anonymous_id());
@@ -121,9 +117,8 @@ auto AnonymousInodes::with_names_lock(Call& call, ChildSet children, const Inode
 
 /// cost  2 round trips, 4 to 6 for its only name. Suspends. errors  the children's
 Result<Void> AnonymousInodes::remove_file(Call& call, std::size_t child, const Loc& place) {
-  const auto here = group_.wind(child, call, Lookup{.loc = place});
-  if (!here && is_gone(here.error())) return Void{};
-  if (!here) return std::unexpected(here.error());
+  TRY(const auto here, unless_gone(group_.wind(child, call, Lookup{.loc = place})));
+  if (!here) return Void{};
   if (must_keep(call, child, here->stat)) return set_aside(call, child, place, here->stat.gfid);
   TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
@@ -254,8 +249,7 @@ Result<std::size_t> AnonymousInodes::count_names(Call& call, std::size_t child,
 Result<Void> AnonymousInodes::drop(Call& call, std::size_t child, const Gfid& gfid) {
   TRY(const InodePtr home, find(call, child));
   if (!home) return Void{};
-  const auto removed = group_.wind(child, call, Unlink{.loc = Loc::of(home, gfid.text())});
-  if (!removed && !is_gone(removed.error())) return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(group_.wind(child, call, Unlink{.loc = Loc::of(home, gfid.text())})));
   return Void{};
 }
 
@@ -347,9 +341,8 @@ Result<Void> AnonymousInodes::remove_contents(Call& call, std::size_t child,
     // An interrupted creation leaves an object without a gfid.
     Lookup look{.loc = Loc::of(directory, entry)};
     look.xdata.set_int(keys::gfidless_lookup, 1);
-    const auto found = group_.wind(child, call, look);
-    if (!found && is_gone(found.error())) continue;
-    if (!found) return std::unexpected(found.error());
+    TRY(const auto found, unless_gone(group_.wind(child, call, look)));
+    if (!found) continue;
     TRY_VOID(remove(call, child, look.loc, found->stat));
   }
   return Void{};

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "protocol/fops/gone.h"
 #include "protocol/index_keys.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
 #include "xlators/cluster/common/listing.h"
@@ -17,8 +18,6 @@ constexpr std::size_t estimates_before_heal = 10000;
 constexpr int levels_before_files = 32;
 /// Nor must a brick that keeps reconnecting while the files are examined.
 constexpr int fruitless_restarts_max = 2;
-
-bool is_gone(Errno code) { return code == Errno::noent || code == Errno::stale; }
 
 }  // namespace
 

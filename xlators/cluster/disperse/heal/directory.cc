@@ -8,6 +8,7 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -64,29 +65,23 @@ struct Healer::DifferingNames {
 /// errors  the bricks'
 Result<Healer::DifferingNames> Healer::differing_names(Call& call, const InodePtr& directory,
                                                        ChildSet bricks) {
-  constexpr std::uint32_t bytes = 131072;
   struct Seen {
     std::set<Gfid> gfids;
     std::set<std::uint32_t> types;
     std::size_t count = 0;
   };
   std::map<std::string, Seen> names;
+  const auto add = [&](const DirEntry& entry) {
+    if (is_private(*directory, entry.name)) return;
+    Seen& seen = names[entry.name];
+    ++seen.count;
+    seen.gfids.insert(entry.stat.gfid);
+    seen.types.insert(entry.stat.type());
+  };
   const auto listed = parallel(bricks, [&](std::size_t child) -> Result<Void> {
     TRY(const Opendir::Reply opened, group_.wind(child, call, Opendir{.loc = Loc::of(directory)}));
-    Readdirp op{.fd = opened.fd, .size = bytes};
-    for (bool at_end = false; !at_end;) {
-      TRY(const Readdirp::Reply reply, group_[child].xlator->fop(call, op));
-      for (const DirEntry& entry : reply.entries) {
-        op.offset = entry.d_off;
-        if (entry.name == "." || entry.name == ".." || is_private(*directory, entry.name)) continue;
-        Seen& seen = names[entry.name];
-        ++seen.count;
-        seen.gfids.insert(entry.stat.gfid);
-        seen.types.insert(entry.stat.type());
-      }
-      at_end = reply.at_end || reply.entries.empty();
-    }
-    return Void{};
+    const FileClient brick(*group_[child].xlator, call);
+    return brick.read_entries(Readdirp{.fd = opened.fd, .size = listing_bytes}, add);
   });
   for (const Result<Void>& one : listed) TRY_VOID(one);
   std::erase_if(names, [&](const auto& entry) {
@@ -340,7 +335,7 @@ Result<bool> Healer::drop_other_type(Call& call, std::size_t child, const Iatt& 
     const auto there =
         group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(right))});
     if (there) return there->stat.type() == right.type();
-    if (there.error() == Errno::noent || there.error() == Errno::stale) return true;
+    if (is_gone(there.error())) return true;
     return std::unexpected(there.error());
   };
   TRY(const bool had_room, has_room());

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/fops/file_client.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -270,32 +271,15 @@ Result<std::optional<Child>> Directories::mds_of(Call& call, const InodePtr& ino
 
 Result<Void> Directories::for_each_name(Call& call, Child child, const InodePtr& directory,
                                         const std::function<void(const DirEntry&)>& visit) {
-  Opendir open{.loc = Loc::of(directory)};
-  TRY(const Opendir::Reply opened, at(child, call, open));
-  for (std::uint64_t offset = 0;;) {
-    Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-    TRY(const Readdir::Reply batch, at(child, call, read));
-    for (const DirEntry& entry : batch.entries)
-      if (!is_dot(entry.name)) visit(entry);
-    if (batch.at_end || batch.entries.empty()) return Void{};
-    offset = batch.entries.back().d_off;
-  }
+  const FileClient files(*xlator().children()[child], call);
+  return files.read_directory(directory, Readdir{.size = listing_bytes}, visit);
 }
 
 Result<Void> Directories::for_each_entry(Call call, Child child, const InodePtr& directory,
                                          const Dict& xattrs,
                                          const std::function<bool(DirEntry&)>& visit) {
-  Opendir open{.loc = Loc::of(directory)};
-  TRY(const Opendir::Reply opened, at(child, call, open));
-  for (std::uint64_t offset = 0;;) {
-    Readdirp read{.fd = opened.fd, .offset = offset, .size = 128 * 1024, .xdata = xattrs};
-    TRY(Readdirp::Reply batch, at(child, call, read));
-    for (DirEntry& entry : batch.entries) {
-      offset = entry.d_off;
-      if (!is_dot(entry.name) && !visit(entry)) return Void{};
-    }
-    if (batch.at_end || batch.entries.empty()) return Void{};
-  }
+  const FileClient files(*xlator().children()[child], std::move(call));
+  return files.read_directory(directory, Readdirp{.size = listing_bytes, .xdata = xattrs}, visit);
 }
 
 Result<Void> Directories::count(Call& call, const InodePtr& inode, Child mds, std::int32_t change) {

@@ -137,8 +137,7 @@ Result<std::optional<Loc>> DirectoryHeal::name_after(Call& call, const InodePtr&
                                                      Child hashed, const Answers<Lookup>& answers) {
   const auto has = [&](Child child, const Loc& name) -> Result<bool> {
     Lookup look{.loc = Loc::of(name.parent, name.name)};
-    const Result<Lookup::Reply> found = at(child, call, look);
-    if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
+    TRY(const auto found, unless_gone(at(child, call, look)));
     return found && found->stat.gfid == inode->gfid();
   };
   if (!answers[hashed] && !is_absent(answers[hashed].error().code))
@@ -537,8 +536,7 @@ Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op,
 }
 
 Result<Void> DirectoryHeal::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
-  const Result<DirectoryView> healed = heal(call, loc, gfid);
-  if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());
+  TRY_VOID(unless_gone(heal(call, loc, gfid)));
   return Void{};
 }
 

@@ -15,6 +15,7 @@
 #include <algorithm>
 
 #include "protocol/cluster/removed_names.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/readdir.h"
@@ -89,19 +90,14 @@ Result<Void> ReaddirFops::suspect_all_names(Call& call, const FdPtr& fd) {
                  fmt::format("<gfid:{}>: a brick cannot tell which files have migrated during the "
                              "listing; list the directory again",
                              fd->gfid().text()));
-  Call own = as_root(call);
-  Opendir open{.loc = Loc::of(fd->inode())};
-  TRY(const Opendir::Reply opened, xlator().fop(own, open));
+  const FileClient files(xlator(), as_root(call));
+  TRY(const Opendir::Reply opened, files.send(Opendir{.loc = Loc::of(fd->inode())}));
   opened.fd->slots().get_or_make<FdState>(index()).is_second_pass = true;
-  for (std::uint64_t offset = 0;;) {
-    Readdir read{.fd = opened.fd, .offset = offset, .size = 128 * 1024};
-    read.xdata.set_int(s3_keys::plain_names, 1);
-    TRY(const Readdir::Reply batch, xlator().fop(own, read));
-    for (const DirEntry& entry : batch.entries)
-      if (entry.d_type != DT_DIR) state.shown.suspect(entry.name);
-    if (batch.at_end || batch.entries.empty()) break;
-    offset = batch.entries.back().d_off;
-  }
+  Readdir read{.fd = opened.fd, .size = listing_bytes};
+  read.xdata.set_int(s3_keys::plain_names, 1);
+  TRY_VOID(files.read_entries(std::move(read), [&](const DirEntry& entry) {
+    if (entry.d_type != DT_DIR) state.shown.suspect(entry.name);
+  }));
   state.shown.set_coverage(Coverage::complete);
   return Void{};
 }

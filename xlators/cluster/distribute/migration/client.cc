@@ -114,12 +114,12 @@ void MigrationClient::record_write(Inode& file, Child child) {
 
 Result<bool> MigrationClient::has_left(Call& call, const InodePtr& inode, Child child) {
   const Result<MigrationState> seen = steps_.read_state(call, inode, child);
-  return seen ? seen->phase == Phase::linkto : is_gone(seen.error());
+  return seen ? seen->phase == Phase::linkto : proves_absence(seen.error());
 }
 
 Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& inode, Child child) {
   const Result<MigrationState> seen = steps_.read_state(call, inode, child);
-  if (!seen) return is_gone(seen.error());
+  if (!seen) return proves_absence(seen.error());
   if (!seen->peer) return false;
   if (!seen->is_complete_target()) return seen->phase != Phase::normal;
   TRY_VOID(steps_.await_switch(call, inode, child, *seen->peer));
@@ -151,8 +151,7 @@ Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, C
   changed.poststat.mode &= ~std::uint32_t{S_ISVTX};
   Call own = as_root(call);
   Setattr op{.loc = Loc::of(inode), .stbuf = changed.poststat, .valid = setattr_valid::mode};
-  const Result<Setattr::Reply> done = on_file(own, op);
-  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  TRY_VOID(unless_gone(on_file(own, op)));
   return Void{};
 }
 
@@ -164,8 +163,7 @@ Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Ch
   Call own = as_root(call);
   Lookup look{.loc = Loc::of(inode)};
   for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
-  const Result<Lookup::Reply> now = at(child, own, look);
-  if (!now && !is_absent(now.error().code)) return std::unexpected(now.error());
+  TRY(const auto now, unless_gone(at(child, own, look)));
   return now && std::ranges::all_of(added, [&](const Dict::Entry& counter) {
            const auto sum = sums.get_bytes(counter.first.text());
            return sum && sum == now->xdata.get_bytes(counter.first.text());

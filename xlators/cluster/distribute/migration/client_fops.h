@@ -23,7 +23,7 @@ namespace ashlar::distribute {
 
 /// Evaluates the error of a request to the file's former subvolume.
 /// errors  any but a missing file: it is unknown whether the file or its remains answered before
-inline Result<bool> is_gone(const Error& failure) {
+inline Result<bool> proves_absence(const Error& failure) {
   if (is_absent(failure.code)) return true;
   return std::unexpected(failure);
 }
@@ -296,7 +296,7 @@ Result<bool> MigrationClient::has_left(Call& call, const F& op, Child child) {
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> open = at(child, own, look);
       if (open) return phase_of(open->stat) == Phase::linkto;
-      if (open.error() != Errno::badfd) return is_gone(open.error());
+      if (open.error() != Errno::badfd) return proves_absence(open.error());
     }
   return has_left(call, inode_of(op), child);
 }

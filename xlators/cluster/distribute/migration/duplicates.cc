@@ -46,8 +46,7 @@ Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
 Result<Void> Migrator::drop_hidden_empty_file(Job& job) {
   Call call = call_;
   Lookup look{.loc = Loc::of(job.name.parent, job.name.name), .xdata = with_own_keys({})};
-  const Result<Lookup::Reply> left = at(job.source, call, look);
-  if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
+  TRY(const auto left, unless_gone(at(job.source, call, look)));
   if (!left || left->stat.gfid != job.inode->gfid() || !left->stat.is_regular() ||
       left->stat.size > 0 || left->stat.nlink != 1 || migration_state(*left).has_linkto_xattr)
     return Void{};
@@ -71,9 +70,8 @@ Result<bool> Migrator::has_same_data(const Iatt& hidden, Child child, Child othe
   const InodePtr inode = inodes().intern(hidden);
   Call call = call_;
   Stat ask{.loc = Loc::of(inode)};
-  const Result<Stat::Reply> seen = at(other, call, ask);
-  if (!seen && is_absent(seen.error().code)) return false;  // it is another file
-  if (!seen) return std::unexpected(seen.error());
+  TRY(const auto seen, unless_gone(at(other, call, ask)));
+  if (!seen) return false;  // it is another file
   if (!hidden.is_regular() || !seen->stat.is_regular() || hidden.nlink != 1) return false;
   // A linkto file or an end of a migration can disappear at any time.
   if (phase_of(seen->stat) != Phase::normal) return false;

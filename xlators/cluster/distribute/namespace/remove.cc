@@ -19,6 +19,7 @@
 #include "core/reached.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -347,27 +348,22 @@ Result<Void> RemoveFops::check_entries(
   Call call = as_root(caller);
   const auto outcomes = parallel(all_, [&](Child child) -> Result<Void> {
     Call own = call;
-    Opendir open{.loc = Loc::of(inode)};
+    const FileClient files(*xlator().children()[child], call);
     const Result<Opendir::Reply> opened =
         is_anonymous ? Opendir::Reply{.fd = Fd::anonymous(inode, O_RDONLY | O_DIRECTORY)}
-                     : at(child, own, open);
-    if (!opened && is_absent(opened.error().code)) return Void{};
+                     : files.send(Opendir{.loc = Loc::of(inode)});
+    if (is_gone(opened)) return Void{};
     if (!opened) return std::unexpected(opened.error());
-    std::uint64_t offset = 0;
-    for (bool at_end = false; !at_end;) {
-      Readdirp read{.fd = opened->fd, .offset = offset, .size = 128 * 1024};
-      read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
-      xattrs_.ask_for_rename(read.xdata);
-      const Result<Readdirp::Reply> batch = at(child, own, read);
-      if (!batch && is_absent(batch.error().code))
-        return Void{};  // heal finished an interrupted removal
-      if (!batch) return std::unexpected(batch.error());
-      for (const DirEntry& entry : batch->entries)
-        if (!is_dot(entry.name)) TRY_VOID(check(own, child, entry));
-      at_end = batch->at_end || batch->entries.empty();
-      if (!batch->entries.empty()) offset = batch->entries.back().d_off;
-    }
-    return Void{};
+    Readdirp read{.fd = opened->fd, .size = listing_bytes};
+    read.xdata.set_int(DictKey(xattrs_.linkto), static_cast<std::int64_t>(256));
+    xattrs_.ask_for_rename(read.xdata);
+    Result<Void> checked;
+    // The copy is gone if heal has finished an interrupted removal.
+    TRY_VOID(unless_gone(files.read_entries(std::move(read), [&](const DirEntry& entry) {
+      checked = check(own, child, entry);
+      return checked.has_value();
+    })));
+    return checked;
   });
   for (const auto& outcome : outcomes)
     if (!outcome) return std::unexpected(outcome.error());

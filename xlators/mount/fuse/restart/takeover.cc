@@ -3,9 +3,9 @@
 
 #include <fcntl.h>
 
+#include "protocol/fops/gone.h"
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"
-#include "xlators/mount/front/gone.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"
@@ -163,7 +163,7 @@ Result<Void> Takeover::for_each_working_handle(Result<Void> (Takeover::*step)(Ha
     if (!outcome) return;
     const Result<Void> done = (this->*step)(handle);
     if (done) return;
-    if (inheritance_.is_planned && !front::is_gone(done)) {
+    if (inheritance_.is_planned && !is_gone(done)) {
       outcome = fail(done.error().code, "fuse",
                      fmt::format("the open file <gfid:{}> would be lost: {}; close it or bring its "
                                  "bricks back, and try again",

@@ -167,8 +167,7 @@ Result<Void> Bucket::try_prune(Path path) const {
     const Node& directory = chain[depth];
     if (!directory.xattrs.contains(xattrs::implicit) || metadata_of(directory)) break;
     // An rmdir that fails costs distribute far more than this listing.
-    const Result<bool> is_empty = is_empty_directory(files_, directory.inode);
-    if (!is_empty && !is_gone(is_empty.error())) return std::unexpected(is_empty.error());
+    TRY(const auto is_empty, unless_gone(is_empty_directory(files_, directory.inode)));
     if (!is_empty.value_or(true)) break;
     TRY_VOID(remove_directory(chain[depth - 1].inode, path[depth - 1]));
   }

@@ -62,8 +62,7 @@ Result<std::optional<Node>> Files::find(const InodePtr& directory, std::string_v
 }
 
 Result<Void> Files::check_readable(const InodePtr& inode) const {
-  TRY_VOID(send(Access{.loc = Loc::of(inode), .mask = R_OK}));
-  return Void{};
+  return perform(Access{.loc = Loc::of(inode), .mask = R_OK});
 }
 
 Result<Node> Files::make_directory(const InodePtr& parent, std::string_view name,
@@ -88,8 +87,7 @@ Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name,
 Result<Void> Files::remove_own(const InodePtr& directory, std::string_view name) const {
   Unlink op{.loc = Loc::of(directory, name)};
   op.xdata.set_int(recycle::bypass_key, 1);
-  const Result<Unlink::Reply> reply = send(std::move(op));
-  if (!reply && !is_gone(reply.error())) return std::unexpected(reply.error());
+  TRY_VOID(unless_gone(send(std::move(op))));
   return Void{};
 }
 
@@ -106,20 +104,7 @@ Result<Payload> Files::read(const FdPtr& fd, std::uint64_t offset, std::size_t b
   return reply.data.slice(0, bytes);
 }
 
-Result<Void> Files::write(const FdPtr& fd, std::uint64_t offset, Payload data) const {
-  while (!data.empty()) {
-    TRY(const Write::Reply reply, send(Write{.fd = fd, .offset = offset, .data = data}));
-    if (reply.written == 0) return fail(Errno::io, "s3", "a write has made no progress");
-    offset += reply.written;
-    data = data.slice(reply.written, data.size());
-  }
-  return Void{};
-}
-
-Result<Void> Files::sync(const FdPtr& fd) const {
-  TRY_VOID(send(Fsync{.fd = fd}));
-  return Void{};
-}
+Result<Void> Files::sync(const FdPtr& fd) const { return perform(Fsync{.fd = fd}); }
 
 Result<Void> Files::sync(const InodePtr& inode) const {
   const Files own = housekeeping();  // the caller may be allowed to write but not to read
@@ -128,8 +113,7 @@ Result<Void> Files::sync(const InodePtr& inode) const {
     return own.sync(fd);
   }
   TRY(const Opendir::Reply opened, own.send(Opendir{.loc = Loc::of(inode)}));
-  TRY_VOID(own.send(Fsyncdir{.fd = opened.fd}));
-  return Void{};
+  return own.perform(Fsyncdir{.fd = opened.fd});
 }
 
 // The sync commits each brick's journal, which has the creation of the directories above too.
@@ -163,23 +147,18 @@ Result<Void> Files::replace_xattr(const InodePtr& inode, KeyName name, std::stri
 
 Result<Void> Files::read_directory(const InodePtr& directory, const ReadOptions& options,
                                    const std::function<Result<bool>(DirEntry&)>& visit) const {
-  TRY(const Opendir::Reply opened, send(Opendir{.loc = Loc::of(directory)}));
   Dict xdata;
   if (options.is_plain) xdata.set_int(s3_keys::plain_names, 1);
   if (options.xattr) xdata.set_int(*options.xattr, 0);
-  for (std::uint64_t offset = 0;;) {
+  const auto visit_unless_stopping = [&](DirEntry& entry) -> Result<bool> {
     if (this_fiber::stopping()) return fail(Errno::canceled, "s3");
-    TRY(Readdir::Reply reply, options.is_plain
-                                  ? send(Readdir{opened.fd, offset, options.batch_bytes, xdata})
-                                  : send(Readdirp{opened.fd, offset, options.batch_bytes, xdata}));
-    for (DirEntry& entry : reply.entries) {
-      offset = entry.d_off;
-      if (entry.name == "." || entry.name == "..") continue;
-      TRY(const bool goes_on, visit(entry));
-      if (!goes_on) return Void{};
-    }
-    if (reply.at_end || reply.entries.empty()) return Void{};
-  }
+    return visit(entry);
+  };
+  const auto read_with = [&](auto request) {
+    return FileClient::read_directory(directory, std::move(request), visit_unless_stopping);
+  };
+  return options.is_plain ? read_with(Readdir{.size = options.batch_bytes, .xdata = xdata})
+                          : read_with(Readdirp{.size = options.batch_bytes, .xdata = xdata});
 }
 
 Result<Void> Files::with_lock(const InodePtr& directory, std::string_view name,

@@ -5,7 +5,7 @@
 #include <initializer_list>
 #include <optional>
 
-#include "core/xlator.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/names/gfid_sequence.h"
 
 namespace ashlar::s3 {
@@ -18,12 +18,14 @@ struct Node {
 };
 
 /// Every function that returns a Result suspends. None follows a symbolic link.
-class Files {
+class Files : public FileClient {
  public:
   Files(Xlator& gateway, const Log& log, GfidSequence& gfids, Call call)
-      : gateway_(&gateway), log_(&log), gfids_(&gfids), call_(std::move(call)) {}
+      : FileClient(below(gateway, std::move(call))),
+        gateway_(&gateway),
+        log_(&log),
+        gfids_(&gfids) {}
 
-  const Call& call() const { return call_; }
   Lane& lane() const { return gateway_->lane(); }
   InodeTable& inodes() const { return gateway_->inodes(); }
   const Log& log() const { return *log_; }
@@ -32,14 +34,7 @@ class Files {
   /// Returns the caller's view without permission checks. New objects still belong to the caller.
   Files unchecked() const;
 
-  /// Translators change the Call, so each fop gets its own. Several fibers may send at once.
-  template <class F>
-  Result<typename F::Reply> send(F op) const {
-    Call call = call_;
-    return gateway_->next(call, op);
-  }
-
-  /// Returns nothing if the name, or the directory itself, does not exist.
+  /// Returns nothing if the name, or the directory itself, does not exist. Retries after ESTALE.
   Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
                                    std::initializer_list<KeyName> xattrs = {}) const;
   /// errors  acces
@@ -58,7 +53,6 @@ class Files {
   /// flags  O_DIRECT bypasses the caches of the client graph
   Result<Payload> read(const FdPtr& fd, std::uint64_t offset, std::size_t bytes,
                        std::uint32_t flags = 0) const;
-  Result<Void> write(const FdPtr& fd, std::uint64_t offset, Payload data) const;
   /// Waits until all writes have reached the bricks and are durable there.
   Result<Void> sync(const FdPtr& fd) const;
   /// Makes the attributes and xattrs of a file or directory, and a directory's names, durable.
@@ -78,7 +72,7 @@ class Files {
     /// Return only names and types, possibly twice; see s3_keys::plain_names.
     bool is_plain = false;
     std::optional<KeyName> xattr = {};
-    std::uint32_t batch_bytes = 128 << 10;
+    std::uint32_t batch_bytes = listing_bytes;
   };
   /// Calls `visit` for each entry except "." and "..", until it returns false.
   Result<Void> read_directory(const InodePtr& directory, const ReadOptions& options,
@@ -95,7 +89,6 @@ class Files {
   Xlator* gateway_;
   const Log* log_;
   GfidSequence* gfids_;
-  Call call_;
 };
 
 /// Calls `work` with each number below `count`, 64 at a time. Stops after an error. Suspends.
