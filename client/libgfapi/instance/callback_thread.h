@@ -23,8 +23,6 @@ class CallbackThread {
   /// Queues a callback; callbacks run in order.
   /// cost  one wake-up if the thread is asleep
   void post(Task callback);
-  /// True when called on the callback thread.
-  bool is_current() const { return std::this_thread::get_id() == thread_.get_id(); }
 
  private:
   void serve();

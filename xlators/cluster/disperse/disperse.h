@@ -194,8 +194,6 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // xattrs.cc
   template <class F>
   Result<DictReply> get_xattr(Call& call, F& op);
-  template <class F>
-  Result<DictReply> get_from_all(Call& call, F& op);
 
   // data.cc
   void report_unreadable(std::size_t child, const InodePtr& file);

@@ -20,7 +20,6 @@ inline constexpr KeyName force_replace{"force-replace"};
 inline constexpr KeyName sync_xattrs{"sync_backend_xattrs"};
 inline constexpr KeyName protect_writes{"trusted.glusterfs.protect.writes"};
 inline constexpr KeyName ignore_quota{"ignore-deem-statfs"};
-inline constexpr KeyName rename_log{"changelog.rename-op"};
 inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";

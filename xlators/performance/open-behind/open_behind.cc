@@ -29,9 +29,6 @@ namespace {
 /// Fops after which a deferred open might be refused.
 template <class F>
 concept ChangesRights = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr>;
-/// Fops after which the file may no longer exist.
-template <class F>
-concept Removes = AnyOf<F, Unlink, Rename>;
 
 }  // namespace
 

@@ -535,9 +535,4 @@ Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op,
   return at(child, call, op);
 }
 
-Result<Void> DirectoryHeal::heal_if_there(Call& call, const Loc& loc, const Gfid& gfid) {
-  TRY_VOID(unless_gone(heal(call, loc, gfid)));
-  return Void{};
-}
-
 }  // namespace ashlar::distribute

@@ -32,9 +32,6 @@ class DirectoryHeal : Component {
   /// errors  noent: the directory was removed or renamed meanwhile · those of subvolumes
   /// Suspends; cost about 6 round trips, and 1 for each subvolume when ranges are written
   Result<DirectoryView> heal(Call& call, const Loc& loc, const Gfid& gfid);
-  /// As `heal`, but succeeds if the directory is not under this name. After an interrupted rename,
-  /// this gives all copies one of the two names.
-  Result<Void> heal_if_there(Call& call, const Loc& loc, const Gfid& gfid);
   /// Creates the missing copies of a directory and of its ancestors, from the root down. Suspends;
   /// cost 2 round trips and those of heal for each level
   Result<Void> heal_path(Call& call, const InodePtr& inode);
