@@ -1,8 +1,6 @@
-// The protocol of delegations, and the rules that bricks and clients must apply alike: which fops
-// change something, and what a fop touches (docs/internals/delegations.md).
+// The protocol of delegations, and the rule that bricks and clients must apply alike: what a fop
+// touches (docs/internals/delegations.md).
 #pragma once
-
-#include <fcntl.h>
 
 #include <algorithm>
 #include <array>
@@ -15,6 +13,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
+#include "protocol/fops/effects.h"
 
 namespace ashlar::delegation {
 
@@ -129,28 +128,6 @@ Touched touched_by(const F& op) {
   if constexpr (NewEntry<F> || std::same_as<F, Put>)
     if (const auto gfid = op.xdata.get_gfid(keys::gfid_req)) touched.add(object_key(*gfid));
   return touched;
-}
-
-template <class F>
-concept ChangesNames = EntryWrite<F> || AnyOf<F, Put, Namelink>;
-
-/// Disperse reads its counters by adding zero to them.
-inline bool adds_zero(XattropFlags flags, const Dict& operands) {
-  if (flags != XattropFlags::add32 && flags != XattropFlags::add64) return false;
-  return std::ranges::all_of(operands, [](const Dict::Entry& entry) {
-    const auto* value = std::get_if<DictBytes>(&entry.second);
-    return value && value->bytes.find_first_not_of('\0') == std::string::npos;
-  });
-}
-
-template <class F>
-bool is_change(const F& op) {
-  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-    return !adds_zero(op.flags, op.dict);
-  else if constexpr (std::same_as<F, Open>)
-    return (op.flags & O_TRUNC) != 0;
-  else
-    return InodeWrite<F> || ChangesNames<F>;
 }
 
 }  // namespace ashlar::delegation

@@ -89,7 +89,7 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
       if (reply && reply->xdata.contains(delegation::attached::granted_id_key))
         ledger->granted(call, request.get_gfid(keys::gfid_req).value_or(target_gfid(op)), request);
     }
-    if (delegation::is_change(op) || std::same_as<F, Lookup>) ledger->answered(F::name, arrived);
+    if (ashlar::is_change(op) || std::same_as<F, Lookup>) ledger->answered(F::name, arrived);
     if (!reply || !reply->xdata.contains(delegation::granted_key)) return reply;
     if constexpr (std::same_as<F, Ipc>) ledger->renewed(call, arrived, reply->xdata);
     if constexpr (std::same_as<F, Lease>)
@@ -104,7 +104,7 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
     bool is_exempt = call.id == 0 || AnyOf<F, Flush, Statfs, Ipc>;
     if constexpr (requires { op.flock; }) is_exempt |= op.flock.type == Flock::unlock;
     if constexpr (requires { op.basename; }) is_exempt |= op.cmd == EntrylkCmd::unlock;
-    DelegationLedger::Access access{.fop = F::name, .is_change = delegation::is_change(op)};
+    DelegationLedger::Access access{.fop = F::name, .is_change = ashlar::is_change(op)};
     if (const Inode* inode = target_inode(op)) access.objects.push_back(inode->gfid());
     if constexpr (LocFop<F>) access.objects.push_back(op.loc.pargfid());
     if constexpr (AnyOf<F, Rename, Link>) access.objects.push_back(op.to.pargfid());

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/reply_attributes.h"
+#include "protocol/fops/effects.h"
 #include "xlators/mount/front/setid.h"
 
 namespace ashlar::gfapi {
@@ -18,15 +19,13 @@ class SetidFiles {
   /// suspend.
   template <class F>
   Result<Void> before(Xlator& top, const Call& call, const F& op) {
-    if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill,
-                        CopyFileRange>) {
-      Inode* file = target_inode(op);
-      if constexpr (std::same_as<F, CopyFileRange>) file = op.to->inode().get();
-      if (call.uid == 0 || !file || !files_.contains(file->gfid())) return Void{};
+    if constexpr (InodeWrite<F>) {
+      const Effects effects = effects_of(op);
+      if (call.uid == 0 || !effects.data || !effects.object) return Void{};
+      if (!files_.contains(effects.object->gfid())) return Void{};
       // A descriptor that is not open for writing gets an error, which must change nothing.
-      if constexpr (FdFop<F>)
-        if ((op.fd->flags() & O_ACCMODE) == O_RDONLY) return Void{};
-      TRY_VOID(front::clear_setid(top, call, InodePtr(file)));
+      if (effects.fd && (effects.fd->flags() & O_ACCMODE) == O_RDONLY) return Void{};
+      TRY_VOID(front::clear_setid(top, call, InodePtr(effects.object)));
     }
     return Void{};
   }

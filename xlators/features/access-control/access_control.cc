@@ -20,6 +20,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/effects.h"
 #include "protocol/recycle.h"
 #include "rules.h"
 
@@ -61,12 +62,6 @@ std::vector<std::string_view> changed_xattrs(const F& op) {
     return {op.name_};
   for (const auto& [key, value] : *listed) names.push_back(key.text());
   return names;
-}
-
-/// Whether the rename or link is features/recycle's, and needs only the permission to unlink.
-template <class F>
-bool is_deletion(const F& op) {
-  return op.xdata.contains(recycle::keep_key) && recycle::is_bin(op.to.pargfid());
 }
 
 std::optional<Acl> acl_in(const Dict& xdata, KeyName key) {
@@ -325,12 +320,12 @@ Result<Void> AccessControl::check_link_for_rename(Call& call, const Link& op,
   if (is_exempt(call) || !op.from.inode) return Void{};
   TRY(const PermissionsPtr file, permissions(*op.from.inode));
   TRY_VOID(check_removal(call, Loc{.parent = inodes().intern(old_parent)}, file->uid));
-  if (is_deletion(op)) return Void{};
+  if (effects_of(op).is_deletion) return Void{};  // it needs only the permission to unlink
   return check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid).value_or(call.uid));
 }
 
 Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
-  if (!is_deletion(op)) TRY_VOID(check_outside_bin(call, op.to));
+  if (!effects_of(op).is_deletion) TRY_VOID(check_outside_bin(call, op.to));
   if (const auto old_parent = op.xdata.get_gfid(rename_keys::old_parent);
       old_parent && !old_parent->is_null())
     return next_if(check_link_for_rename(call, op, *old_parent), call, op);
@@ -343,7 +338,7 @@ Result<Link::Reply> AccessControl::fop(Call& call, Link& op) {
 
 Result<Rename::Reply> AccessControl::fop(Call& call, Rename& op) {
   TRY_VOID(check_removal(call, op.from));
-  if (is_deletion(op)) return next(call, op);
+  if (effects_of(op).is_deletion) return next(call, op);
   TRY_VOID(check_outside_bin(call, op.to));
   TRY_VOID(check_removal(call, op.to, op.xdata.get_int(rename_keys::replaced_uid)));
   const bool is_in_place = op.from.parent == op.to.parent;

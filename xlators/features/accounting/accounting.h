@@ -15,14 +15,12 @@
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/fops/effects.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/features/accounting/brick_quota.h"
 
 namespace ashlar::quota {
 
-/// The fops that can change the charge of an existing object without changing a name.
-template <class F>
-concept ChangesObject = InodeWrite<F> || std::same_as<F, Open>;
 template <class F>
 concept MakesObject = NewEntry<F> || std::same_as<F, Put>;
 

@@ -178,13 +178,9 @@ Result<Void> Accounting::admit(const Call& call, const F& op, Change& change) {
 template <ChangesObject F>
 Result<typename F::Reply> Accounting::track(Call& call, F& op) {
   if (!may_alter_charge(op)) return next(call, op);
-  InodePtr inode;
-  if constexpr (std::same_as<F, CopyFileRange>)
-    inode = op.to ? op.to->inode() : InodePtr();
-  else if constexpr (FdFop<F>)
-    inode = op.fd ? op.fd->inode() : InodePtr();
-  else
-    inode = op.loc.inode ? op.loc.inode : find_named(op.loc);
+  InodePtr inode(effects_of(op).object);
+  if constexpr (LocFop<F>)
+    if (!inode) inode = find_named(op.loc);
   if (!inode) return next(call, op);  // the child rejects it
   Change change(tracker(), inode);
   TRY_VOID(check_kept_file(call, op.xdata, inode, change.charge(), grown_by(op, change.charge())));

@@ -7,15 +7,10 @@
 #include <fcntl.h>
 
 #include "core/xlator.h"
+#include "protocol/fops/effects.h"
 
 namespace ashlar {
 namespace {
-
-template <class F>
-concept ChangeOfNames = AnyOf<F, Unlink, Rmdir, Rename>;
-template <class F>
-concept AlwaysHeld =
-    ChangeOfNames<F> || AnyOf<F, Truncate, Ftruncate, Removexattr, Fremovexattr, Fsync>;
 
 /// True if the barrier delays the reply to this fop.
 template <class F>
@@ -24,7 +19,8 @@ bool is_delayed(const F& op) {
     return op.fd &&
            ((op.fd->flags() | static_cast<std::int32_t>(op.flag)) & (O_SYNC | O_DSYNC)) != 0;
   else
-    return AlwaysHeld<F>;
+    return effects_of(op).removed ||
+           AnyOf<F, Truncate, Ftruncate, Removexattr, Fremovexattr, Fsync>;
 }
 
 }  // namespace

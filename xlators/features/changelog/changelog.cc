@@ -135,8 +135,9 @@ class Changelog final : public EveryFopXlator<Changelog> {
       Result<typename F::Reply> reply = next(call, op);
       if (must_record(reply)) record_name(call, op, reply, removed);
       return reply;
-    } else if constexpr (InodeWrite<F> || std::same_as<F, Open>) {
-      if (options_.is_on) guard_ctime(op);
+    } else if constexpr (ChangesObject<F>) {
+      if constexpr (AnyOf<F, Write, Discard, Zerofill, CopyFileRange>)
+        if (options_.is_on) guard_ctime(op);
       Result<typename F::Reply> reply = next(call, op);
       if (must_record(reply)) record_object(call, op, reply);
       return reply;
@@ -163,17 +164,12 @@ class Changelog final : public EveryFopXlator<Changelog> {
   /// Suspends.
   template <class F>
   void guard_ctime(const F& op) {
+    const Effects effects = effects_of(op);
+    const InodePtr inode(effects.object);
+    if (!inode) return;
+    std::uint64_t offset = effects.data->begin;
     if constexpr (std::same_as<F, Write>)
-      guard_ctime(op.fd, write_ranges::has_list(op) ? 0 : op.offset);
-    else if constexpr (AnyOf<F, Discard, Zerofill>)
-      guard_ctime(op.fd, op.offset);
-    else if constexpr (std::same_as<F, CopyFileRange>)
-      guard_ctime(op.to, op.off_out);
-  }
-
-  void guard_ctime(const FdPtr& fd, std::uint64_t offset) {
-    if (!fd) return;
-    const InodePtr inode = fd->inode();
+      if (write_ranges::has_list(op)) offset = 0;
     inode->slots().get_or_make<CtimeGuard>(index()).prepare_write(*writer_, options_.brick,
                                                                   inode->gfid(), offset);
   }
@@ -214,9 +210,8 @@ class Changelog final : public EveryFopXlator<Changelog> {
 
   template <class F>
   void record_object(const Call& call, const F& op, const Result<typename F::Reply>& reply) {
-    const Inode* inode = target_inode(op);
-    if constexpr (std::same_as<F, CopyFileRange>) inode = op.to ? op.to->inode().get() : nullptr;
-    if (!inode) return;
+    const Inode* inode = effects_of(op).object;
+    if (!inode && !LocFop<F>) return;
     if constexpr (std::same_as<F, Write>) {
       if (write_ranges::has_list(op)) {
         for (const write_ranges::Range& range : write_ranges::of(op))
@@ -226,9 +221,9 @@ class Changelog final : public EveryFopXlator<Changelog> {
     }
     const std::optional<Extent> extent = changed_extent(op, reply);
     if (!extent) return;
-    Gfid gfid = inode->gfid();
+    Gfid gfid = inode ? inode->gfid() : Gfid::null();
     if constexpr (LocFop<F>)
-      if (Call own = call; !op.loc.inode) gfid = gfid_at(own, op.loc);
+      if (Call own = call; !inode && op.loc.parent) gfid = gfid_at(own, op.loc);
     if (!gfid.is_null()) add_object(call, gfid, *extent);
   }
 

@@ -1,9 +1,6 @@
 // What each fop may have changed: the rules that turn a fop and its outcome into records.
 #pragma once
 
-#include <fcntl.h>
-#include <linux/falloc.h>
-
 #include <algorithm>
 #include <concepts>
 #include <cstdint>
@@ -12,16 +9,15 @@
 
 #include "core/fops.h"
 #include "protocol/caller_flags.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/effects.h"
 #include "protocol/journal.h"
 
 namespace ashlar::journal {
 
 /// The bytes of a file that a fop has changed; none if it has changed attributes or xattrs.
-struct Extent {
-  std::uint64_t begin = 0, end = 0;
-};
+using Extent = Effects::Range;
+static_assert(Extent::to_end == Ranges::infinity);
 inline constexpr Extent whole_file{0, Ranges::infinity};
 
 /// A fop that fails with one of these errors has changed nothing.
@@ -38,47 +34,34 @@ inline bool is_cluster_xattr(std::string_view name) {
 }
 
 /// Shard keeps the size of a file by adding to an xattr, and reads it by adding zero.
-inline bool changes_shard_size(const Dict& increments) {
-  return std::ranges::any_of(increments, [](const Dict::Entry& entry) {
+inline bool changes_shard_size(XattropFlags type, const Dict& operands) {
+  return std::ranges::any_of(operands, [type](const Dict::Entry& entry) {
     return entry.first.text().starts_with("trusted.glusterfs.shard.") &&
-           on_disk(entry.second).find_first_not_of('\0') != std::string::npos;
+           changes_value(type, entry.second);
   });
 }
 
 /// Returns nothing if the fop has left an existing object as applications see it.
 template <class F>
 std::optional<Extent> changed_extent(const F& op, const Result<typename F::Reply>& reply) {
-  if constexpr (std::same_as<F, Write>) {
-    // The file's end overrides the offset of an append.
-    const bool appends = ((op.fd->flags() | static_cast<std::int32_t>(op.flag)) & O_APPEND) != 0;
-    if (!appends) return Extent{op.offset, op.offset + op.data.size()};
-    return Extent{reply ? std::min(op.offset, reply->prestat.size) : 0, Ranges::infinity};
-  } else if constexpr (AnyOf<F, Truncate, Ftruncate>) {
-    return Extent{reply ? std::min(op.offset, reply->prestat.size) : op.offset, Ranges::infinity};
-  } else if constexpr (std::same_as<F, Fallocate>) {
-    const bool shifts = (op.flags & (FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE)) != 0;
-    return Extent{op.offset, shifts ? Ranges::infinity : op.offset + op.size};
-  } else if constexpr (AnyOf<F, Discard, Zerofill>) {
-    return Extent{op.offset, op.offset + op.size};
-  } else if constexpr (std::same_as<F, CopyFileRange>) {
-    return Extent{op.off_out, op.off_out + op.size};
-  } else if constexpr (std::same_as<F, Open>) {
-    return (op.flags & O_TRUNC) != 0 ? std::optional(whole_file) : std::nullopt;
-  } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    if (op.xdata.contains(disperse_keys::roll_back)) return whole_file;
-    return changes_shard_size(op.dict) ? std::optional(Extent{}) : std::nullopt;
-  } else if constexpr (AnyOf<F, Setxattr, Fsetxattr>) {
-    if (op.dict.contains(disperse_keys::undo_last_write)) return whole_file;
-    const auto is_hidden = [](const Dict::Entry& entry) {
-      return is_cluster_xattr(entry.first.text());
-    };
-    return std::ranges::all_of(op.dict, is_hidden) ? std::nullopt : std::optional(Extent{});
-  } else if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
-    return is_cluster_xattr(op.name_) ? std::nullopt : std::optional(Extent{});
-  } else {
-    static_assert(AnyOf<F, Setattr, Fsetattr>);
-    return Extent{};
+  const Effects effects = effects_of(op);
+  if (effects.rolls_back) return whole_file;
+  if (std::optional<Extent> extent = effects.data) {
+    if (extent->end != Extent::to_end) return extent;
+    // The file's former end overrides the offset of an append, and is unknown after an error.
+    if (!reply && std::same_as<F, Write>) return whole_file;
+    if constexpr (requires { reply->prestat; })
+      if (reply) extent->begin = std::min(extent->begin, reply->prestat.size);
+    return extent;
   }
+  bool is_seen = effects.attributes;
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    is_seen = changes_shard_size(op.flags, op.dict);
+  else if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    for (const auto& [key, value] : op.dict) is_seen |= !is_cluster_xattr(key.text());
+  else if constexpr (AnyOf<F, Removexattr, Fremovexattr>)
+    is_seen = !is_cluster_xattr(op.name_);
+  return is_seen ? std::optional(Extent{}) : std::nullopt;
 }
 
 /// Fills in all but the client and the brick's time.
@@ -102,10 +85,9 @@ NameChange name_change(const Call& call, const F& op, const Result<typename F::R
   } else if constexpr (std::same_as<F, Unlink>) {
     change.fop = Fop::unlink;
   }
-  if constexpr (AnyOf<F, Rename, Link>)
-    change.name = {op.to.pargfid(), op.to.name};
-  else
-    change.name = {op.loc.pargfid(), op.loc.name};
+  const Effects effects = effects_of(op);
+  const Loc& name = effects.added ? *effects.added : *effects.removed;
+  change.name = {name.pargfid(), name.name};
   if constexpr (requires { reply->stat; }) {
     if (reply) change.gfid = reply->stat.gfid;
     if (reply && reply->stat.is_dir()) change.is_directory = true;

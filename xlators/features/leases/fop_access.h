@@ -4,16 +4,11 @@
 #include <fcntl.h>
 
 #include "core/fops.h"
+#include "protocol/fops/effects.h"
 #include "xlators/features/leases/file_leases.h"
 
 namespace ashlar::leases {
 
-template <class F>
-concept ReadsContent = AnyOf<F, Read, Seek>;
-/// Excludes the fops that set xattrs, as GlusterFS does, and flush and fsync, which change nothing.
-template <class F>
-concept ChangesFile =
-    AnyOf<F, Write, Truncate, Ftruncate, Setattr, Fsetattr, Fallocate, Discard, Zerofill, Link>;
 /// Includes the inode locks that cluster translators take before they change a file. A client that
 /// held those while it waited for a lease would keep the lease's owner from writing back.
 template <class F>
@@ -26,13 +21,15 @@ inline Access access_of_open(std::int32_t flags) {
 /// Returns nothing if no lease can forbid the fop.
 template <class F>
 std::optional<Access> access_of(const F& op) {
-  if constexpr (ReadsContent<F>) return Access::read;
-  if constexpr (ChangesFile<F>) return Access::change;
+  if constexpr (AnyOf<F, Read, Seek>) return Access::read;
   if constexpr (std::same_as<F, Open>) return access_of_open(op.flags);
   if constexpr (LocksRange<F>) {
     if (op.flock.type == Flock::unlock || op.cmd == LockCmd::getlk) return {};
     return op.flock.type == Flock::read ? Access::read : Access::change;
   }
+  // As in GlusterFS, a lease does not cover xattrs.
+  const Effects effects = effects_of(op);
+  if (effects.data || effects.attributes || std::same_as<F, Link>) return Access::change;
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/fops/effects.h"
 #include "xlators/features/locks/counts.h"
 #include "xlators/features/locks/inode_locks.h"
 #include "xlators/features/locks/lock_history.h"
@@ -86,10 +87,9 @@ class Locks final : public EveryFopXlator<Locks> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (AnyOf<F, Rename, Link>) record_name_change(call, op.to);
-    if constexpr (AnyOf<F, Rename>) record_name_change(call, op.from);
-    if constexpr (AnyOf<F, Create, Put, Mknod, Mkdir, Symlink, Unlink, Rmdir>)
-      record_name_change(call, op.loc);
+    const Effects effects = effects_of(op);
+    if (effects.added) record_name_change(call, *effects.added);
+    if (effects.removed) record_name_change(call, *effects.removed);
     // A file that migrates to this brick does not bring the history of its locks along.
     if constexpr (AnyOf<F, Open>)
       if (call.pid == pids::rebalance && op.loc.inode) history_.add_gap(op.loc.gfid());

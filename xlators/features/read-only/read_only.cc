@@ -2,28 +2,18 @@
 //
 // Place     brick graph; client graph of a snapshot volume. One child.
 // Promise   with option read-only on, fops of ordinary callers that would change anything fail
-//           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop whose operands are
-//           all zero only reads, and passes because replicate's reads need it.
+//           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop that adds zero only
+//           reads, and passes because replicate's reads need it.
 #include <fcntl.h>
 
-#include <algorithm>
-
 #include "core/xlator.h"
+#include "protocol/fops/effects.h"
 
 namespace ashlar {
 namespace {
 
-template <class F>
-concept Modifying = EntryWrite<F> || InodeWrite<F> || AnyOf<F, Put, Icreate, Namelink>;
-
 bool opens_for_change(std::int32_t flags) {
   return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_TRUNC | O_CREAT | O_APPEND)) != 0;
-}
-
-bool only_reads(const Dict& arrays) {
-  return std::ranges::all_of(arrays, [](const Dict::Entry& entry) {
-    return on_disk(entry.second).find_first_not_of('\0') == std::string::npos;
-  });
 }
 
 }  // namespace
@@ -54,12 +44,8 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
  private:
   template <class F>
   static bool modifies(const F& op) {
-    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      return !only_reads(op.dict);
-    else if constexpr (AnyOf<F, Open>)
-      return opens_for_change(op.flags);
-    else
-      return Modifying<F>;
+    if constexpr (std::same_as<F, Open>) return opens_for_change(op.flags);
+    return is_change(op) || std::same_as<F, Icreate>;
   }
 
   Options options_;

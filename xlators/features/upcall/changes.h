@@ -3,10 +3,10 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
 #include <vector>
 
 #include "core/event.h"
+#include "protocol/fops/effects.h"
 
 namespace ashlar {
 
@@ -20,9 +20,6 @@ inline constexpr std::uint32_t attributes = size | times | own | mode | perm;
 inline constexpr std::uint32_t names = nlink | times | parent_times;
 }  // namespace changed
 
-/// Fops that write, or change the size of, one file.
-template <class F>
-concept WritesData = AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill>;
 template <class F>
 concept SetsAttributes = AnyOf<F, Setattr, Fsetattr>;
 template <class F>
@@ -62,10 +59,9 @@ Dict xattrs_to_change(const F& op) {
     one.set_bytes(DictKey(op.name_), {});
     return one;
   } else if constexpr (CountsInXattrs<F>) {
-    // An operand of zeros only reads.
     Dict counted;
     for (const auto& [key, value] : op.dict)
-      if (on_disk(value).find_first_not_of('\0') != std::string::npos) counted.set(key, value);
+      if (changes_value(op.flags, value)) counted.set(key, value);
     return counted;
   } else if constexpr (SetsAttributes<F>) {
     Dict acl;  // a mode shows in the ACL
@@ -76,15 +72,15 @@ Dict xattrs_to_change(const F& op) {
   }
 }
 
-inline InodePtr target_of(const FdPtr& fd) { return fd ? fd->inode() : InodePtr(); }
-
 template <class F>
 Changes xattr_changes(const F& op, const typename F::Reply& reply, const Before& before) {
   CacheInvalidation event{.flags = RemovesXattr<F> ? changed::xattr_rm : changed::xattr,
                           .xdata = before.xattrs};
   if constexpr (CountsInXattrs<F>) {
-    for (const auto& [key, value] : before.xattrs)
-      if (const DictValue* now = reply.dict.find(key.text())) event.xdata.set(key, *now);
+    // The reply to get_and_set has the former values, and the operands are the new ones.
+    if (op.flags != XattropFlags::get_and_set)
+      for (const auto& [key, value] : before.xattrs)
+        if (const DictValue* now = reply.dict.find(key.text())) event.xdata.set(key, *now);
   } else if (const Iatt* after = reply.xdata.get_iatt(keys::poststat)) {
     event.stat = *after;
     event.flags |= changed::times;
@@ -129,11 +125,7 @@ Changes name_changes(InodeTable& inodes, const F& op, const typename F::Reply& r
 template <class F>
 Changes changes_of(InodeTable& inodes, const F& op, const typename F::Reply& reply,
                    const Before& before) {
-  if constexpr (WritesData<F>) {
-    return {{InodePtr(target_inode(op)), {.flags = changed::data, .stat = reply.poststat}}};
-  } else if constexpr (std::same_as<F, CopyFileRange>) {
-    return {{target_of(op.to), {.flags = changed::data, .stat = reply.poststat}}};
-  } else if constexpr (SetsAttributes<F>) {
+  if constexpr (SetsAttributes<F>) {
     CacheInvalidation event{.flags = changed::attributes, .stat = reply.poststat};
     if (reply.prestat.mode != reply.poststat.mode && !before.xattrs.empty()) {
       event.flags |= changed::xattr;
@@ -142,14 +134,18 @@ Changes changes_of(InodeTable& inodes, const F& op, const typename F::Reply& rep
     return {{InodePtr(target_inode(op)), std::move(event)}};
   } else if constexpr (SetsXattrs<F> || RemovesXattr<F> || CountsInXattrs<F>) {
     return xattr_changes(op, reply, before);
-  } else if constexpr (std::same_as<F, Open>) {
-    if (op.flags & O_TRUNC) return {{op.loc.inode, {.flags = changed::data}}};
-    return {};
-  } else if constexpr (AddsName<F> || RemovesName<F> || AnyOf<F, Link, Rename>) {
+  } else if constexpr (ChangesObject<F>) {
+    const Effects effects = effects_of(op);
+    if (!effects.data) return {};
+    CacheInvalidation event{.flags = changed::data};
+    if constexpr (requires { reply.poststat; }) event.stat = reply.poststat;
+    return {{InodePtr(effects.object), std::move(event)}};
+  } else if constexpr (ChangesNames<F>) {
     Changes all = name_changes(inodes, op, reply, before);
     if constexpr (std::same_as<F, Create>)
       if (op.flags & O_TRUNC)  // the file may have been there
-        all.push_back({target_of(reply.fd), {.flags = changed::data, .stat = reply.stat}});
+        all.push_back({reply.fd ? reply.fd->inode() : InodePtr(),
+                       {.flags = changed::data, .stat = reply.stat}});
     return all;
   } else {
     return {};

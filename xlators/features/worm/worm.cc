@@ -14,16 +14,12 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/effects.h"
 #include "protocol/recycle.h"
 #include "xlators/features/worm/retention.h"
 
 namespace ashlar {
 namespace {
-
-template <class F>
-concept ChangeByName = AnyOf<F, Unlink, Rename, Link, Truncate>;
-template <class F>
-concept ChangeOfOpenFile = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
 bool opens_for_writing(std::int32_t flags) {
   return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_TRUNC | O_APPEND)) != 0;
@@ -31,14 +27,11 @@ bool opens_for_writing(std::int32_t flags) {
 
 template <class F>
 bool is_refused(const F& op) {
-  if constexpr (AnyOf<F, Open>)
-    return opens_for_writing(op.flags);
-  else if constexpr (AnyOf<F, CopyFileRange>)
-    return !op.to || op.to->is_anonymous();
-  else if constexpr (ChangeOfOpenFile<F>)
-    return !op.fd || op.fd->is_anonymous();  // only create gives descriptors for writing
-  else
-    return ChangeByName<F>;
+  if constexpr (AnyOf<F, Open>) return opens_for_writing(op.flags);
+  const Effects effects = effects_of(op);
+  // Only create gives descriptors for writing.
+  if (effects.data) return !effects.fd || effects.fd->is_anonymous();
+  return AnyOf<F, Unlink, Rename, Link>;
 }
 
 }  // namespace
@@ -114,10 +107,8 @@ class Worm final : public EveryFopXlator<Worm> {
     } else if constexpr (AnyOf<F, Setattr, Fsetattr>) {
       return retention.set_attributes(call, op);
     } else {
-      if constexpr (ChangeOfOpenFile<F> || AnyOf<F, Truncate>)
-        TRY_VOID(retention.check_write(call, target));
-      if constexpr (AnyOf<F, CopyFileRange>)
-        if (op.to) TRY_VOID(retention.check_write(call, Loc::of(op.to->inode())));
+      if (const Effects effects = effects_of(op); effects.data && effects.object && !AnyOf<F, Open>)
+        TRY_VOID(retention.check_write(call, Loc::of(InodePtr(effects.object))));
       // After a reconnect a client reopens its files, and may go on reading them.
       if constexpr (AnyOf<F, Open>)
         if ((op.flags & O_TRUNC) != 0 ||
@@ -147,8 +138,7 @@ class Worm final : public EveryFopXlator<Worm> {
   /// be restored or purged whatever its state has become since.
   template <class F>
   static Result<Void> check_new_name(worm::Retention& retention, const Call& call, const F& op) {
-    if (op.xdata.contains(recycle::keep_key) && recycle::is_bin(op.to.pargfid()))
-      return retention.check_removal(call, op.from);
+    if (effects_of(op).is_deletion) return retention.check_removal(call, op.from);
     if (recycle::is_bin(op.xdata.get_gfid(rename_keys::old_parent).value_or(op.from.pargfid())))
       return Void{};
     return retention.check_change(call, op.from);

@@ -287,7 +287,7 @@ Result<Mkdir::Reply> ClientDelegations::make_directory(Call& call, const Mkdir& 
 
 template <class F>
 Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
-  if constexpr (!InodeWrite<F> && !ChangesNames<F> && !std::same_as<F, Open>) {
+  if constexpr (!ChangesObject<F> && !ChangesNames<F>) {
     return send(call, op);
   } else {
     // With the gfid, the bricks leave the directory's delegation to this client.

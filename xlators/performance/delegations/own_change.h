@@ -17,16 +17,11 @@ class OwnChange {
   template <class F>
   OwnChange(Cache& cache, Directories& directories, const F& op)
       : cache_(cache), directories_(directories), touched_(touched_by(op)) {
-    if constexpr (AnyOf<F, Rename, Link>) {
-      touch_entry(op.from);
-      touch_entry(op.to);
-    } else if constexpr (ChangesNames<F>) {
-      touch_entry(op.loc);
-    } else if constexpr (std::same_as<F, CopyFileRange>) {
-      if (op.to) forget(op.to->gfid(), Part::data);
-    } else if (const Inode* inode = target_inode(op)) {
-      forget(inode->gfid(), part_changed_by(op));
-    }
+    const Effects effects = effects_of(op);
+    if constexpr (std::same_as<F, Link>) touch_entry(op.from);
+    if (effects.removed) touch_entry(*effects.removed);
+    if (effects.added) touch_entry(*effects.added);
+    if (effects.object) forget(effects.object->gfid(), part_changed_by(effects));
     began_ = cache_.activity.begin(touched_, Activity::Kind::direct);
   }
   ~OwnChange() { cache_.activity.end(touched_, Activity::Kind::direct); }
@@ -56,14 +51,9 @@ class OwnChange {
  private:
   enum class Part : std::uint8_t { attributes, data, xattrs };
 
-  template <class F>
-  static Part part_changed_by(const F& op) {
-    if constexpr (AnyOf<F, Setattr, Fsetattr>)
-      return op.valid & setattr_valid::size ? Part::data : Part::attributes;
-    else if constexpr (AnyOf<F, Setxattr, Fsetxattr, Removexattr, Fremovexattr, Xattrop, Fxattrop>)
-      return Part::xattrs;
-    else
-      return Part::data;
+  static Part part_changed_by(const Effects& effects) {
+    if (effects.attributes) return Part::attributes;
+    return effects.xattrs ? Part::xattrs : Part::data;
   }
 
   void forget(const Gfid& gfid, Part part);

@@ -21,16 +21,10 @@
 
 #include "core/xlator.h"
 #include "late_open.h"
+#include "protocol/fops/effects.h"
 #include "protocol/inode_keys.h"
 
 namespace ashlar {
-namespace {
-
-/// Fops after which a deferred open might be refused.
-template <class F>
-concept ChangesRights = AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr>;
-
-}  // namespace
 
 class OpenBehind final : public EveryFopXlator<OpenBehind> {
  public:
@@ -95,9 +89,11 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (ChangesRights<F>) {
-      return after_opening(call, op, inode_of(op));
-    } else if constexpr (AnyOf<F, Unlink, Lease>) {
+    // After such a change, a deferred open might be refused.
+    if constexpr (InodeWrite<F>)
+      if (const Effects effects = effects_of(op); effects.attributes || effects.xattrs)
+        return after_opening(call, op, InodePtr(effects.object));
+    if constexpr (AnyOf<F, Unlink, Lease>) {
       // Bricks release a lease when its owner has no file open.
       return after_opening(call, op, op.loc.inode);
     } else if constexpr (std::same_as<F, Rename>) {
@@ -179,14 +175,6 @@ class OpenBehind final : public EveryFopXlator<OpenBehind> {
     Result<typename F::Reply> reply = next(call, op);
     op.fd = given;
     return reply;
-  }
-
-  template <class F>
-  static InodePtr inode_of(const F& op) {
-    if constexpr (FdFop<F>)
-      return op.fd ? op.fd->inode() : InodePtr();
-    else
-      return op.loc.inode;
   }
 
   /// Completes the deferred opens of the inode (null: of all), then passes the fop on. Suspends.

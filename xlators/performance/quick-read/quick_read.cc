@@ -14,6 +14,8 @@
 #include "contents.h"
 #include "core/xlator.h"
 #include "name_hints.h"
+#include "protocol/fops/effects.h"
+#include "protocol/fops/gone.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lookup_keys.h"
 
@@ -25,34 +27,12 @@ namespace {
 constexpr std::uint32_t data_flags = 0x8 | 0x10 | 0x100 | 0x1000 | 0x2000;
 
 template <class F>
-concept ChangesData =
-    AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill, CopyFileRange>;
-template <class F>
 concept SetsAttributes = AnyOf<F, Setattr, Fsetattr>;
 template <class F>
 concept ShowsAttributes = SetsAttributes<F> || requires(typename F::Reply reply) { reply.stat; };
 /// Fops that may replace an existing file.
 template <class F>
 concept MakesFile = AnyOf<F, Create, Put>;
-
-template <class F>
-bool changes_data(const F& op) {
-  if constexpr (SetsAttributes<F>)
-    return op.valid & setattr_valid::size;
-  else if constexpr (std::same_as<F, Open>)
-    return op.flags & O_TRUNC;
-  else
-    return ChangesData<F>;
-}
-
-/// The file that a fop may change; the caller holds it while the fop runs.
-template <class F>
-InodePtr changed_inode(const F& op) {
-  if constexpr (std::same_as<F, CopyFileRange>)
-    return op.to ? op.to->inode() : InodePtr();
-  else
-    return InodePtr(target_inode(op));
-}
 
 }  // namespace
 
@@ -106,11 +86,9 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (changes_data(op)) {
-      if (const InodePtr inode = changed_inode(op)) {
-        const Change change(*this, inode);
-        return next(call, op);
-      }
+    if (const Effects effects = effects_of(op); effects.data && effects.object) {
+      const Change change(*this, InodePtr(effects.object));
+      return next(call, op);
     }
     if constexpr (!ShowsAttributes<F>) {
       return next(call, op);
@@ -204,9 +182,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   /// If the fop failed because the file is gone, returns the content that the fd kept; else null.
   template <class Reply>
   const Kept* kept_for(const Result<Reply>& outcome, const FdPtr& fd) const {
-    const bool is_gone =
-        !outcome && (outcome.error() == Errno::noent || outcome.error() == Errno::stale);
-    const Kept* kept = is_gone && fd ? fd->slots().get<Kept>(index()) : nullptr;
+    const Kept* kept = is_gone(outcome) && fd ? fd->slots().get<Kept>(index()) : nullptr;
     // The lookup that accompanied the open may have found a newer version.
     const KnownFile* file = kept ? known(*fd->inode()) : nullptr;
     return file && kept->stat.ctime < file->newest_ctime() ? nullptr : kept;
@@ -361,8 +337,7 @@ void QuickRead::fetch(Call& call, const InodePtr& inode) {
   if (!file) return;
   file->is_fetching = false;
   // The file is unlinked. The fd may still work, and later reads need not repeat the lookup.
-  if (!found && (found.error() == Errno::noent || found.error() == Errno::stale))
-    file->is_withheld = true;
+  if (!found && is_gone(found.error())) file->is_withheld = true;
 }
 
 Read::Reply QuickRead::serve(const IoBuf& bytes, const Iatt& stat, const Read& op) {

@@ -11,7 +11,7 @@
 
 #include "core/fops.h"
 #include "protocol/disperse/write_ranges.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/fops/effects.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/snapshots/copier.h"
 #include "xlators/storage/posix/snapshots/recent_changes.h"
@@ -106,33 +106,25 @@ class Capture {
 
 template <class F>
 Result<Void> Capture::copy_before(const F& op) {
-  if constexpr (AnyOf<F, Rename, Link>) {
-    if constexpr (std::same_as<F, Rename>) TRY_VOID(copy_name_before(op.from));
-    if constexpr (std::same_as<F, Link>) TRY_VOID(copier_.preserve(op.from.gfid()));
-    return copy_name_before(op.to);
-  } else if constexpr (EntryWrite<F> || std::same_as<F, Put>) {
-    TRY_VOID(copy_name_before(op.loc));
+  const Effects effects = effects_of(op);
+  if constexpr (std::same_as<F, Link>) TRY_VOID(copier_.preserve(op.from.gfid()));
+  if (effects.removed) TRY_VOID(copy_name_before(*effects.removed));
+  if (effects.added) TRY_VOID(copy_name_before(*effects.added));
+  if constexpr (NewEntry<F> || std::same_as<F, Put>) {
     const std::optional<Gfid> created = op.xdata.get_gfid(keys::gfid_req);
     return created && !created->is_null() ? copier_.preserve_absence(*created) : Void{};
-  } else if constexpr (std::same_as<F, CopyFileRange>) {
-    return op.to ? copier_.preserve(op.to->gfid(), op.off_out, op.size) : Void{};
   } else if constexpr (std::same_as<F, Write>) {
     if (!op.fd) return Void{};
     for (const write_ranges::Range& range : write_ranges::of(op))
       TRY_VOID(copier_.preserve(op.fd->gfid(), range.offset, range.size));
     return Void{};
   } else {
-    std::uint64_t offset = 0, size = 0;
-    if constexpr (AnyOf<F, Truncate, Ftruncate, Discard, Zerofill>) offset = op.offset;
-    if constexpr (AnyOf<F, Discard, Zerofill>) size = op.size;
-    if constexpr (AnyOf<F, Truncate, Ftruncate, Open>) size = Copier::to_end;
-    // These two roll a fragment of a dispersed file back.
-    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      if (op.xdata.contains(disperse_keys::roll_back)) size = Copier::to_end;
-    if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
-      if (op.dict.contains(disperse_keys::undo_last_write)) size = Copier::to_end;
-    const Inode* const inode = target_inode(op);
-    return inode ? copier_.preserve(inode->gfid(), offset, size) : Void{};
+    if (!effects.object) return Void{};
+    const Gfid gfid = effects.object->gfid();
+    if (effects.rolls_back) return copier_.preserve(gfid, 0, Copier::to_end);
+    // A brick's fallocate overwrites nothing.
+    if (!effects.data || std::same_as<F, Fallocate>) return copier_.preserve(gfid);
+    return copier_.preserve(gfid, effects.data->begin, effects.data->end - effects.data->begin);
   }
 }
 

@@ -204,29 +204,51 @@ TEST_F(JournalTest, MergesTheWritesOfAFileIntoRegions) {
   });
 }
 
-class ChangelogTest : public XlatorTest {};
+class ChangelogTest : public XlatorTest {
+ public:
+  /// Returns the records of what `body` does.
+  Records records_of(const std::function<void(Call&)>& body) {
+    std::string brick = fs::temp_directory_path() / "journal-XXXXXX";
+    EXPECT_NE(::mkdtemp(brick.data()), nullptr);
+    fs::create_directory(brick + "/.glusterfs");
+    Records records;
+    with(ashlar_xlator, {{"changelog", "on"}, {"changelog-brick", brick}}, [&] {
+      Call call;
+      const auto read_from = [&](const Cursor& cursor) {
+        Ipc op{.op = read_ipc};
+        op.xdata.set_bytes(message_key, encode(ReadRequest{.cursor = cursor}));
+        return decode<ReadReply>(*send(call, op).value().xdata.get_bytes(message_key)).value();
+      };
+      const Cursor end = read_from({.time_s = Cursor::latest_s}).cursor;
+      body(call);
+      records = decode_records(read_from(end).records).value();
+    });
+    fs::remove_all(brick);
+    return records;
+  }
+};
 
 TEST_F(ChangelogTest, RecordsEachRangeOfAGroupedWrite) {
-  std::string brick = fs::temp_directory_path() / "journal-XXXXXX";
-  ASSERT_NE(::mkdtemp(brick.data()), nullptr);
-  fs::create_directory(brick + "/.glusterfs");
-  with(ashlar_xlator, {{"changelog", "on"}, {"changelog-brick", brick}}, [&] {
-    constexpr std::uint64_t mib = 1 << 20;
+  constexpr std::uint64_t mib = 1 << 20;
+  const Records records = records_of([&](Call& call) {
     child->on<Write>([](Call&, Write&) { return Write::Reply{}; });
-    Call call;
-    const auto read_from = [&](const Cursor& cursor) {
-      Ipc op{.op = read_ipc};
-      op.xdata.set_bytes(message_key, encode(ReadRequest{.cursor = cursor}));
-      return decode<ReadReply>(*send(call, op).value().xdata.get_bytes(message_key)).value();
-    };
-    const Cursor end = read_from({.time_s = Cursor::latest_s}).cursor;
     const FdPtr fd = Fd::anonymous(inode(9), O_RDWR);
     ASSERT_TRUE(send(call, grouped_write(fd, {{5, "a"}, {21 * mib, "b"}})));
-    const Records records = decode_records(read_from(end).records).value();
-    EXPECT_EQ(records.objects.at(fd->gfid()).data.ends(),
-              (Ends{{0, 4 * mib}, {20 * mib, 24 * mib}}));
   });
-  fs::remove_all(brick);
+  EXPECT_EQ(records.objects.at(Gfid::reserved(9)).data.ends(),
+            (Ends{{0, 4 * mib}, {20 * mib, 24 * mib}}));
+}
+
+TEST_F(ChangelogTest, RecordsASizeThatIsSetToZeroButNotOneThatIsRead) {
+  const Records records = records_of([&](Call& call) {
+    child->on<Xattrop>([](Call&, Xattrop&) { return Xattrop::Reply{}; });
+    Dict zeros;
+    zeros.set_bytes(DictKey("trusted.glusterfs.shard.file-size"), std::string(32, '\0'));
+    ASSERT_TRUE(send(call, Xattrop{Loc::of(inode(8)), XattropFlags::add64, zeros}));
+    ASSERT_TRUE(send(call, Xattrop{Loc::of(inode(9)), XattropFlags::get_and_set, zeros}));
+  });
+  EXPECT_FALSE(records.objects.contains(Gfid::reserved(8)));
+  EXPECT_TRUE(records.objects.contains(Gfid::reserved(9)));
 }
 
 }  // namespace

@@ -74,6 +74,15 @@ TEST_F(ReadOnlyTest, PassesAnXattropThatOnlyAsks) {
   });
 }
 
+TEST_F(ReadOnlyTest, RefusesAnXattropThatSetsZeros) {
+  with_read_only("on", [&] {
+    Dict zeros;
+    zeros.set_bytes(keys::afr_dirty, std::string(12, '\0'));
+    EXPECT_EQ(outcome(Xattrop{.flags = XattropFlags::get_and_set, .dict = zeros}), Errno::rofs);
+    EXPECT_EQ(outcome(Fxattrop{.flags = XattropFlags::get_and_set, .dict = zeros}), Errno::rofs);
+  });
+}
+
 TEST_F(ReadOnlyTest, FollowsReconfigureAndRefusesNonsense) {
   with_read_only("off", [&] {
     EXPECT_FALSE(graph->top().reconfigure({{"read-only", "perhaps"}}));

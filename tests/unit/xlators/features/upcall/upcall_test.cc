@@ -411,6 +411,26 @@ TEST_F(UpcallTest, TellsOfCountersThatChange) {
   });
 }
 
+TEST_F(UpcallTest, TellsOfCountersThatAreSetToZero) {
+  with_upcall([&] {
+    const DictKey counter("trusted.afr.v-client-1");
+    const std::string zeros(12, '\0');
+    child->on<Xattrop>([&](Call&, Xattrop&) {
+      Xattrop::Reply reply;
+      reply.dict.set_bytes(counter, std::string(12, '\1'));  // the former value
+      return reply;
+    });
+    want_xattr("trusted.afr.v-client-1");
+    look(b, 20);
+    Call call{.client = a};
+    Xattrop op{.loc = Loc::of(inode(20)), .flags = XattropFlags::get_and_set};
+    op.dict.set_bytes(counter, zeros);
+    ASSERT_TRUE(send(call, op));
+    ASSERT_EQ(told(b, 20), Flags{xattr});
+    EXPECT_EQ(invalidations().front().xdata.get_bytes(counter.text()), zeros);
+  });
+}
+
 TEST_F(UpcallTest, PassesIpcsForOthers) {
   with_upcall([&] {
     Call call{.client = b};
