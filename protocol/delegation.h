@@ -13,6 +13,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/fops/effects.h"
 
 namespace ashlar::delegation {
@@ -64,16 +65,15 @@ using Id = std::uint64_t;
 
 inline std::string encode_ids(const std::vector<Id>& ids) {
   std::string bytes;
-  for (const Id id : ids)
-    for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(id >> shift);
+  for (const Id id : ids) bytes += to_big_endian(id);
   return bytes;
 }
 
 inline std::vector<Id> ids_in(const Dict& xdata) {
   const std::string_view bytes = xdata.get_bytes(ids_key).value_or("");
   std::vector<Id> ids(bytes.size() / sizeof(Id));
-  for (std::size_t at = 0; at < ids.size() * sizeof(Id); ++at)
-    ids[at / sizeof(Id)] = ids[at / sizeof(Id)] << 8 | static_cast<std::uint8_t>(bytes[at]);
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    ids[i] = from_big_endian(bytes.substr(i * sizeof(Id)));
   return ids;
 }
 

@@ -15,6 +15,7 @@
 
 #include "core/keys.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 
@@ -274,11 +275,7 @@ bool is_relevant(std::string_view xattr) {
 }
 
 std::uint64_t leading_number(std::string_view bytes) {
-  std::uint64_t number = 0;
-  if (bytes.size() < sizeof number) return 0;
-  for (const char byte : bytes.substr(0, sizeof number))
-    number = number << 8 | static_cast<unsigned char>(byte);
-  return number;
+  return bytes.size() < sizeof(std::uint64_t) ? 0 : from_big_endian(bytes);
 }
 
 std::uint64_t sharded_blocks_in(std::string_view sizes) {

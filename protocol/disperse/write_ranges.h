@@ -13,6 +13,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
+#include "protocol/encoding/big_endian.h"
 
 namespace ashlar::write_ranges {
 
@@ -47,13 +48,8 @@ inline std::uint64_t total_size(std::span<const Range> ranges) {
 inline std::string encode(std::span<const Range> ranges) {
   std::string bytes;
   bytes.reserve(ranges.size() * entry_bytes);
-  const auto append = [&](std::uint64_t number, std::size_t width) {
-    for (; width > 0; --width) bytes += static_cast<char>(number >> (8 * (width - 1)));
-  };
-  for (const Range& range : ranges) {
-    append(range.offset, offset_bytes);
-    append(range.size, size_bytes);
-  }
+  for (const Range& range : ranges)
+    bytes += to_big_endian(range.offset, offset_bytes) + to_big_endian(range.size, size_bytes);
   return bytes;
 }
 
@@ -62,18 +58,11 @@ inline std::string encode(std::span<const Range> ranges) {
 inline std::vector<Range> decode(std::string_view bytes) {
   constexpr std::uint64_t end_max = std::numeric_limits<std::int64_t>::max();
   if (bytes.size() % entry_bytes != 0 || bytes.size() > count_max * entry_bytes) return {};
-  const auto take = [&](std::size_t width) {
-    std::uint64_t number = 0;
-    for (const char byte : bytes.substr(0, width))
-      number = number << 8 | static_cast<unsigned char>(byte);
-    bytes.remove_prefix(width);
-    return number;
-  };
   std::vector<Range> ranges;
   ranges.reserve(bytes.size() / entry_bytes);
-  while (!bytes.empty()) {
-    const std::uint64_t offset = take(offset_bytes);
-    const std::uint64_t size = take(size_bytes);
+  for (; !bytes.empty(); bytes.remove_prefix(entry_bytes)) {
+    const std::uint64_t offset = from_big_endian(bytes, offset_bytes);
+    const std::uint64_t size = from_big_endian(bytes.substr(offset_bytes), size_bytes);
     if (size == 0 || offset > end_max - size) return {};
     if (!ranges.empty() && offset < ranges.back().end()) return {};
     ranges.push_back({.offset = offset, .size = size});

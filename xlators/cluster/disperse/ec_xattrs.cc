@@ -2,6 +2,7 @@
 #include "xlators/cluster/disperse/ec_xattrs.h"
 
 #include "core/keys.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/recovery_keys.h"
 
 namespace ashlar::disperse {
@@ -11,10 +12,7 @@ constexpr std::string_view own_prefix = "trusted.ec.";
 
 /// The big-endian number at offset `at`, or 0 if fewer than 8 bytes are left.
 std::uint64_t number_at(std::string_view bytes, std::size_t at) {
-  if (bytes.size() < at + 8) return 0;
-  std::uint64_t number = 0;
-  for (const unsigned char byte : bytes.substr(at, 8)) number = number << 8 | byte;
-  return number;
+  return bytes.size() < at + 8 ? 0 : from_big_endian(bytes.substr(at));
 }
 
 Counters read_counters(const Dict& xattrs, KeyName key) {
@@ -25,11 +23,7 @@ Counters read_counters(const Dict& xattrs, KeyName key) {
 
 }  // namespace
 
-std::string encode(std::uint64_t number) {
-  std::string bytes(8, '\0');
-  for (std::size_t i = 8; i > 0; --i, number >>= 8) bytes[i - 1] = static_cast<char>(number);
-  return bytes;
-}
+std::string encode(std::uint64_t number) { return to_big_endian(number); }
 
 std::string encode(const Counters& counters) {
   return encode(counters.data) + encode(counters.metadata);

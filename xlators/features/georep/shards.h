@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "protocol/cluster/shard_directory.h"
+#include "protocol/encoding/big_endian.h"
 #include "xlators/features/georep/site.h"
 
 namespace ashlar::georep::shards {
@@ -29,10 +30,7 @@ inline std::optional<Gfid> file_of(const Name& name) {
 
 /// The big-endian number with which the xattr begins; 0 if it is missing.
 inline std::uint64_t number_in(const Dict& xattrs, std::string_view name) {
-  std::uint64_t number = 0;
-  for (const char byte : xattrs.get_bytes(name).value_or("").substr(0, sizeof number))
-    number = number << 8 | static_cast<unsigned char>(byte);
-  return number;
+  return from_big_endian(xattrs.get_bytes(name).value_or(""));
 }
 
 /// The last block of the file that has these xattrs; 0 if the file has no shards.

@@ -8,6 +8,7 @@
 
 #include "expiry.h"
 #include "protocol/cluster/shard_directory.h"
+#include "protocol/encoding/big_endian.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -76,9 +77,7 @@ Result<Expiry::Share> Expiry::share_of_shards(const Subvolume& subvolume, const 
   look.xdata.set_int(block_size_xattr, 0);
   TRY(const auto first, FileClient::below(shard, bin_.own_call()).find(std::move(look)));
   if (!first) return Share{};
-  std::uint64_t block_bytes = 0;
-  for (const char byte : first->xdata.get_bytes(block_size_xattr).value_or(""))
-    block_bytes = block_bytes << 8 | static_cast<unsigned char>(byte);
+  const auto block_bytes = from_big_endian(first->xdata.get_bytes(block_size_xattr).value_or(""));
   const std::uint64_t count = block_bytes == 0 ? 0 : (file.size - 1) / block_bytes;
   if (count > lookups_max) {  // so many shards are spread evenly
     const std::uint64_t bytes = file.blocks * 512 / subvolumes_below(owner_).size();

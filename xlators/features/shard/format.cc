@@ -3,20 +3,9 @@
 
 #include <algorithm>
 
+#include "protocol/encoding/big_endian.h"
+
 namespace ashlar::shard {
-namespace {
-
-void append_number(std::string& out, std::uint64_t number) {
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));
-}
-
-std::uint64_t read_number(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (const unsigned char byte : bytes.substr(0, 8)) number = number << 8 | byte;
-  return number;
-}
-
-}  // namespace
 
 std::string shard_name(const Gfid& file, std::uint64_t index) {
   return file.text() + "." + std::to_string(index);
@@ -25,26 +14,22 @@ std::string shard_name(const Gfid& file, std::uint64_t index) {
 std::string Sizes::encode() const {
   std::string xattr;
   for (const std::uint64_t number : {size, std::uint64_t{0}, blocks, truncations})
-    append_number(xattr, number);
+    xattr += to_big_endian(number);
   return xattr;
 }
 
 std::optional<Sizes> Sizes::parse(std::string_view xattr) {
   if (xattr.size() != 32) return std::nullopt;
-  return Sizes{.size = read_number(xattr),
-               .blocks = read_number(xattr.substr(16)),
-               .truncations = read_number(xattr.substr(24))};
+  return Sizes{.size = from_big_endian(xattr),
+               .blocks = from_big_endian(xattr.substr(16)),
+               .truncations = from_big_endian(xattr.substr(24))};
 }
 
-std::string encode_block_size(std::uint64_t bytes) {
-  std::string xattr;
-  append_number(xattr, bytes);
-  return xattr;
-}
+std::string encode_block_size(std::uint64_t bytes) { return to_big_endian(bytes); }
 
 std::optional<std::uint64_t> parse_block_size(std::string_view xattr) {
-  if (xattr.size() != 8 || read_number(xattr) == 0) return std::nullopt;
-  return read_number(xattr);
+  if (xattr.size() != 8 || from_big_endian(xattr) == 0) return std::nullopt;
+  return from_big_endian(xattr);
 }
 
 std::vector<Part> split(std::uint64_t offset, std::uint64_t size, std::uint64_t block_size) {

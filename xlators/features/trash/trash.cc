@@ -7,6 +7,7 @@
 #include <array>
 
 #include "names.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
@@ -232,9 +233,7 @@ namespace {
 /// of that would be unreadable, or would pass for the whole file.
 bool is_part_of_file(const Iatt& stat, const Dict& xattrs) {
   const std::string_view sizes = xattrs.get_bytes("trusted.glusterfs.shard.file-size").value_or("");
-  std::uint64_t length = 0;
-  for (const char byte : sizes.substr(0, sizeof length))
-    length = length << 8 | static_cast<unsigned char>(byte);
+  const std::uint64_t length = from_big_endian(sizes);
   return length > stat.size || std::ranges::any_of(xattrs, [](const Dict::Entry& xattr) {
            const std::string_view name = xattr.first.text();
            return name == "trusted.ec.size" ||

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/encoding/big_endian.h"
 #include "protocol/fops/file_client.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -16,12 +17,6 @@ namespace ashlar::distribute {
 namespace {
 
 auto owner_and_mode(const Iatt& stat) { return std::tuple(stat.uid, stat.gid, stat.mode & 07777); }
-
-std::int32_t counter_of(std::string_view bytes) {
-  std::uint32_t value = 0;
-  for (const char byte : bytes.substr(0, 4)) value = value << 8 | static_cast<std::uint8_t>(byte);
-  return static_cast<std::int32_t>(value);
-}
 
 Presence presence_of(const Result<Lookup::Reply>& answer, const Gfid& gfid) {
   if (answer)
@@ -120,7 +115,7 @@ DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answer
         entry = {.presence = Presence::present, .range = *range};
     if (const auto bytes = copy.xdata.get_bytes(xattrs_.mds); bytes && !gfid.is_root()) {
       view.mds = child;
-      view.mds_value = counter_of(*bytes);
+      view.mds_value = static_cast<std::int32_t>(from_big_endian(*bytes, 4));
     }
     if (!source || view.mds == child) source = child;
     // The root has no MDS. Of the copies with a range, the one that changed last is authoritative.
@@ -283,11 +278,8 @@ Result<Void> Directories::for_each_entry(Call call, Child child, const InodePtr&
 }
 
 Result<Void> Directories::count(Call& call, const InodePtr& inode, Child mds, std::int32_t change) {
-  std::string bytes;
-  for (int shift = 24; shift >= 0; shift -= 8)
-    bytes += static_cast<char>(static_cast<std::uint32_t>(change) >> shift);
   Xattrop op{.loc = Loc::of(inode), .flags = XattropFlags::add32};
-  op.dict.set_bytes(DictKey(xattrs_.mds), std::move(bytes));
+  op.dict.set_bytes(DictKey(xattrs_.mds), to_big_endian(static_cast<std::uint32_t>(change), 4));
   Call own = as_root(call);
   TRY_VOID(at(mds, own, op));
   return Void{};

@@ -5,6 +5,8 @@
 #include <limits>
 #include <numeric>
 
+#include "protocol/encoding/big_endian.h"
+
 namespace ashlar::distribute {
 namespace {
 
@@ -12,13 +14,7 @@ constexpr std::size_t range_bytes = 16;
 constexpr std::uint32_t last_place = std::numeric_limits<std::uint32_t>::max();
 
 std::uint32_t big_endian_at(std::string_view bytes, std::size_t at) {
-  std::uint32_t value = 0;
-  for (std::size_t i = 0; i < 4; ++i) value = value << 8 | static_cast<std::uint8_t>(bytes[at + i]);
-  return value;
-}
-
-void append_big_endian(std::string& out, std::uint32_t value) {
-  for (int shift = 24; shift >= 0; shift -= 8) out += static_cast<char>(value >> shift);
+  return static_cast<std::uint32_t>(from_big_endian(bytes.substr(at), 4));
 }
 
 /// Entries whose range counts, in the order of the ring.
@@ -50,7 +46,7 @@ std::optional<Range> Range::parse(std::string_view bytes) {
 
 std::string Range::bytes() const {
   std::string out;
-  for (const std::uint32_t field : {commit, type, start, stop}) append_big_endian(out, field);
+  for (const std::uint32_t field : {commit, type, start, stop}) out += to_big_endian(field, 4);
   return out;
 }
 

@@ -6,6 +6,7 @@
 
 #include "core/check.h"
 #include "core/lane.h"
+#include "protocol/encoding/big_endian.h"
 #include "xlators/protocol/s3/digest/crc.h"
 
 namespace ashlar::s3 {
@@ -28,15 +29,7 @@ const EVP_MD* hash_of(Algorithm algorithm) {
 }
 
 std::string crc_to_bytes(const Crc& crc, std::uint64_t value) {
-  std::string bytes;
-  for (int shift = crc.bits - 8; shift >= 0; shift -= 8) bytes += static_cast<char>(value >> shift);
-  return bytes;
-}
-
-std::uint64_t crc_from_bytes(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<unsigned char>(byte);
-  return value;
+  return to_big_endian(value, static_cast<std::size_t>(crc.bits / 8));
 }
 
 }  // namespace
@@ -107,7 +100,7 @@ std::string combine_crcs(Algorithm algorithm, std::string_view first, std::strin
                          std::uint64_t second_bytes) {
   const Crc& crc = *crc_of(algorithm);
   return crc_to_bytes(crc,
-                      crc.combine(crc_from_bytes(first), crc_from_bytes(second), second_bytes));
+                      crc.combine(from_big_endian(first), from_big_endian(second), second_bytes));
 }
 
 }  // namespace ashlar::s3

@@ -10,6 +10,7 @@
 
 #include "core/lane.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
@@ -38,20 +39,11 @@ Version advanced_version(const Version& version, std::string_view step) {
   return up;
 }
 
-std::string big_endian(std::uint64_t number) {
-  std::string bytes(8, '\0');
-  for (std::size_t i = 8; i > 0; --i, number >>= 8) bytes[i - 1] = static_cast<char>(number);
-  return bytes;
-}
-
 Result<std::uint64_t> read_size(const Node& node) {
-  unsigned char bytes[8];
+  char bytes[8];
   const ssize_t got = node.get_xattr(size_xattr, bytes, sizeof bytes);
   if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
-  if (got != sizeof bytes) return 0;
-  std::uint64_t size = 0;
-  for (const unsigned char byte : bytes) size = size << 8 | byte;
-  return size;
+  return got == sizeof bytes ? from_big_endian({bytes, sizeof bytes}) : 0;
 }
 
 /// Reads the bytes that `ranges` replace, and describes them in `record`, which has the fragment's
@@ -118,7 +110,7 @@ Errno restore_data(const DataFile& file, const ChangeRecord& record,
 /// The version comes before the data, so that the next start finishes this if the brick is killed.
 Errno roll_back_data(const DataFile& file, const Node& node, const ChangeRecord& record,
                      std::span<const std::byte> saved) {
-  Errno outcome = node.set_xattr(size_xattr, big_endian(record.size_before), 0);
+  Errno outcome = node.set_xattr(size_xattr, to_big_endian(record.size_before), 0);
   if (outcome == Errno::ok) outcome = node.set_xattr(version_xattr, text_of(record.before), 0);
   if (outcome != Errno::ok || restore_data(file, record, saved) == Errno::ok) return outcome;
   const Result<Void> marked = mark_fragment_failed(node);
@@ -173,7 +165,7 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
                       .length = static_cast<std::uint64_t>(st.st_size),
                       .has_data = 1,
                       .targets = wanted.targets};
-  record.after = advanced_version(record.before, big_endian(wanted.step) + std::string(8, '\0'));
+  record.after = advanced_version(record.before, to_big_endian(wanted.step) + std::string(8, '\0'));
   const DataFile fragment(brick, gfid, file, st.st_ino);
   const Result<std::vector<std::byte>> saved = save_old_data(fragment, ranges, record);
   if (!saved) return brick.fail(saved.error().code);
@@ -183,7 +175,7 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
   if (outcome == Errno::ok) outcome = file.set_xattr(version_xattr, text_of(record.after), 0);
   const bool has_new_version = outcome == Errno::ok;
   if (outcome == Errno::ok && record.size_before != record.size_after)
-    outcome = file.set_xattr(size_xattr, big_endian(record.size_after), 0);
+    outcome = file.set_xattr(size_xattr, to_big_endian(record.size_after), 0);
   if (outcome == Errno::ok) return Void{};
   // The version comes first, so that the next start finishes this if the brick is killed now.
   const Errno counted =
@@ -200,8 +192,8 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
 
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size) {
   TRY(Version counters, read_version(file));
-  std::ranges::copy(big_endian(version), counters.begin());
-  Errno outcome = file.set_xattr(size_xattr, big_endian(size), 0);
+  std::ranges::copy(to_big_endian(version), counters.begin());
+  Errno outcome = file.set_xattr(size_xattr, to_big_endian(size), 0);
   if (outcome == Errno::ok) outcome = file.set_xattr(version_xattr, text_of(counters), 0);
   if (outcome != Errno::ok) return fail(outcome);
   return Void{};
@@ -283,7 +275,7 @@ void recover_changes(const Brick& brick, const Log& log) {
       recovered = restore_data({brick, gfid, node}, *record, saved);
       if (recovered == Errno::ok) remove_change_record(brick, gfid);
     } else if (version == record->after) {
-      recovered = node.set_xattr(size_xattr, big_endian(record->size_after), 0);
+      recovered = node.set_xattr(size_xattr, to_big_endian(record->size_after), 0);
     }
     if (recovered != Errno::ok)
       log.error(

@@ -4,17 +4,13 @@
 #include <utility>
 
 #include "core/call.h"
+#include "protocol/encoding/big_endian.h"
 
 namespace ashlar::posix {
 namespace {
 
-void put_u64(std::string& out, std::uint64_t value) {
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
-}
-
 std::uint64_t take_u64(std::string_view& in) {
-  std::uint64_t value = 0;
-  for (unsigned char byte : in.substr(0, 8)) value = value << 8 | byte;
+  const std::uint64_t value = from_big_endian(in);
   in.remove_prefix(8);
   return value;
 }
@@ -57,10 +53,10 @@ std::string Mdata::encode() const {
   std::string disk;
   disk.reserve(disk_bytes);
   disk.push_back(1);
-  put_u64(disk, 0);
+  disk += to_big_endian(0);
   for (const FileTime& time : {ctime, mtime, atime}) {
-    put_u64(disk, static_cast<std::uint64_t>(time.sec));
-    put_u64(disk, time.nsec);
+    disk += to_big_endian(static_cast<std::uint64_t>(time.sec));
+    disk += to_big_endian(time.nsec);
   }
   return disk;
 }

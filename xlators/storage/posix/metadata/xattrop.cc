@@ -5,6 +5,7 @@
 
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/encoding/big_endian.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -20,17 +21,6 @@ bool has_defaults(XattropFlags type) {
 
 std::size_t element_bytes(XattropFlags type) {
   return type == XattropFlags::add64 || type == XattropFlags::add64_with_default ? 8 : 4;
-}
-
-std::uint64_t read_number(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (const unsigned char byte : bytes) number = number << 8 | byte;
-  return number;
-}
-
-void write_number(std::string& out, std::uint64_t number, std::size_t bytes) {
-  for (std::size_t left = bytes; left > 0; --left)
-    out.push_back(static_cast<char>(number >> (8 * (left - 1))));
 }
 
 bool is_zero(std::string_view bytes) {
@@ -122,10 +112,10 @@ std::string xattrop_result(XattropFlags type, std::string_view current, std::str
   std::string result;
   result.reserve(current.size());
   for (std::size_t at = 0; at + step <= current.size(); at += step) {
-    std::uint64_t value = read_number(current.substr(at, step));
+    std::uint64_t value = from_big_endian(current.substr(at, step));
     if (has_defaults(type) && value == 0)
-      value = read_number(operand.substr(current.size() + at, step));
-    write_number(result, value + read_number(operand.substr(at, step)), step);
+      value = from_big_endian(operand.substr(current.size() + at, step));
+    result += to_big_endian(value + from_big_endian(operand.substr(at, step)), step);
   }
   return result;
 }
