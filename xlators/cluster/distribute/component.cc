@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/cluster/found_rename.h"
+#include "xlators/cluster/distribute/components.h"
 
 namespace ashlar::distribute {
 
@@ -105,5 +106,16 @@ std::vector<Child> Component::others_than(Child child) const {
     if (other != child) others.push_back(other);
   return others;
 }
+
+NameComponent::NameComponent(Components& parts)
+    : Component(parts.context),
+      durability_(parts.durability),
+      evaluator_(parts.evaluator),
+      directories_(parts.directories),
+      heal_(parts.heal),
+      name_locks_(parts.name_locks),
+      lookup_(parts.lookup),
+      linkto_(parts.linkto),
+      steps_(parts.steps) {}
 
 }  // namespace ashlar::distribute

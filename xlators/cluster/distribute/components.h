@@ -26,7 +26,8 @@
 namespace ashlar::distribute {
 
 /// Some services refer to each other: a lookup heals a directory, and the heal locks and looks up
-/// names. The constructors only store the references, so their order does not matter.
+/// names. The constructors only store the references, so their order does not matter. A component
+/// that gets `*this` uses the services that NameComponent lists.
 struct Components {
   Context& context;
 
@@ -38,20 +39,17 @@ struct Components {
   DirectoryHeal heal{context, placement, directories, name_locks, lookup};
   NameLocks name_locks{context, directories};
   NameLookup lookup{context, evaluator, directories, linkto};
-  LinktoRepair linkto{context, durability, evaluator, directories, heal, name_locks, lookup, steps};
+  LinktoRepair linkto{*this};
   MigrationSteps steps{context, durability};
-  RenameRecovery recovery{context, durability, directories, heal, name_locks, linkto, steps};
+  RenameRecovery recovery{*this};
   UnsyncedWrites unsynced{context};
   TrashDirectories trash{context, directories};
 
   // The fops.
   MigrationClient migration{context, durability, lookup, steps, unsynced};
-  CreateFops create{context,    placement, durability, directories, heal,
-                    name_locks, lookup,    linkto,     migration};
-  RemoveFops remove{context,    durability, evaluator, directories, heal,
-                    name_locks, lookup,     linkto,    steps};
-  RenameFops rename{context,    durability, evaluator, directories, heal,
-                    name_locks, lookup,     linkto,    remove,      recovery};
+  CreateFops create{*this, placement, migration};
+  RemoveFops remove{*this};
+  RenameFops rename{*this, remove, recovery};
   DirectoryFops directory_fops{context, directories};
   ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};
   VirtualXattrs virtual_xattrs{context, placement, directories, lookup};

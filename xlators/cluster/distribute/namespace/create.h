@@ -1,37 +1,20 @@
 // The fops that add a name: create, mknod, symlink, mkdir and link.
 #pragma once
 
-#include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/layout/classes.h"
+#include "xlators/cluster/distribute/namespace/name_component.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
-class Directories;
-class DirectoryHeal;
-class Durability;
-class LinktoRepair;
 class MigrationClient;
-class NameLocks;
-class NameLookup;
-struct NamespaceLock;
 class Placement;
 
 /// Creates names on their hashed subvolume, or elsewhere with a linkto file.
-class CreateFops : Component {
+class CreateFops : NameComponent {
  public:
-  CreateFops(Context& context, Placement& placement, Durability& durability,
-             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
-             NameLookup& lookup, LinktoRepair& linkto, MigrationClient& migration)
-      : Component(context),
-        placement_(placement),
-        durability_(durability),
-        directories_(directories),
-        heal_(heal),
-        name_locks_(name_locks),
-        lookup_(lookup),
-        linkto_(linkto),
-        migration_(migration) {}
+  CreateFops(Components& parts, Placement& placement, MigrationClient& migration)
+      : NameComponent(parts), placement_(placement), migration_(migration) {}
 
   /// Create, mknod, symlink or an atomic put.
   /// cost  1 round trip; 8 if the hashed subvolume is full, in which case a put is refused
@@ -77,12 +60,6 @@ class CreateFops : Component {
   Result<Link::Reply> link_elsewhere(Call& call, Link& op, Child cached);
 
   Placement& placement_;
-  Durability& durability_;
-  Directories& directories_;
-  DirectoryHeal& heal_;
-  NameLocks& name_locks_;
-  NameLookup& lookup_;
-  LinktoRepair& linkto_;
   MigrationClient& migration_;
 };
 

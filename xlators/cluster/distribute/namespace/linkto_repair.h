@@ -1,34 +1,17 @@
 // Creates, removes and repairs linkto files.
 #pragma once
 
-#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/namespace/name_component.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
-class Directories;
-class DirectoryHeal;
-class Durability;
-class MigrationSteps;
-class NameLookup;
-class ReplyEvaluator;
-
 /// Restores the rule that a name's hashed subvolume has either the data or a linkto file that
 /// points to the data, and that no other subvolume has anything under the name.
-class LinktoRepair : Component {
+class LinktoRepair : NameComponent {
  public:
-  LinktoRepair(Context& context, Durability& durability, ReplyEvaluator& evaluator,
-               Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
-               NameLookup& lookup, MigrationSteps& steps)
-      : Component(context),
-        durability_(durability),
-        evaluator_(evaluator),
-        directories_(directories),
-        heal_(heal),
-        name_locks_(name_locks),
-        lookup_(lookup),
-        steps_(steps) {}
+  using NameComponent::NameComponent;
 
   /// Locks the name, repairs it, and returns what it leads to. Suspends; cost 3 round trips and
   /// those of the repair
@@ -103,14 +86,6 @@ class LinktoRepair : Component {
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Void> update_flag(Call& call, const Loc& loc, Place& place,
                            const Answers<Lookup>& answers);
-
-  Durability& durability_;
-  ReplyEvaluator& evaluator_;
-  Directories& directories_;
-  DirectoryHeal& heal_;
-  NameLocks& name_locks_;
-  NameLookup& lookup_;
-  MigrationSteps& steps_;
 };
 
 }  // namespace ashlar::distribute

@@ -1,37 +1,17 @@
 // The fops that remove a name: unlink and rmdir.
 #pragma once
 
-#include "xlators/cluster/distribute/component.h"
+#include "xlators/cluster/distribute/namespace/name_component.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
-class Directories;
-class DirectoryHeal;
-class Durability;
-class LinktoRepair;
-class MigrationSteps;
-class NameLocks;
-class NameLookup;
-class ReplyEvaluator;
 struct DirectoryView;
-struct NamespaceLock;
 
 /// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
-class RemoveFops : Component {
+class RemoveFops : NameComponent {
  public:
-  RemoveFops(Context& context, Durability& durability, ReplyEvaluator& evaluator,
-             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
-             NameLookup& lookup, LinktoRepair& linkto, MigrationSteps& steps)
-      : Component(context),
-        durability_(durability),
-        evaluator_(evaluator),
-        directories_(directories),
-        heal_(heal),
-        name_locks_(name_locks),
-        lookup_(lookup),
-        linkto_(linkto),
-        steps_(steps) {}
+  using NameComponent::NameComponent;
 
   /// cost  on the hashed subvolume 1 round trip, or 2 without a hint; elsewhere 6
   Result<Unlink::Reply> fop(Call& call, Unlink& op);
@@ -64,14 +44,6 @@ class RemoveFops : Component {
       const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);
   Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
 
-  Durability& durability_;
-  ReplyEvaluator& evaluator_;
-  Directories& directories_;
-  DirectoryHeal& heal_;
-  NameLocks& name_locks_;
-  NameLookup& lookup_;
-  LinktoRepair& linkto_;
-  MigrationSteps& steps_;
   /// In the last rmdir, every subvolume has confirmed compound_keys::before_rmdir.
   bool has_rmdir_steps_ = false;
 };

@@ -1,39 +1,20 @@
 // The rename fop, for files and for directories.
 #pragma once
 
-#include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/name_component.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
-class Directories;
-class DirectoryHeal;
-class Durability;
-class LinktoRepair;
-class NameLocks;
-class NameLookup;
 class RemoveFops;
 class RenameRecovery;
-class ReplyEvaluator;
-struct NamespaceLock;
 
 /// Renames without moving data. rename.cc and rename_directory.cc describe the steps.
-class RenameFops : Component {
+class RenameFops : NameComponent {
  public:
-  RenameFops(Context& context, Durability& durability, ReplyEvaluator& evaluator,
-             Directories& directories, DirectoryHeal& heal, NameLocks& name_locks,
-             NameLookup& lookup, LinktoRepair& linkto, RemoveFops& remove, RenameRecovery& recovery)
-      : Component(context),
-        durability_(durability),
-        evaluator_(evaluator),
-        directories_(directories),
-        heal_(heal),
-        name_locks_(name_locks),
-        lookup_(lookup),
-        linkto_(linkto),
-        remove_(remove),
-        recovery_(recovery) {}
+  RenameFops(Components& parts, RemoveFops& remove, RenameRecovery& recovery)
+      : NameComponent(parts), remove_(remove), recovery_(recovery) {}
 
   /// errors  as rename(2) · notconn: a subvolume that takes part is down
   /// cost  for a file 3 round trips on one subvolume and up to 9 across subvolumes; about 8 more
@@ -76,13 +57,6 @@ class RenameFops : Component {
                                       const std::optional<DirectoryView>& victim,
                                       std::vector<Child>& moved);
 
-  Durability& durability_;
-  ReplyEvaluator& evaluator_;
-  Directories& directories_;
-  DirectoryHeal& heal_;
-  NameLocks& name_locks_;
-  NameLookup& lookup_;
-  LinktoRepair& linkto_;
   RemoveFops& remove_;
   RenameRecovery& recovery_;
 };

@@ -50,17 +50,8 @@ struct RenameRecovery::Found {
   InodePtr inode;
 };
 
-RenameRecovery::RenameRecovery(Context& context, Durability& durability, Directories& directories,
-                               DirectoryHeal& heal, NameLocks& name_locks, LinktoRepair& linkto,
-                               MigrationSteps& steps)
-    : Component(context),
-      durability_(durability),
-      directories_(directories),
-      heal_(heal),
-      name_locks_(name_locks),
-      linkto_(linkto),
-      steps_(steps) {
-  context.resolve_rename = [this](const Call& call, const RenameRecord& record) -> Result<Void> {
+RenameRecovery::RenameRecovery(Components& parts) : NameComponent(parts) {
+  context_.resolve_rename = [this](const Call& call, const RenameRecord& record) -> Result<Void> {
     TRY_VOID(resolve(call, record));
     return Void{};
   };

@@ -1,22 +1,14 @@
 // Stores the records of renames, and completes or undoes the renames that were interrupted.
 #pragma once
 
-#include "xlators/cluster/distribute/component.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/name_component.h"
 #include "xlators/cluster/distribute/namespace/rename_record.h"
 
 namespace ashlar::distribute {
 
-class Directories;
-class DirectoryHeal;
-class Durability;
-class LinktoRepair;
-class MigrationSteps;
-class NameLocks;
-struct NamespaceLock;
-
 /// The other components reach `resolve` through Context::resolve_rename.
-class RenameRecovery : Component {
+class RenameRecovery : NameComponent {
  public:
   enum class Outcome : std::uint8_t {
     completed,
@@ -24,9 +16,7 @@ class RenameRecovery : Component {
     unknown,  ///< The record was gone.
   };
 
-  RenameRecovery(Context& context, Durability& durability, Directories& directories,
-                 DirectoryHeal& heal, NameLocks& name_locks, LinktoRepair& linkto,
-                 MigrationSteps& steps);
+  explicit RenameRecovery(Components& parts);
 
   /// Stores the record on the copies that these subvolumes have, together with the xattrs in
   /// `flag`. If a brick refuses it, for example for lack of space, clears `record.is_stored`.
@@ -62,13 +52,6 @@ class RenameRecovery : Component {
   Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
   Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);
   Result<Void> remove_name(Call& call, const RenameRecord::Name& name, Child child);
-
-  Durability& durability_;
-  Directories& directories_;
-  DirectoryHeal& heal_;
-  NameLocks& name_locks_;
-  LinktoRepair& linkto_;
-  MigrationSteps& steps_;
 };
 
 }  // namespace ashlar::distribute
