@@ -1,7 +1,6 @@
 // Generates the volfiles of a volume's processes: bricks, clients and daemons.
 #pragma once
 
-#include <span>
 #include <string_view>
 
 #include "volfiles/volfile.h"
@@ -11,8 +10,8 @@ namespace ashlar {
 
 // All functions are pure: the same volume gives the same text on every node. None of them fails.
 // Option values are expected to have passed validate_volume_setting; a switch whose value is not a
-// boolean counts as its default. Graphs for features that are not built (quota, bitrot, snapshots,
-// gfproxy) are generated as GlusterFS 10 does, and tested against its output.
+// boolean counts as its default. The graphs are generated as GlusterFS 10 does, and tested against
+// its output.
 
 /// The brick process's graph: posix at the bottom, protocol/server on top.
 /// brick               one of `volume`
@@ -32,19 +31,6 @@ Volfile self_heal_volfile(const Volume& whole);
 
 /// The rebalance process's graph.
 Volfile rebalance_volfile(const Volume& volume);
-
-/// The quota crawler's graph: one brick's leaf.
-Volfile quota_crawler_volfile(const Volume& volume, const Brick& brick);
-
-/// quotad's graph over `volumes`, those with quota.
-Volfile quotad_volfile(std::span<const Volume> volumes);
-
-/// The graph of the bitrot signer over `volumes`, those with bitrot. The caller has reduced
-/// their bricks to those of this node.
-Volfile bitd_volfile(std::span<const Volume> volumes);
-
-/// The same for the scrubber.
-Volfile scrub_volfile(std::span<const Volume> volumes);
 
 /// The snapshot daemon's graph.
 Volfile snapd_volfile(const Volume& volume);

@@ -76,7 +76,6 @@ std::string thin_arbiter_name(const Volume& volume, const Brick& thin_arbiter);
 struct LeafStyle {
   VolumeTransport transport = VolumeTransport::tcp;
   bool has_credentials = true;
-  bool has_ssl = true;
 };
 
 /// Adds a protocol/client block for `remote_subvolume`; no host means the mount's volfile server.

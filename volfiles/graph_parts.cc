@@ -104,10 +104,8 @@ VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view ho
     block.set("username", graph.volume().username);
     block.set("password", graph.volume().password);
   }
-  if (style.has_ssl) {
-    block.set("transport.socket.ssl-enabled", graph.value("client.ssl"));
-    copy_ssl_options(graph, block);
-  }
+  block.set("transport.socket.ssl-enabled", graph.value("client.ssl"));
+  copy_ssl_options(graph, block);
   return block;
 }
 

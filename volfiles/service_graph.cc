@@ -1,7 +1,4 @@
-// The graphs of the daemons that work on volumes: self-heal, rebalance, quota, bitrot, snapshots.
-#include <algorithm>
-#include <iterator>
-
+// The graphs of the daemons that work on volumes: self-heal, rebalance and snapshots.
 #include "volfiles/generate.h"
 #include "volfiles/graph_builder.h"
 
@@ -11,15 +8,6 @@ namespace {
 // The xlator types that get the volume's options here. Statistics options are for clients only.
 bool is_cluster_type(std::string_view type) {
   return type.starts_with("cluster/") || type == "protocol/client";
-}
-
-void move_blocks(Volfile graph, Volfile& into) {
-  std::ranges::move(graph.volumes, std::back_inserter(into.volumes));
-}
-
-// Leaves without TLS options, for daemons that run on the same host as their bricks.
-LeafStyle bare_leaf(const Volume& volume) {
-  return {.transport = default_transport(volume), .has_ssl = false};
 }
 
 // Clients may leave healing to the daemon; the daemon itself always heals everything.
@@ -38,41 +26,6 @@ void set_self_heal_options(const GraphBuilder& graph, VolumeBlock& block) {
     graph.copy_if_set(block, "cluster.self-heal-daemon", "self-heal-daemon");
   }
   graph.copy_if_set(block, "cluster.heal-timeout", "heal-timeout");
-}
-
-enum class BitrotRole { signer, scrubber };
-
-Volfile bitrot_volfile(std::span<const Volume> volumes, BitrotRole role) {
-  Volfile all;
-  std::vector<std::string> tops;
-  for (std::size_t i = 0; i < volumes.size(); ++i) {
-    GraphBuilder graph(volumes[i], GraphSide::client);
-    GraphBuilder::Subvolumes leaves;
-    for (const Brick& brick : volumes[i].bricks) {
-      leaves.push_back(leaf_name(volumes[i], brick));
-      add_leaf(graph, leaves.back(), brick.host, brick.path, bare_leaf(volumes[i]));
-    }
-    const std::size_t brick_count = leaves.size();
-    tops.push_back(volumes[i].name + "-bit-rot-" + std::to_string(i));
-    VolumeBlock& block = graph.add(tops.back(), "features/bit-rot", std::move(leaves));
-    if (role == BitrotRole::signer) {
-      block.set("brick-count", std::to_string(brick_count));
-      graph.copy_if_set(block, "features.expiry-time", "expiry-time");
-      graph.copy_if_set(block, "features.signer-threads", "signer-threads");
-    } else {
-      block.set("scrubber", "true");
-      graph.copy_if_set(block, "features.scrub-throttle", "scrub-throttle");
-      graph.copy_if_set(block, "features.scrub-freq", "scrub-freq");
-      graph.copy_if_set(block, "features.scrub", "scrub-state");
-    }
-    move_blocks(graph.take_finished(), all);
-  }
-  const Volume defaults;  // the daemon belongs to the node: its own block has only defaults
-  GraphBuilder top(defaults, GraphSide::client);
-  add_io_stats(top, role == BitrotRole::signer ? "bitd" : "scrub", std::move(tops),
-               GraphSide::client);
-  move_blocks(top.take_finished(), all);
-  return all;
 }
 
 }  // namespace
@@ -103,37 +56,6 @@ Volfile rebalance_volfile(const Volume& volume) {
   add_io_stats(graph, volume.name, {graph.top()}, GraphSide::client);
   graph.apply_options();
   return graph.take_finished();
-}
-
-Volfile quota_crawler_volfile(const Volume& volume, const Brick& brick) {
-  GraphBuilder graph(volume, GraphSide::client);
-  add_leaf(graph, leaf_name(volume, brick), brick.host, brick.path, bare_leaf(volume));
-  return graph.take_finished();
-}
-
-Volfile quotad_volfile(std::span<const Volume> volumes) {
-  Volfile all;
-  VolumeBlock top{.name = "quotad", .type = "features/quotad"};
-  for (const Volume& volume : volumes) {
-    GraphBuilder graph(volume, GraphSide::client);
-    add_distribute(
-        graph, volume.name,
-        add_groups(graph, {.transport = default_transport(volume)}, [](VolumeBlock&) {}));
-    graph.apply_options(is_cluster_type);
-    move_blocks(graph.take_finished(), all);
-    top.set(volume.name + ".volume-id", volume.name);
-    top.subvolumes.push_back(volume.name);
-  }
-  all.volumes.push_back(std::move(top));
-  return all;
-}
-
-Volfile bitd_volfile(std::span<const Volume> volumes) {
-  return bitrot_volfile(volumes, BitrotRole::signer);
-}
-
-Volfile scrub_volfile(std::span<const Volume> volumes) {
-  return bitrot_volfile(volumes, BitrotRole::scrubber);
 }
 
 Volfile snapd_volfile(const Volume& volume) {

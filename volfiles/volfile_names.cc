@@ -165,8 +165,4 @@ std::string rebalance_volfile_name(const Volume& volume) { return volume.name + 
 
 std::string snapd_volfile_name(const Volume& volume) { return volume.name + "-snapd.vol"; }
 
-std::string quota_crawler_volfile_name(const Volume& volume, const Brick& brick) {
-  return fmt::format("{}.client.{}.vol", volume.name, brick_volfile_key(brick));
-}
-
 }  // namespace ashlar

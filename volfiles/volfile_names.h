@@ -64,6 +64,5 @@ std::string gfproxyd_volfile_name(const Volume& volume);
 std::string self_heal_volfile_name(const Volume& volume);
 std::string rebalance_volfile_name(const Volume& volume);
 std::string snapd_volfile_name(const Volume& volume);
-std::string quota_crawler_volfile_name(const Volume& volume, const Brick& brick);
 
 }  // namespace ashlar

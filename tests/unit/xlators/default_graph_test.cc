@@ -248,14 +248,11 @@ TEST_F(DefaultGraphTest, RefusesStrangersWithoutTheCredentials) {
   });
 }
 
-TEST_F(DefaultGraphTest, StartsTheGraphsOfMaintenance) {
+TEST_F(DefaultGraphTest, StartsTheGraphOfARebalance) {
   run([&] {
-    for (const Volfile& volfile :
-         {rebalance_volfile(volume), quota_crawler_volfile(volume, volume.bricks[0])}) {
-      auto graph = start(spec_of(volfile));
-      ASSERT_TRUE(graph) << describe(graph.error());
-      (*graph)->stop();
-    }
+    auto graph = start(spec_of(rebalance_volfile(volume)));
+    ASSERT_TRUE(graph) << describe(graph.error());
+    (*graph)->stop();
   });
 }
 
