@@ -138,11 +138,8 @@ Parsed parse_quota(Session& session, Args args) {
   using enum QuotaVerb::Form;
   if (args.size() < 2) return std::unexpected(Refusal::usage());
   const QuotaVerb* const verb = find_quota_verb(args[1]);
-  if (verb == nullptr) {
-    Refusal refusal;
-    refusal.out = fmt::format("Invalid quota option : {}\n", args[1]);
-    return std::unexpected(std::move(refusal));
-  }
+  if (verb == nullptr)
+    return std::unexpected(Refusal::usage_after(fmt::format("Invalid quota option : {}", args[1])));
   const Args words = args.subspan(2);
   nlohmann::json fields = {{"volname", args[0]}, {"action", verb->word}};
   if (verb->form == setting) return parse_quota_setting(session, *verb, words, std::move(fields));

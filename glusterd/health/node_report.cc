@@ -6,10 +6,6 @@
 
 #include "glusterd/state/json_text.h"
 
-#ifndef ASHLAR_VERSION
-#define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
-#endif
-
 namespace ashlar {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HealProgress, files, bytes, at_risk, bytes_per_s,

@@ -3,10 +3,6 @@
 
 #include <fmt/format.h>
 
-#ifndef ASHLAR_VERSION
-#define ASHLAR_VERSION "unknown"  // the build sets it; linters read the file without that
-#endif
-
 namespace ashlar::glusterd {
 namespace {
 

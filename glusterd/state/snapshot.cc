@@ -89,10 +89,6 @@ std::vector<const Snapshot*> active_snapshots(const ClusterState& state, std::st
   return found;
 }
 
-std::string snapshot_volfile_id(const Snapshot& snapshot) {
-  return volfile_id_text({.volume = snapshot.origin.name, .snapshot = snapshot.name});
-}
-
 const Snapshot* snapshot_of_volfile(const ClusterState& state, const VolfileId& id) {
   if (id.snapshot.empty() && state.find(id.volume) != nullptr) return nullptr;
   for (const Snapshot* one : state.snapshot_catalog.of(""))

@@ -127,11 +127,8 @@ bool is_active(const ClusterState& state, const Snapshot& snapshot);
 /// The active snapshots of the volume, oldest first.
 std::vector<const Snapshot*> active_snapshots(const ClusterState& state, std::string_view volume);
 
-/// The id by which clients fetch the snapshot's volfile: "/snaps/SNAPSHOT/VOLUME".
-std::string snapshot_volfile_id(const Snapshot& snapshot);
-
-/// The complete snapshot to which a volfile id belongs, or nullptr. The id names the snapshot as
-/// in snapshot_volfile_id(), or has snapshot_volume_name() in place of a volume's name.
+/// The complete snapshot to which a volfile id belongs, or nullptr. The id is either
+/// "/snaps/SNAPSHOT/VOLUME", or has snapshot_volume_name() in place of a volume's name.
 const Snapshot* snapshot_of_volfile(const ClusterState& state, const VolfileId& id);
 
 /// The snapshot's id without dashes, which `snapshot info` shows as the name of its volume.

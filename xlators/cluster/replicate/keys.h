@@ -14,6 +14,5 @@ inline constexpr KeyName batch_fsync{"batch-fsync"};
 inline constexpr KeyName bad_inode{"glusterfs.bad-inode"};
 inline constexpr KeyName check_zero_filled{"check-zero-filled"};
 inline constexpr KeyName is_zero_filled{"buf-has-zeroes"};
-inline constexpr KeyName fips_checksum{"fips-mode-rchecksum"};
 
 }  // namespace ashlar::replicate::keys

@@ -2,6 +2,7 @@
 #include "core/check.h"
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -10,17 +11,13 @@
 namespace ashlar::replicate {
 namespace {
 
-bool is_absent(const Result<Lookup::Reply>& reply) {
-  return !reply && (reply.error() == Errno::noent || reply.error() == Errno::stale);
-}
-
 /// Fails unless each of `present` has either found the name or reported it absent.
 Result<Void> check_name_known(const Group& group, const Answers<Lookup>& answers,
                               ChildSet present) {
   for (const std::size_t child : present) {
     if (!answers[child]) return group.raise(Errno::notconn);
     const Result<Lookup::Reply>& answer = *answers[child];
-    if (!answer && !is_absent(answer)) return std::unexpected(answer.error());
+    if (!answer && !is_gone(answer)) return std::unexpected(answer.error());
   }
   return Void{};
 }
