@@ -7,8 +7,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_bitrot_operations();
-
 struct ChecksumFacts {
   bool is_enabled = false, is_paused = false, is_renewing = false, is_overdue = false;
   std::uint64_t damaged_files = 0, unprotected_files = 0, found_blocks = 0, repaired_blocks = 0;
@@ -17,7 +15,7 @@ struct ChecksumFacts {
 
 class Bitrot final : public Feature {
  public:
-  OperationGroups operations() const override { return {volume_bitrot_operations()}; }
+  OperationGroups operations() const override;
   void collect(Services& services, NodeFacts& facts) override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;

@@ -158,12 +158,12 @@ Outcome<Json> scrub_status(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_bitrot_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups Bitrot::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_bitrot, bitrot, Access::change, true},
       {cli_protocol::op::volume_scrub_status, scrub_status, Access::inspect, true},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -5,14 +5,12 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_class_operations();
-
 class StorageClasses final : public Feature {
  public:
-  OperationGroups operations() const override { return {volume_class_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
-  void describe_volume(Services& services, const VolumeRecord& record,
-                       nlohmann::json& page) override;
+  const char* section_name() const override { return "classes"; }
+  Outcome<nlohmann::json> volume_section(Services& services, const VolumeRecord& record) override;
 };
 
 }  // namespace ashlar::glusterd

@@ -21,11 +21,10 @@ void StorageClasses::check(Services& services, const NodeFacts&, Findings& all) 
   }
 }
 
-void StorageClasses::describe_volume(Services& services, const VolumeRecord& record,
-                                     nlohmann::json& page) {
-  page["classes"] =
-      section_or_error(listed_by(services, cli_protocol::op::volume_class_list,
-                                 {{"volname", record.volume.name}, {"fresh", false}}));
+Outcome<nlohmann::json> StorageClasses::volume_section(Services& services,
+                                                       const VolumeRecord& record) {
+  return listed_by(services, cli_protocol::op::volume_class_list,
+                   {{"volname", record.volume.name}, {"fresh", false}});
 }
 
 }  // namespace ashlar::glusterd

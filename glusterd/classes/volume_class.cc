@@ -280,13 +280,13 @@ Outcome<Json> list_classes(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_class_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups StorageClasses::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_class, volume_class, Access::change, true},
       {cli_protocol::op::volume_class_list, list_classes, Access::inspect, false},
       {cli_protocol::op::volume_class_status, class_run_status, Access::read, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

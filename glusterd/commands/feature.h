@@ -56,9 +56,11 @@ class Feature {
   virtual void check(Services&, const NodeFacts&, Findings&) {}
   /// Does not suspend.
   virtual void add_metrics(Services&, const NodeFacts&, MetricsText&) const {}
-  /// Each adds a section to a page of the console. May suspend.
-  virtual void describe_volume(Services&, const VolumeRecord&, nlohmann::json&) {}
-  virtual void describe_node(Services&, const NodeName&, nlohmann::json&) {}
+  /// The name of its section of the console's pages, or nullptr if it has none.
+  virtual const char* section_name() const { return nullptr; }
+  /// Each returns that section, or null if the page has none. May suspend.
+  virtual Outcome<nlohmann::json> volume_section(Services&, const VolumeRecord&) { return nullptr; }
+  virtual Outcome<nlohmann::json> node_section(Services&, const NodeName&) { return nullptr; }
 };
 
 }  // namespace ashlar::glusterd

@@ -29,16 +29,29 @@ Outcome<nlohmann::json> listed_by(Services& services, std::string_view operation
   return found->handler(services, Fields(args));
 }
 
+nlohmann::json service_on(Services& services, const Pool::Node& node, std::string_view operation,
+                          const nlohmann::json& args, nlohmann::json otherwise) {
+  if (node.contact.uuid == services.cluster.state().node) {
+    const Outcome<nlohmann::json> own = listed_by(services, operation, args);
+    check(own.has_value(), "a node can report on its own service");
+    return *own;
+  }
+  otherwise["failure"] = "the node's glusterd is not connected";
+  if (!node.is_connected) return otherwise;
+  const auto reply =
+      services.pool.ask(node, local_request(operation, args), std::chrono::seconds(5));
+  if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;
+  otherwise["failure"] =
+      "the node does not report: " + (reply ? reply->op_errstr : describe(reply.error()));
+  return otherwise;
+}
+
 nlohmann::json with_members(const nlohmann::json& object,
                             std::initializer_list<const char*> names) {
   nlohmann::json chosen = nlohmann::json::object();
   for (const char* name : names)
     if (object.contains(name)) chosen[name] = object[name];
   return chosen;
-}
-
-nlohmann::json section_or_error(Outcome<nlohmann::json> collected) {
-  return collected ? *std::move(collected) : nlohmann::json{{"error", collected.error().text}};
 }
 
 }  // namespace ashlar::glusterd

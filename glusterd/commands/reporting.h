@@ -59,8 +59,10 @@ class FactsByBrick {
 /// Calls a handler directly, so that a page that polls leaves nothing in cmd_history.log.
 Outcome<nlohmann::json> listed_by(Services& services, std::string_view operation,
                                   const nlohmann::json& args);
+/// Returns what `node` reports of its own service. If it does not answer, the result has the
+/// members of `otherwise`, and the reason in "failure". Suspends.
+nlohmann::json service_on(Services& services, const Pool::Node& node, std::string_view operation,
+                          const nlohmann::json& args, nlohmann::json otherwise);
 nlohmann::json with_members(const nlohmann::json& object, std::initializer_list<const char*> names);
-/// A section of a console page that cannot be collected shows the reason instead.
-nlohmann::json section_or_error(Outcome<nlohmann::json> collected);
 
 }  // namespace ashlar::glusterd

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <span>
 #include <string>
 #include <vector>
 
 #include "glusterd/commands/checks/service_port.h"
+#include "glusterd/commands/reporting.h"
 #include "glusterd/console/access.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/state/json_text.h"
@@ -30,33 +30,15 @@ Json unserved_console(const std::string& reason) {
   return {{"fingerprint", ""}, {"failure", reason}};
 }
 
-/// Suspends.
-Json own_console(Services& services, std::int64_t port) {
-  if (!services.feature<ConsoleListener>().failure().empty())
-    return unserved_console(services.feature<ConsoleListener>().failure());
-  if (services.feature<ConsoleListener>().port() != port)
-    return unserved_console("it is still starting");
+Outcome<Json> report_console(Services& services, const Fields& fields) {
+  TRY(const std::int64_t port, fields.number("port"));
+  const ConsoleListener& listener = services.feature<ConsoleListener>();
+  if (!listener.failure().empty()) return unserved_console(listener.failure());
+  if (listener.port() != port) return unserved_console("it is still starting");
   const Result<std::string> fingerprint =
       offload([&] { return certificate_fingerprint(console_certificate_path(services.settings)); });
   if (!fingerprint) return unserved_console(describe(fingerprint.error()));
-  return {{"fingerprint", *fingerprint}, {"failure", ""}};
-}
-
-Outcome<Json> report_console(Services& services, const Fields& fields) {
-  TRY(const std::int64_t port, fields.number("port"));
-  return own_console(services, port);
-}
-
-/// Suspends.
-Json ask_about_console(Services& services, const Pool::Node& node, std::uint16_t port) {
-  if (node.contact.uuid == services.cluster.state().node) return own_console(services, port);
-  if (!node.is_connected) return unserved_console("the node's glusterd is not connected");
-  const auto request = local_request(cli_protocol::op::console_node, {{"port", port}});
-  const Result<cli_protocol::Reply> reply =
-      services.pool.ask(node, request, std::chrono::seconds(5));
-  if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;
-  return unserved_console("the node does not report: " +
-                          (reply ? reply->op_errstr : describe(reply.error())));
+  return Json{{"fingerprint", *fingerprint}, {"failure", ""}};
 }
 
 /// Returns a row for each node. It waits up to `wait` for connected nodes to serve. Suspends.
@@ -66,10 +48,14 @@ std::vector<Json> console_nodes(Services& services, std::uint16_t port, Nanos wa
   std::ranges::sort(nodes, {}, &Pool::Node::name);
   const Nanos end = services.lane.now() + wait;
   return parallel(nodes, [&](const Pool::Node& node) {
-    Json row = ask_about_console(services, node, port);
+    const auto ask = [&] {
+      return service_on(services, node, cli_protocol::op::console_node, {{"port", port}},
+                        unserved_console(""));
+    };
+    Json row = ask();
     while (node.is_connected && !text_in(row, "failure").empty() && services.lane.now() < end &&
            this_fiber::sleep_for(std::chrono::milliseconds(100)) != Wake::canceled)
-      row = ask_about_console(services, node, port);
+      row = ask();
     const std::string host = node.name();
     row["node"] = host;
     row["url"] = fmt::format("https://{}:{}/", host.contains(':') ? "[" + host + "]" : host, port);
@@ -164,9 +150,9 @@ Outcome<Json> remove_console_token(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> console_operations() {
+OperationGroups ConsoleListener::operations() const {
   namespace op = cli_protocol::op;
-  static constexpr Operation operations[] = {
+  static constexpr Operation list[] = {
       {op::console_enable, enable_console, Access::change, true},
       {op::console_disable, disable_console, Access::change, true},
       {op::console_add_token, add_console_token, Access::change, true},
@@ -174,7 +160,7 @@ std::span<const Operation> console_operations() {
       {op::console_status, console_status, Access::inspect, false},
       {op::console_node, report_console, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -24,6 +24,12 @@ Json options_section(const VolumeRecord& record) {
   return Json{{"changed", std::move(changed)}};
 }
 
+void add_section(Json& page, const Feature& feature, Outcome<Json> section) {
+  if (section && section->is_null()) return;
+  page[feature.section_name()] =
+      section ? *std::move(section) : Json{{"error", section.error().text}};
+}
+
 }  // namespace
 
 Outcome<Json> volume_details(Services& services, const std::string& name) {
@@ -32,7 +38,7 @@ Outcome<Json> volume_details(Services& services, const std::string& name) {
   Json page = {
       {"name", name}, {"id", record.volume.id.text()}, {"options", options_section(record)}};
   parallel(services.features, [&](const std::unique_ptr<Feature>& feature) {
-    feature->describe_volume(services, record, page);
+    add_section(page, *feature, feature->volume_section(services, record));
     return Void{};
   });
   return page;
@@ -41,7 +47,7 @@ Outcome<Json> volume_details(Services& services, const std::string& name) {
 Json node_details(Services& services, const std::string& uuid, const std::string& name) {
   Json page = {{"name", name}, {"uuid", uuid}};
   for (const std::unique_ptr<Feature>& feature : services.features)
-    feature->describe_node(services, {.uuid = uuid, .name = name}, page);
+    add_section(page, *feature, feature->node_section(services, {.uuid = uuid, .name = name}));
   return page;
 }
 

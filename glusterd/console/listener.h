@@ -12,14 +12,12 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> console_operations();
-
 class ConsoleListener final : public Feature {
  public:
   /// `services` must outlive this object. The constructor does not use it.
   explicit ConsoleListener(Services& services) : services_(services) {}
 
-  OperationGroups operations() const override { return {console_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
 
   /// Follows the pool's settings in the background, and retries after a failure.

@@ -1,5 +1,6 @@
 // Runs the groups of checks that `gluster doctor` and `gluster health` share.
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -7,23 +8,6 @@
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
-namespace {
-
-using Json = nlohmann::json;
-
-const char* word_of(Finding::State state) {
-  switch (state) {
-    case Finding::State::good:
-      return "good";
-    case Finding::State::warning:
-      return "warning";
-    case Finding::State::problem:
-      break;
-  }
-  return "problem";
-}
-
-}  // namespace
 
 void check_operation(Services& services, const NodeFacts& facts, Findings& findings) {
   Findings found;
@@ -51,14 +35,15 @@ void check_setup(Services& services, Findings& findings) {
     check_inherited_features(state, record, "features", findings);
 }
 
-Json findings_json(const Findings& findings) {
-  Json list = Json::array();
+nlohmann::json findings_json(const Findings& findings) {
+  constexpr std::array words = {"good", "warning", "problem"};  // in the order of Finding::State
+  nlohmann::json list = nlohmann::json::array();
   for (const Finding& one : findings.list())
     list.push_back({{"topic", one.topic},
-                    {"state", word_of(one.state)},
+                    {"state", words.at(static_cast<std::size_t>(one.state))},
                     {"text", one.text},
                     {"remedy", one.remedy}});
-  return Json{{"findings", std::move(list)}};
+  return {{"findings", std::move(list)}};
 }
 
 }  // namespace ashlar::glusterd

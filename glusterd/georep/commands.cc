@@ -172,14 +172,14 @@ Outcome<Json> list_georep_workers(Services& services, const Fields&) {
 
 }  // namespace
 
-std::span<const Operation> georep_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups GeorepSupervisor::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_geo_replication, change_georep, Access::change, true},
       {cli_protocol::op::georep_config, show_georep_config, Access::inspect, false},
       {cli_protocol::op::georep_status, show_georep_status, Access::inspect, false},
       {cli_protocol::op::georep_workers, list_georep_workers, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -19,22 +19,6 @@ Json shown_session(const Json& row) {
       row, {"volume", "secondary", "node", "state", "fault", "last_synced", "lag", "failures"});
 }
 
-Outcome<Json> georep_section(Services& services, const VolumeRecord& record) {
-  TRY(const Json listed,
-      listed_by(services, cli_protocol::op::georep_status,
-                {{"volname", record.volume.name}, {"host", ""}, {"secondary", ""}}));
-  Json sessions = Json::array();
-  for (const Json& one : list_in(listed, "sessions")) sessions.push_back(shown_session(one));
-  return Json{{"sessions", std::move(sessions)}, {"is_secondary", record.georep.is_secondary()}};
-}
-
-Json sessions_of_node(Services& services, const std::string& uuid) {
-  Json sessions = Json::array();
-  for (const Json& one : georep_status(services))
-    if (text_in(one, "node_uuid") == uuid) sessions.push_back(shown_session(one));
-  return Json{{"sessions", std::move(sessions)}};
-}
-
 }  // namespace
 
 void GeorepSupervisor::check(Services& services, const NodeFacts&, Findings& all) {
@@ -98,12 +82,20 @@ void GeorepSupervisor::add_metrics(Services&, const NodeFacts&, MetricsText& out
   add("sent_bytes_total", "File data that was sent to the secondary.", field("bytes_sent"));
 }
 
-void GeorepSupervisor::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
-  page["geo_replication"] = section_or_error(georep_section(services, record));
+Outcome<Json> GeorepSupervisor::volume_section(Services& services, const VolumeRecord& record) {
+  TRY(const Json listed,
+      listed_by(services, cli_protocol::op::georep_status,
+                {{"volname", record.volume.name}, {"host", ""}, {"secondary", ""}}));
+  Json sessions = Json::array();
+  for (const Json& one : list_in(listed, "sessions")) sessions.push_back(shown_session(one));
+  return Json{{"sessions", std::move(sessions)}, {"is_secondary", record.georep.is_secondary()}};
 }
 
-void GeorepSupervisor::describe_node(Services& services, const NodeName& node, Json& page) {
-  page["geo_replication"] = sessions_of_node(services, node.uuid);
+Outcome<Json> GeorepSupervisor::node_section(Services& services, const NodeName& node) {
+  Json sessions = Json::array();
+  for (const Json& one : georep_status(services))
+    if (text_in(one, "node_uuid") == node.uuid) sessions.push_back(shown_session(one));
+  return Json{{"sessions", std::move(sessions)}};
 }
 
 }  // namespace ashlar::glusterd

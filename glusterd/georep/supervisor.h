@@ -15,8 +15,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> georep_operations();
-
 /// The key of a process is the base name of its files. Each pass also asks the workers for their
 /// status.
 class GeorepSupervisor final : public Feature, public ProcessSupervisor {
@@ -30,12 +28,12 @@ class GeorepSupervisor final : public Feature, public ProcessSupervisor {
         portmap_(services.portmap) {}
 
   std::vector<Component*> components() override { return {this}; }
-  OperationGroups operations() const override { return {georep_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
-  void describe_volume(Services& services, const VolumeRecord& record,
-                       nlohmann::json& page) override;
-  void describe_node(Services& services, const NodeName& node, nlohmann::json& page) override;
+  const char* section_name() const override { return "geo_replication"; }
+  Outcome<nlohmann::json> volume_section(Services& services, const VolumeRecord& record) override;
+  Outcome<nlohmann::json> node_section(Services& services, const NodeName& node) override;
 
   /// Also stores the hosts that the workers have learned from their secondaries.
   void supervise() override;

@@ -132,15 +132,15 @@ Outcome<Json> test_webhook(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> event_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups Notifications::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::events_status, events_status, Access::inspect, false},
       {cli_protocol::op::events_webhook, change_webhook, Access::change, true},
       {cli_protocol::op::events_option, set_event_option, Access::change, true},
       {cli_protocol::op::events_test, test_webhook, Access::inspect, false},
       {cli_protocol::op::events_test_here, test_webhook_here, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -5,11 +5,9 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> event_operations();
-
 class Notifications final : public Feature {
  public:
-  OperationGroups operations() const override { return {event_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
 };

@@ -9,8 +9,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_profile_operations();
-
 struct FopFacts {
   std::string name;
   std::uint64_t calls = 0;
@@ -24,7 +22,7 @@ struct ProfileFacts {
 
 class Profiles final : public Feature {
  public:
-  OperationGroups operations() const override { return {volume_profile_operations()}; }
+  OperationGroups operations() const override;
   void collect(Services& services, NodeFacts& facts) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
 

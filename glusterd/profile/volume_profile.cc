@@ -93,12 +93,12 @@ Outcome<Json> top(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_profile_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups Profiles::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_profile, profile, Access::change, true},
       {cli_protocol::op::volume_top, top, Access::read, true},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -9,8 +9,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_qos_operations();
-
 /// The counters of one rule on one brick.
 struct QosFacts {
   std::string volume, brick, who;
@@ -19,7 +17,7 @@ struct QosFacts {
 
 class Qos final : public Feature {
  public:
-  OperationGroups operations() const override { return {volume_qos_operations()}; }
+  OperationGroups operations() const override;
   void collect(Services& services, NodeFacts& facts) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
 

@@ -6,7 +6,6 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -123,13 +122,13 @@ Outcome<nlohmann::json> qos_status(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_qos_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups Qos::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_qos, change_qos, Access::change, true},
       {cli_protocol::op::volume_qos_list, list_qos, Access::read, false},
       {cli_protocol::op::volume_qos_status, qos_status, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -15,8 +15,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_quota_operations();
-
 /// An exchange depends on no earlier one, so any node may run one at any time. All methods that
 /// take a volume suspend. They fail if it does not exist, is stopped or has quota disabled, or if
 /// none of its bricks answers.
@@ -31,11 +29,11 @@ class Quotas final : public Feature, public Component {
         events_(services.events) {}
 
   std::vector<Component*> components() override { return {this}; }
-  OperationGroups operations() const override { return {volume_quota_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
-  void describe_volume(Services& services, const VolumeRecord& record,
-                       nlohmann::json& page) override;
+  const char* section_name() const override { return "quotas"; }
+  Outcome<nlohmann::json> volume_section(Services& services, const VolumeRecord& record) override;
 
   /// Runs the periodic exchanges of the volumes whose first reachable brick is on this node.
   /// Suspends until close().

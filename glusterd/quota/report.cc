@@ -59,34 +59,6 @@ bool has_online_brick(Services& services, const std::string& name) {
       bricks, [&](const Brick& brick) { return services.bricks.is_online(name, brick); });
 }
 
-Outcome<Json> quotas_section(Services& services, const VolumeRecord& record) {
-  std::set<std::pair<std::string, bool>> lists;
-  for (const QuotaLimit& limit : record.quota_limits)
-    lists.emplace(kind_name(account_of(limit)), limit.is_objects);
-  Json limits = Json::array();
-  std::set<std::string> warnings;
-  for (const auto& [kind, is_objects] : lists) {
-    TRY(const Json listed, listed_by(services, cli_protocol::op::volume_quota_list,
-                                     {{"volname", record.volume.name},
-                                      {"kind", kind},
-                                      {"objects", is_objects},
-                                      {"names", Json::array()}}));
-    for (const Json& row : list_in(listed, "rows")) {
-      if (!row.contains("hard")) continue;  // removed meanwhile
-      Json& limit = limits.emplace_back(with_members(row, {"name", "hard", "soft"}));
-      limit["kind"] = kind;
-      limit["unit"] = is_objects ? "objects" : "bytes";
-      limit["used"] = is_objects ? Json(number_in(row, "files") + number_in(row, "directories"))
-                                 : row.at("bytes");
-    }
-    for (const Json& warning : list_in(listed, "warnings"))
-      warnings.insert(warning.get<std::string>());
-  }
-  return Json{{"is_enabled", is_enabled(record.volume, "features.quota")},
-              {"limits", std::move(limits)},
-              {"warnings", warnings}};
-}
-
 }  // namespace
 
 void Quotas::check(Services& services, const NodeFacts&, Findings& all) {
@@ -149,8 +121,32 @@ void Quotas::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
                    static_cast<double>(brick->refusals));
 }
 
-void Quotas::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
-  page["quotas"] = section_or_error(quotas_section(services, record));
+Outcome<Json> Quotas::volume_section(Services& services, const VolumeRecord& record) {
+  std::set<std::pair<std::string, bool>> lists;
+  for (const QuotaLimit& limit : record.quota_limits)
+    lists.emplace(kind_name(account_of(limit)), limit.is_objects);
+  Json limits = Json::array();
+  std::set<std::string> warnings;
+  for (const auto& [kind, is_objects] : lists) {
+    TRY(const Json listed, listed_by(services, cli_protocol::op::volume_quota_list,
+                                     {{"volname", record.volume.name},
+                                      {"kind", kind},
+                                      {"objects", is_objects},
+                                      {"names", Json::array()}}));
+    for (const Json& row : list_in(listed, "rows")) {
+      if (!row.contains("hard")) continue;  // removed meanwhile
+      Json& limit = limits.emplace_back(with_members(row, {"name", "hard", "soft"}));
+      limit["kind"] = kind;
+      limit["unit"] = is_objects ? "objects" : "bytes";
+      limit["used"] = is_objects ? Json(number_in(row, "files") + number_in(row, "directories"))
+                                 : row.at("bytes");
+    }
+    for (const Json& warning : list_in(listed, "warnings"))
+      warnings.insert(warning.get<std::string>());
+  }
+  return Json{{"is_enabled", is_enabled(record.volume, "features.quota")},
+              {"limits", std::move(limits)},
+              {"warnings", warnings}};
 }
 
 }  // namespace ashlar::glusterd

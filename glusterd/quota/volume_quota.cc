@@ -247,13 +247,13 @@ Outcome<Json> list_quota(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_quota_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups Quotas::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_quota, change_quota, Access::change, true},
       {cli_protocol::op::volume_inode_quota, enable_inode_quota, Access::change, true},
       {cli_protocol::op::volume_quota_list, list_quota, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

@@ -30,16 +30,9 @@ bool uses_recycle_bin(const Volume& volume, const Brick& brick) {
 }
 
 VolumeDaemons::Kind recycle_daemon(const Settings& settings, const Bricks& bricks) {
-  const auto names = [&settings](const std::string& volume) -> ServiceNames {
-    const std::string name(recycle::daemon_name);
-    const std::string pid_file = fmt::format("{}/{}/{}.pid", settings.run_directory, name, volume);
-    return {.label = "the recycle daemon of volume " + volume,
-            .name = name,
-            .pid_file = pid_file,
-            .socket = service_socket(settings.run_directory, pid_file),
-            .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
-            .identity = {{"--volfile-id", volume}, {"--process-name", name}},
-            .daemon_of = volume};
+  const auto names = [&settings](const std::string& volume) {
+    return daemon_names(settings, "recycle daemon", std::string(recycle::daemon_name),
+                        {.volume = volume});
   };
   const auto command_line = [&settings](const Volume&, const ServiceNames& service) {
     std::vector<std::string> words = daemon_command_line(settings, service);

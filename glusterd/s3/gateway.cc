@@ -17,17 +17,9 @@ namespace {
 
 VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster) {
   const std::string name(s3::daemon_name);
-  const std::string pid_directory = fmt::format("{}/{}", settings.run_directory, name);
-  const auto names = [&settings, name, pid_directory](const std::string& volume) -> ServiceNames {
-    const std::string pid_file = fmt::format("{}/{}.pid", pid_directory, volume);
-    const VolfileId id{.kind = VolfileKind::s3_gateway, .volume = volume};
-    return {.label = "the S3 gateway of volume " + volume,
-            .name = name,
-            .pid_file = pid_file,
-            .socket = service_socket(settings.run_directory, pid_file),
-            .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, volume, name),
-            .identity = {{"--volfile-id", volfile_id_text(id)}, {"--process-name", name}},
-            .daemon_of = volume};
+  const auto names = [&settings, name](const std::string& volume) {
+    return daemon_names(settings, "S3 gateway", name,
+                        {.kind = VolfileKind::s3_gateway, .volume = volume});
   };
   return {.names = names,
           .command_line =
@@ -38,7 +30,7 @@ VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster)
               [&cluster](const Volume& volume) {
                 return cluster.state().settings.s3_gateway_of(volume.name).is_enabled();
               },
-          .pid_directory = pid_directory};
+          .pid_directory = settings.run_directory + "/" + name};
 }
 
 /// A trusted client's graph with protocol/s3 on top. The text contains the secret keys, so it is

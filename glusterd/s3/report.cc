@@ -32,34 +32,6 @@ std::string why_not_running(const RestartFacts& restarts) {
                               : "the process is not running";
 }
 
-// The ids of the keys are left out, because they are half of a credential.
-Outcome<Json> s3_section(Services& services, const VolumeRecord& record) {
-  const Json args = {{"volname", record.volume.name}};
-  TRY(Json section, listed_by(services, cli_protocol::op::volume_s3_status, args));
-  TRY(const Json listed, listed_by(services, cli_protocol::op::volume_s3_list_keys, args));
-  section["keys"] = Json::array();
-  for (const Json& key : list_in(listed, "keys"))
-    section["keys"].push_back(with_members(key, {"name", "uid", "gid", "read_only"}));
-  return section;
-}
-
-Outcome<Json> gateways_of_node(Services& services, const std::string& node) {
-  std::vector<std::string> volumes;
-  const ClusterState& state = services.cluster.state();
-  for (const auto& [name, record] : state.volumes)
-    if (state.settings.s3_gateway_of(name).is_enabled()) volumes.push_back(name);
-  const std::vector<Outcome<Json>> statuses = parallel(volumes, [&](const std::string& volume) {
-    return listed_by(services, cli_protocol::op::volume_s3_status, {{"volname", volume}});
-  });
-  Json gateways = Json::array();
-  for (std::size_t i = 0; i < volumes.size(); ++i) {
-    if (!statuses[i]) return statuses[i];
-    for (const Json& one : list_in(*statuses[i], "gateways"))
-      if (text_in(one, "node") == node) gateways.emplace_back(one)["volume"] = volumes[i];
-  }
-  return Json{{"gateways", std::move(gateways)}};
-}
-
 }  // namespace
 
 S3Facts S3Gateways::ask(const std::string& volume) const {
@@ -132,12 +104,32 @@ void S3Gateways::check(Services&, const NodeFacts&, Findings& all) {
   if (!gateways_.empty()) all.otherwise_good("s3", "the S3 gateways are online");
 }
 
-void S3Gateways::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
-  page["s3"] = section_or_error(s3_section(services, record));
+// The ids of the keys are left out, because they are half of a credential.
+Outcome<Json> S3Gateways::volume_section(Services& services, const VolumeRecord& record) {
+  const Json args = {{"volname", record.volume.name}};
+  TRY(Json section, listed_by(services, cli_protocol::op::volume_s3_status, args));
+  TRY(const Json listed, listed_by(services, cli_protocol::op::volume_s3_list_keys, args));
+  section["keys"] = Json::array();
+  for (const Json& key : list_in(listed, "keys"))
+    section["keys"].push_back(with_members(key, {"name", "uid", "gid", "read_only"}));
+  return section;
 }
 
-void S3Gateways::describe_node(Services& services, const NodeName& node, Json& page) {
-  page["s3"] = section_or_error(gateways_of_node(services, node.name));
+Outcome<Json> S3Gateways::node_section(Services& services, const NodeName& node) {
+  std::vector<std::string> volumes;
+  const ClusterState& state = services.cluster.state();
+  for (const auto& [name, record] : state.volumes)
+    if (state.settings.s3_gateway_of(name).is_enabled()) volumes.push_back(name);
+  const std::vector<Outcome<Json>> statuses = parallel(volumes, [&](const std::string& volume) {
+    return listed_by(services, cli_protocol::op::volume_s3_status, {{"volname", volume}});
+  });
+  Json gateways = Json::array();
+  for (std::size_t i = 0; i < volumes.size(); ++i) {
+    if (!statuses[i]) return statuses[i];
+    for (const Json& one : list_in(*statuses[i], "gateways"))
+      if (text_in(one, "node") == node.name) gateways.emplace_back(one)["volume"] = volumes[i];
+  }
+  return Json{{"gateways", std::move(gateways)}};
 }
 
 }  // namespace ashlar::glusterd

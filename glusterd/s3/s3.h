@@ -11,8 +11,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> volume_s3_operations();
-
 struct S3Facts {
   std::string volume;
   std::int64_t pid = -1;  // -1 if no process runs
@@ -29,13 +27,13 @@ class S3Gateways final : public Feature {
   explicit S3Gateways(Services& services);
 
   std::vector<Component*> components() override { return {&daemons_}; }
-  OperationGroups operations() const override { return {volume_s3_operations()}; }
+  OperationGroups operations() const override;
   void collect(Services& services, NodeFacts& facts) override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
-  void describe_volume(Services& services, const VolumeRecord& record,
-                       nlohmann::json& page) override;
-  void describe_node(Services& services, const NodeName& node, nlohmann::json& page) override;
+  const char* section_name() const override { return "s3"; }
+  Outcome<nlohmann::json> volume_section(Services& services, const VolumeRecord& record) override;
+  Outcome<nlohmann::json> node_section(Services& services, const NodeName& node) override;
 
   /// Asks the gateway of one volume. Takes a second at most. Suspends.
   S3Facts ask(const std::string& volume) const;

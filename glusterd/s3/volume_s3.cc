@@ -6,12 +6,12 @@
 #include <cctype>
 #include <chrono>
 #include <cstdint>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "glusterd/commands/checks/service_port.h"
+#include "glusterd/commands/reporting.h"
 #include "glusterd/s3/s3.h"
 #include "glusterd/state/json_text.h"
 #include "rpc/tls/tls.h"
@@ -139,28 +139,10 @@ std::string s3_url(const Volume& volume, std::uint16_t port, const std::string& 
                      host.contains(':') ? "[" + host + "]" : host, port);
 }
 
-Json offline_s3_gateway(const std::string& reason) { return {{"pid", -1}, {"failure", reason}}; }
-
-Json own_s3_gateway(Services& services, const std::string& volume) {
-  const S3Facts facts = services.feature<S3Gateways>().ask(volume);
-  return {{"pid", facts.pid}, {"failure", facts.status.failure}};
-}
-
 Outcome<Json> report_s3_gateway(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
-  return own_s3_gateway(services, name);
-}
-
-/// Suspends.
-Json ask_about_s3_gateway(Services& services, const Pool::Node& node, const std::string& volume) {
-  if (node.contact.uuid == services.cluster.state().node) return own_s3_gateway(services, volume);
-  if (!node.is_connected) return offline_s3_gateway("the node's glusterd is not connected");
-  const auto request = local_request(cli_protocol::op::volume_s3_node, {{"volname", volume}});
-  const Result<cli_protocol::Reply> reply =
-      services.pool.ask(node, request, std::chrono::seconds(5));
-  if (reply && reply->op_ret == 0 && reply->data.is_object()) return reply->data;
-  return offline_s3_gateway("the node does not report: " +
-                            (reply ? reply->op_errstr : describe(reply.error())));
+  const S3Facts facts = services.feature<S3Gateways>().ask(name);
+  return Json{{"pid", facts.pid}, {"failure", facts.status.failure}};
 }
 
 Outcome<Json> s3_status(Services& services, const Fields& fields) {
@@ -172,9 +154,9 @@ Outcome<Json> s3_status(Services& services, const Fields& fields) {
   if (gateway.is_enabled()) nodes = all_nodes(services);
   std::ranges::sort(nodes, {}, &Pool::Node::name);
   const std::vector<Json> rows = parallel(nodes, [&](const Pool::Node& node) {
-    Json row = volume.status == VolumeStatus::started
-                   ? ask_about_s3_gateway(services, node, name)
-                   : offline_s3_gateway("the volume is not started");
+    Json row = {{"pid", -1}, {"failure", "the volume is not started"}};
+    if (volume.status == VolumeStatus::started)
+      row = service_on(services, node, cli_protocol::op::volume_s3_node, {{"volname", name}}, row);
     row["node"] = node.name();
     row["url"] = s3_url(volume, gateway.port, node.name());
     return row;
@@ -184,8 +166,8 @@ Outcome<Json> s3_status(Services& services, const Fields& fields) {
 
 }  // namespace
 
-std::span<const Operation> volume_s3_operations() {
-  static constexpr Operation operations[] = {
+OperationGroups S3Gateways::operations() const {
+  static constexpr Operation list[] = {
       {cli_protocol::op::volume_s3_enable, enable_s3, Access::change, true},
       {cli_protocol::op::volume_s3_disable, disable_s3, Access::change, true},
       {cli_protocol::op::volume_s3_add_key, add_s3_key, Access::change, true},
@@ -194,7 +176,7 @@ std::span<const Operation> volume_s3_operations() {
       {cli_protocol::op::volume_s3_status, s3_status, Access::inspect, false},
       {cli_protocol::op::volume_s3_node, report_s3_gateway, Access::inspect, false},
   };
-  return operations;
+  return {list};
 }
 
 }  // namespace ashlar::glusterd

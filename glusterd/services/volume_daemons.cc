@@ -25,6 +25,18 @@ std::vector<std::string> daemon_command_line(const Settings& settings, const Ser
   return words;
 }
 
+ServiceNames daemon_names(const Settings& settings, std::string_view title, const std::string& name,
+                          const VolfileId& id) {
+  const std::string pid_file = fmt::format("{}/{}/{}.pid", settings.run_directory, name, id.volume);
+  return {.label = fmt::format("the {} of volume {}", title, id.volume),
+          .name = name,
+          .pid_file = pid_file,
+          .socket = service_socket(settings.run_directory, pid_file),
+          .log_file = fmt::format("{}/{}-{}.log", settings.log_directory, id.volume, name),
+          .identity = {{"--volfile-id", volfile_id_text(id)}, {"--process-name", name}},
+          .daemon_of = id.volume};
+}
+
 // A process serves no volume with another id.
 ProcessSpec VolumeDaemons::spec_of(const Volume& volume) const {
   const std::string* option = find_value(cluster_.state().options, "cluster.daemon-log-level");

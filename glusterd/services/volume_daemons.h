@@ -9,11 +9,16 @@
 #include "glusterd/services/process_supervisor.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
+#include "volfiles/volfile_names.h"
 
 namespace ashlar::glusterd {
 
 /// The usual beginning of a daemon's command line: the volfile server, the files and the identity.
 std::vector<std::string> daemon_command_line(const Settings& settings, const ServiceNames& names);
+
+/// The names of a daemon whose pid file is RUN-DIRECTORY/NAME/VOLUME.pid.
+ServiceNames daemon_names(const Settings& settings, std::string_view title, const std::string& name,
+                          const VolfileId& id);
 
 class VolumeDaemons : public ProcessSupervisor {
  public:

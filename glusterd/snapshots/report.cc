@@ -118,19 +118,6 @@ std::vector<SnapshotFacts> snapshot_facts(const ClusterState& state) {
   return volumes;
 }
 
-Outcome<Json> snapshots_section(Services& services, const VolumeRecord& record) {
-  const Json args = {{"volname", record.volume.name}, {"name", ""}};
-  TRY(const Json listed, listed_by(services, cli_protocol::op::snapshot_list, args));
-  TRY(const Json scheduled, listed_by(services, cli_protocol::op::snapshot_schedules, args));
-  Json snapshots = Json::array();
-  for (const Json& one : list_in(listed, "snapshots"))
-    snapshots.push_back(with_members(one, {"name", "description", "created", "is_active"}));
-  const std::vector<Json> schedules = list_in(scheduled, "schedules");
-  return Json{{"list", std::move(snapshots)},
-              {"limit", number_in(listed, "hard_limit")},
-              {"schedule", schedules.empty() ? Json() : schedules.front()}};
-}
-
 }  // namespace
 
 void Snapshots::check(Services& services, const NodeFacts&, Findings& all) {
@@ -180,8 +167,17 @@ void Snapshots::add_metrics(Services&, const NodeFacts&, MetricsText& out) const
       "The interval of the volume's schedule; 0 if there is none.");
 }
 
-void Snapshots::describe_volume(Services& services, const VolumeRecord& record, Json& page) {
-  page["snapshots"] = section_or_error(snapshots_section(services, record));
+Outcome<Json> Snapshots::volume_section(Services& services, const VolumeRecord& record) {
+  const Json args = {{"volname", record.volume.name}, {"name", ""}};
+  TRY(const Json listed, listed_by(services, cli_protocol::op::snapshot_list, args));
+  TRY(const Json scheduled, listed_by(services, cli_protocol::op::snapshot_schedules, args));
+  Json snapshots = Json::array();
+  for (const Json& one : list_in(listed, "snapshots"))
+    snapshots.push_back(with_members(one, {"name", "description", "created", "is_active"}));
+  const std::vector<Json> schedules = list_in(scheduled, "schedules");
+  return Json{{"list", std::move(snapshots)},
+              {"limit", number_in(listed, "hard_limit")},
+              {"schedule", schedules.empty() ? Json() : schedules.front()}};
 }
 
 }  // namespace ashlar::glusterd

@@ -24,8 +24,8 @@ class Snapshots final : public Feature, public Component {
   }
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
-  void describe_volume(Services& services, const VolumeRecord& record,
-                       nlohmann::json& page) override;
+  const char* section_name() const override { return "snapshots"; }
+  Outcome<nlohmann::json> volume_section(Services& services, const VolumeRecord& record) override;
 
   /// Keeps the captures and the bricks' copies in line with the configuration. `processes` is a
   /// component of its own.

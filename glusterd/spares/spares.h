@@ -14,8 +14,6 @@
 
 namespace ashlar::glusterd {
 
-std::span<const Operation> spare_operations();
-
 struct DirectoryFacts {
   bool is_empty = false;  ///< It has no files, and no brick process has ever served it.
   /// It has a volume id. That of a spare is out of date once its volume has restored a snapshot.
@@ -38,7 +36,7 @@ class Spares final : public Feature, public Component {
   explicit Spares(Services& services) : services_(services) {}
 
   std::vector<Component*> components() override { return {this}; }
-  OperationGroups operations() const override { return {spare_operations()}; }
+  OperationGroups operations() const override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
 
