@@ -12,7 +12,8 @@
 namespace ashlar {
 namespace {
 
-constexpr Nanos round_trip = std::chrono::milliseconds(4);
+/// Longer than the sum of the simulated delays of the disks and the network in any one step.
+constexpr Nanos round_trip = std::chrono::milliseconds(8);
 
 /// What a directory with ten files may cost.
 struct Costs {
