@@ -177,4 +177,5 @@ def write_json(path, results, options):
         "round_trip_us": options.round_trip_us,
         "sizes": vars(options.sizes),
     }  # fmt: skip
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
     Path(path).write_text(json.dumps({"about": about, "rows": rows}, indent=1) + "\n")
