@@ -84,16 +84,27 @@ std::vector<std::string_view> conditions_of(const Exclusion& exclusion) {
   return conditions;
 }
 
-bool is_in_force(const Exclusion& exclusion, const VolumeFeatures& features) {
+bool applies(const Exclusion& exclusion, const VolumeFeatures& features) {
   return std::ranges::all_of(conditions_of(exclusion), [&](std::string_view condition) {
     return is_met(features, condition);
   });
 }
 
+/// Write delegations switch nothing off while the volume has no delegations at all.
+bool is_in_force(const Exclusion& exclusion, const VolumeFeatures& features) {
+  const auto ends_delegations = [&](const Exclusion& other) {
+    return other.feature == "delegations" && applies(other, features);
+  };
+  return applies(exclusion, features) && (exclusion.cause != "performance.delegations=write" ||
+                                          std::ranges::none_of(exclusions, ends_delegations));
+}
+
 std::string describe_cause(const Exclusion& exclusion, const Volume& volume) {
   if (!exclusion.clause.empty()) return std::string(exclusion.clause);
   const std::string_view key = subject_of(exclusion.cause);
-  return fmt::format("{} is {}", key, effective_value(volume, key));
+  std::string value = effective_value(volume, key);
+  if (value == "enable" || value == "disable") value = value == "enable" ? "on" : "off";
+  return fmt::format("{} is {}", key, value);
 }
 
 }  // namespace

@@ -37,6 +37,7 @@ def test_every_option_of_the_table_prints_its_note(box):
     volume = new_volume(box.node(), form=("replica", "3"), bricks=3, start=False, options=(WRITE,))
     volume.set("performance.lazy-open", "on")
     checked = 0
+    ending_delegations = {one.cause.partition("=")[0] for one in SOURCE["exclusions"]() if one.feature == "delegations"}
     for feature, cause, needs in SOURCE["exclusions"]():
         key, _, values = cause.partition("=")
         if cause in SOURCE["PROPERTIES"] or {"s3", "features.quota", "features.bitrot"} & {key, *needs}:
@@ -46,7 +47,10 @@ def test_every_option_of_the_table_prints_its_note(box):
         settings = [word for need in needed for word in (need, CHANGED.get(need, "on"))]
         (note,) = (one for one in notes(volume, "set", *settings, key, value) if one.startswith(f"{key} is {value}, "))
         assert SOURCE["FEATURES"][feature]["title"] in note, (feature, note)
-        for one in (key, *needed):
+        # Write delegations come back with the delegations, and so does what they switch off.
+        returning = [NOT_RESUMED] if key in ending_delegations else []
+        assert notes(volume, "reset", key, "force") == returning, key
+        for one in needed:
             assert notes(volume, "reset", one, "force") == []
         checked += 1
     assert checked > 40
@@ -103,11 +107,11 @@ def test_groups_and_volume_types_print_notes(box):
     striped = Volume(node, "striped", store / "stripe0", store / "stripe1")
     (note,) = notes(striped, "create", "stripe", "2", striped.brick_name(0), striped.brick_name(1), "force")
     assert note.startswith("The volume is striped, which switches off delegations, "), note
-    assert notes(striped, "set", *WRITE) == ["The volume is striped, which switches off delegations.", NOT_RESUMED]
+    assert notes(striped, "set", *WRITE) == ["The volume is striped, which switches off delegations."]
     dispersed = new_volume(node, "dispersed", form=("disperse", "3", "redundancy", "1"), bricks=3, start=False)
     assert notes(dispersed, "set", "features.trash", "on") == [
         "The volume is dispersed, which switches off the trash for truncated files."]
     dispersed.start()
     notes(dispersed, "bitrot", "enable")
     assert notes(dispersed, "heal", "disable") == [
-        "cluster.disperse-self-heal-daemon is disable, which switches off the automatic repair of corrupt blocks."]
+        "cluster.disperse-self-heal-daemon is off, which switches off the automatic repair of corrupt blocks."]

@@ -99,7 +99,8 @@ def test_the_search_works_in_files_without_a_server(box):
         page.click("article a")
         wait_for("the diagram", lambda: page.text("h1") == "Concepts" and page.evaluate(_IMAGES_SHOW), timeout_s=60)
         page.screenshot("manual-concepts", is_whole=True)
-        for words, title in (("replace disk", "Replacing a disk"), ("split brain", "Heal and split brain"),
+        for words, title in (("replace disk", "Replacing a disk"), ("split-brain", "Heal and split brain"),
+                             ("add server", "Pools"), ("disk full", "Bricks"),
                              ("mount.glusterfs", "mount.glusterfs(8)")):
             search(page, words)
             assert page.text("h1") == title, words

@@ -4,6 +4,8 @@
 
 const RESULTS_MAX = 30;
 const FILLERS = new Set(['a', 'an', 'the', 'how', 'do', 'i', 'to', 'of', 'in', 'is', 'my']);
+// The manual's own terms for what readers may type. The names server1, server2 and so on in examples do not count.
+const SYNONYMS = new Map([['server', 'server(?!\\d)|node'], ['disk', 'disk|file system']]);
 const root = new URL('.', document.currentScript.src);
 const [query, results, article] = ['#query', '#results', 'article'].map((name) => document.querySelector(name));
 let entries;
@@ -32,7 +34,8 @@ function loadIndex() {
 // A word matches at the start of a word and without its ending, so that "replace" finds "Replacing".
 function pattern(word) {
   const stem = word.replace(/(?<=^[a-z]{4,})(ing|ed|es|e|s)$/, '');
-  return new RegExp(`(?<![a-z])${stem.replace(/[^\w]/g, '\\$&')}`, 'gi');
+  const forms = SYNONYMS.get(stem) ?? stem.replace(/[^\w]/g, '\\$&').replaceAll('\\-', '[- ]');
+  return new RegExp(`(?<![a-z])(?:${forms})`, 'gi');
 }
 
 // Returns 0 unless every word occurs. Titles count most, and the guide comes before the internals.
