@@ -233,10 +233,15 @@ void Connection::set_timeouts(Nanos ping, Nanos frame) {
   options_.frame_timeout = frame;
 }
 
+void Connection::watch_silence(Nanos interval, std::function<void(Nanos)> report) {
+  silence_interval_ = interval;
+  report_silence_ = std::move(report);
+}
+
 // --- Time ---------------------------------------------------------------------------------------
 
 Nanos Connection::watch_interval() const {
-  constexpr Nanos longest = std::chrono::seconds(1);
+  const Nanos longest = report_silence_ ? silence_interval_ : std::chrono::seconds(1);
   if (options_.ping_timeout == Nanos(0)) return longest;
   return std::min(longest, options_.ping_timeout / 4);
 }
@@ -270,25 +275,33 @@ void Connection::check_time() {
     --waiting_count_;
     call->queue.wake_all();
   }
-  if (options_.ping_timeout == Nanos(0) || waiting_count_ == 0) return;
+  const bool has_timeout = options_.ping_timeout != Nanos(0);
+  if ((!has_timeout && !report_silence_) || waiting_count_ == 0) return;
   if (ping_xid_ == 0) {
-    if (now - last_heard_ >= watch_interval()) send_ping();
+    if (now - last_heard_ >= watch_interval()) ping();
     return;
   }
-  const Nanos silent = now - std::max(last_heard_, ping_sent_);
-  if (silent >= options_.ping_timeout)
+  const Nanos silent = silence();
+  if (report_silence_) report_silence_(silent);
+  if (has_timeout && silent >= options_.ping_timeout)
     close(Error(Errno::notconn, "rpc",
                 fmt::format("{} has not answered in the last {} seconds, disconnecting", name_,
                             std::chrono::duration_cast<std::chrono::seconds>(silent).count())));
 }
 
-void Connection::send_ping() {
-  XdrWriter ping = begin_call(msg::programs::dump, msg::dump_ping, Call{});
+Nanos Connection::silence() const {
+  if (ping_xid_ == 0 || is_full()) return Nanos(0);
+  return lane_.now() - std::max(last_heard_, ping_sent_);
+}
+
+void Connection::ping() {
+  if (ping_xid_ != 0 || lost_) return;
+  XdrWriter request = begin_call(msg::programs::dump, msg::dump_ping, Call{});
   ping_xid_ = next_xid_++;
   ping_sent_ = lane_.now();
-  onc::finish(ping, 0, ping_xid_);
+  onc::finish(request, 0, ping_xid_);
   // A failure has closed the connection.
-  [[maybe_unused]] const auto sent = send(std::move(ping), {}, FlushPolicy::now);
+  [[maybe_unused]] const auto sent = send(std::move(request), {}, FlushPolicy::now);
 }
 
 // --- Reading ------------------------------------------------------------------------------------
@@ -340,8 +353,10 @@ class Connection::Splitter final : public RecordSplitter {
 Error Connection::read_all() {
   Splitter splitter(*this);
   for (;;) {
-    while (options_.outstanding_max != 0 && counted_ >= options_.outstanding_max && !lost_)
+    while (is_full() && !lost_) {
       if (served_.wait() == Wake::canceled) return Error(Errno::canceled, "rpc");
+      ping_sent_ = lane_.now();  // its answer may be among what has not been read
+    }
     if (lost_) return reason_;
     Result<RecordReader::Record> record = reader_.next(splitter);
     if (!record && record.error() == Errno::badmsg && has_checksums_)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -133,6 +134,18 @@ class Connection {
   bool has_checksums() const { return has_checksums_; }
   void set_outstanding_max(std::size_t count);
   void set_timeouts(Nanos ping, Nanos frame);
+  /// Sends a ping, unless one is unanswered. Does not suspend.
+  void ping();
+  /// How long a ping has been unanswered while nothing else has arrived either.
+  Nanos silence() const;
+  /// While calls wait and a ping is unanswered, `report` gets silence() at this interval. It must
+  /// not suspend. An empty function ends the reports.
+  void watch_silence(Nanos interval, std::function<void(Nanos silence)> report);
+  /// Whether reading has stopped, because the peer's calls have reached outstanding_max.
+  bool is_full() const {
+    return options_.outstanding_max != 0 && counted_ >= options_.outstanding_max;
+  }
+  Nanos last_heard() const { return last_heard_; }
 
   const PeerAddress& peer() const { return transport_->peer(); }
   Transport& transport() { return *transport_; }
@@ -184,7 +197,6 @@ class Connection {
   void watch_time();
   Nanos watch_interval() const;
   void check_time();
-  void send_ping();
 
   Lane& lane_;
   const std::unique_ptr<Transport> transport_;
@@ -211,6 +223,8 @@ class Connection {
   std::uint64_t bytes_received_ = 0;
   bool watch_idle_ = false;
   Condition watch_wanted_;
+  Nanos silence_interval_{0};
+  std::function<void(Nanos)> report_silence_;
 
   std::size_t serving_ = 0;
   std::size_t counted_ = 0;

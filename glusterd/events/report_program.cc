@@ -17,21 +17,12 @@
 namespace ashlar::glusterd {
 namespace {
 
-constexpr std::string_view events_of_processes[] = {"AFR_QUORUM_FAIL",
-                                                    "AFR_QUORUM_MET",
-                                                    "AFR_SUBVOLS_DOWN",
-                                                    "AFR_SUBVOL_UP",
-                                                    "AFR_SPLIT_BRAIN",
-                                                    "BITROT_BAD_FILE",
-                                                    "POSIX_HEALTH_CHECK_FAILED",
-                                                    "BRICK_SLOW",
-                                                    "EC_MIN_BRICKS_NOT_UP",
-                                                    "EC_MIN_BRICKS_UP",
-                                                    "CLIENT_CONNECT",
-                                                    "CLIENT_DISCONNECT",
-                                                    "CLIENT_AUTH_REJECT",
-                                                    "DHT_DISK_USAGE",
-                                                    "DHT_INODES_USAGE"};
+constexpr std::string_view events_of_processes[] = {
+    "AFR_QUORUM_FAIL", "AFR_QUORUM_MET",    "AFR_SUBVOLS_DOWN",          "AFR_SUBVOL_UP",
+    "AFR_SPLIT_BRAIN", "BITROT_BAD_FILE",   "POSIX_HEALTH_CHECK_FAILED", "BRICK_SLOW",
+    "BRICK_LAGGING",   "BRICK_REJOINED",    "EC_MIN_BRICKS_NOT_UP",      "EC_MIN_BRICKS_UP",
+    "CLIENT_CONNECT",  "CLIENT_DISCONNECT", "CLIENT_AUTH_REJECT",        "DHT_DISK_USAGE",
+    "DHT_INODES_USAGE"};
 
 std::string host_of_sender(const PeerAddress& sender) {
   return sender.host.empty() ? "localhost" : sender.host;

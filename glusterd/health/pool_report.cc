@@ -13,6 +13,7 @@
 
 #include "core/manual.h"
 #include "glusterd/health/activity.h"
+#include "glusterd/health/lagging_bricks.h"
 #include "glusterd/health/problems.h"
 #include "glusterd/health/silences.h"
 #include "glusterd/health/volume_health.h"
@@ -203,8 +204,10 @@ Json pool_report(const ClusterState& state, const std::vector<PoolMember>& membe
   }
   std::vector<Problem> findings;
   for (const PoolMember& member : members) merge_findings(member, findings);
-  for (const auto& [name, record] : state.volumes)
+  for (const auto& [name, record] : state.volumes) {
     volumes.push_back(volume_health(record.volume, members, problems));
+    judge_lagging_bricks(record.volume, members, now_s, problems);
+  }
   defer_to_directory_findings(findings, problems);
   problems.insert(problems.end(), findings.begin(), findings.end());
   for (Problem& problem : problems) silences.apply(problem);

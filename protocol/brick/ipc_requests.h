@@ -11,6 +11,7 @@
 #include "protocol/bitrot.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
@@ -72,6 +73,11 @@ inline constexpr auto table = [] {
       {journal::read_ipc, "read journal", trusted_client},
       {journal::scan_ipc, "scan for changes", trusted_client},
       {journal::status_ipc, "journal status", trusted_client},
+      {lag::check_ipc, "check brick", any_client},
+      {lag::probe_disk_ipc, "probe disk", own_process},
+      {lag::blocks_others_ipc, "query contention", own_process},
+      {lag::leave_ipc, "leave brick", own_process},
+      {lag::return_ipc, "return to brick", own_process},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", any_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},

@@ -90,7 +90,8 @@ void Cluster::start_brick(std::size_t brick) {
 }
 
 void Cluster::audit(Brick& brick) {
-  if (!brick.ledger) brick.ledger = std::make_unique<DelegationLedger>(lane_, trace_, is_calm);
+  if (!brick.ledger)
+    brick.ledger = std::make_unique<DelegationLedger>(lane_, trace_, are_recalls_prompt);
   brick.ledger->restarted();
   auto& above = static_cast<DelegationAudit&>(*brick.graph->find("audit-above"));
   above.is_above = true;
@@ -361,6 +362,20 @@ void Cluster::part(const std::string& link, bool is_silent) {
 void Cluster::reunite(const std::string& link) {
   network.refuse(link, false);
   network.cut(link);  // what was swallowed is missing from the stream
+}
+
+void Cluster::begin_lag(std::size_t brick, Lag kind) {
+  constexpr std::array names = {"is frozen", "hangs", "is silent"};
+  trace_.add(Trace::fault, "* brick {} {}", brick, names[static_cast<std::size_t>(kind)]);
+  if (kind == Lag::silent) return part(host(brick), true);
+  had_silent_cut = true;  // the brick keeps the locks of clients that leave it
+  (kind == Lag::frozen ? disk(brick).is_frozen : disk(brick).is_hung) = true;
+}
+
+void Cluster::end_lag(std::size_t brick, Lag kind) {
+  trace_.add(Trace::fault, "* brick {} no longer lags", brick);
+  if (kind == Lag::silent) return reunite(host(brick));
+  (kind == Lag::frozen ? disk(brick).is_frozen : disk(brick).is_hung) = false;
 }
 
 }  // namespace ashlar::sim

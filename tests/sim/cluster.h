@@ -104,6 +104,11 @@ class Cluster {
   /// From now on nothing passes there. `is_silent`: nobody is told.
   void part(const std::string& link, bool is_silent);
   void reunite(const std::string& link);
+  /// The ways in which a brick fails without closing its connections.
+  enum class Lag : std::uint8_t { frozen, hung, silent };
+  static constexpr std::size_t kinds_of_lag = 3;
+  void begin_lag(std::size_t brick, Lag kind);
+  void end_lag(std::size_t brick, Lag kind);
 
   SimNetwork network;
   Progress progress;
@@ -123,7 +128,9 @@ class Cluster {
   std::size_t fault_phases = 0;  ///< That have begun.
   /// A link was cut silently, so a brick may keep the locks of a client that cannot release them.
   bool had_silent_cut = false;
-  bool is_calm = false;  ///< Nothing fails, so applications must hear of no failure.
+  bool is_calm = false;             ///< Nothing fails, so applications must hear of no failure.
+  bool are_recalls_prompt = false;  ///< No brick lags either, so no recall may time out.
+  Nanos call_time_max = never;      ///< For each call of an application.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;
   /// One of those disks is the first of two replicas, without which no write succeeds.

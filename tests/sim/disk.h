@@ -1,6 +1,8 @@
 #pragma once
 
 #include "core/xlator.h"
+#include "protocol/cluster/lag.h"
+#include "protocol/compound/atomic_put.h"
 #include "protocol/rebalance_keys.h"
 
 namespace ashlar::sim {
@@ -9,6 +11,8 @@ namespace ashlar::sim {
 struct DiskFaults {
   bool is_full = false;
   Nanos delay{0};
+  bool is_frozen = false;  ///< Changes and syncs wait.
+  bool is_hung = false;    ///< Every request waits.
 };
 
 /// What a brick's disk does. A killed brick's last change is whatever passed here before. Its size
@@ -19,6 +23,7 @@ class Disk final : public EveryFopXlator<Disk> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if (faults && (faults->is_hung || (faults->is_frozen && writes(op)))) await_recovery();
     if (is_killed) return raise(Errno::notconn, "the process was killed");
     if (faults && faults->delay > Nanos(0)) this_fiber::sleep_for(faults->delay);
     if constexpr (AnyOf<F, Write, Create, Mknod, Mkdir, Symlink, Fallocate, CopyFileRange>)
@@ -34,6 +39,17 @@ class Disk final : public EveryFopXlator<Disk> {
   const DiskFaults* faults = nullptr;
 
  private:
+  template <class F>
+  static bool writes(const F& op) {
+    if constexpr (std::same_as<F, Ipc>) return op.op == lag::probe_disk_ipc;
+    return InodeWrite<F> || EntryWriteOrPut<F> || AnyOf<F, Xattrop, Fxattrop, Fsync, Fsyncdir>;
+  }
+  /// Like a system call, this cannot be interrupted.
+  void await_recovery() const {
+    const Shield shield;
+    while ((faults->is_hung || faults->is_frozen) && !is_killed)
+      this_fiber::sleep_for(std::chrono::milliseconds(200));
+  }
   template <class F>
   Result<typename F::Reply> answer(Call& call, F& op) {
     // The count of files is for the bar of progress alone, and took a tenth of the time of a history.

@@ -82,10 +82,11 @@ void Faults::wait(RandomStream& random) {
 
 void Faults::strike(RandomStream& random, const Target& target) {
   static constexpr std::array kinds = {
-      Kind{&Faults::cut_brick, 2, 1},    Kind{&Faults::cut_link, 1, 2},
-      Kind{&Faults::part_link, 2, 2},    Kind{&Faults::part_process, 0, 4, true},
-      Kind{&Faults::kill_process, 2, 4}, Kind{&Faults::kill_brick, 3, 3},
-      Kind{&Faults::slow_down, 1, 0},    Kind{&Faults::break_often, 1, 0, true}};
+      Kind{&Faults::cut_brick, 2, 1},      Kind{&Faults::cut_link, 1, 2},
+      Kind{&Faults::part_link, 2, 2},      Kind{&Faults::part_process, 0, 4, true},
+      Kind{&Faults::kill_process, 2, 4},   Kind{&Faults::kill_brick, 3, 3},
+      Kind{&Faults::slow_down, 1, 0},      Kind{&Faults::break_often, 1, 0, true},
+      Kind{&Faults::make_brick_lag, 2, 2}, Kind{&Faults::make_process_vanish, 1, 1, true}};
   const Shape& shape = cluster_.shape();
   if (disks_ && (!shape.has_network_faults || random.one_in(target.is_aimed ? 3 : 1)))
     return strike_disks(random, target);
@@ -128,6 +129,28 @@ void Faults::part(RandomStream& random, const Process& process, const Bricks& br
   wait(random);
   say("{} reaches bricks {} again", process.name, fmt::join(bricks, ", "));
   for (const std::size_t brick : bricks) cluster_.reunite(Cluster::link(process, brick));
+}
+
+/// Most of these last longer than network.lag-timeout.
+void Faults::wait_beyond_lag(RandomStream& random) {
+  const Nanos length = 4s + std::chrono::milliseconds(random.below(8000));
+  changed_.wait_until([&] { return is_over_; }, cluster_.lane().now() + length);
+}
+
+void Faults::make_brick_lag(RandomStream& random, const Target& target) {
+  const auto kind = static_cast<Cluster::Lag>(random.below(Cluster::kinds_of_lag));
+  cluster_.begin_lag(target.brick, kind);
+  wait_beyond_lag(random);
+  cluster_.end_lag(target.brick, kind);
+}
+
+void Faults::make_process_vanish(RandomStream& random, const Target& target) {
+  const Bricks bricks = cluster_.volume().bricks();
+  say("{} vanishes", target.process->name);
+  for (const std::size_t brick : bricks) cluster_.part(Cluster::link(*target.process, brick), true);
+  wait_beyond_lag(random);
+  say("{} reaches the bricks again", target.process->name);
+  for (const std::size_t brick : bricks) cluster_.reunite(Cluster::link(*target.process, brick));
 }
 
 void Faults::kill_process(RandomStream&, const Target& target) {

@@ -19,7 +19,7 @@ struct FailingDisks {
 };
 
 /// Makes things go wrong: connections break or fall silent, bricks and other processes are killed
-/// and come again, the net gets slow; where disks are bad they get full or slow, and clocks jump.
+/// and come again, disks hang, the net gets slow; where disks are bad they get full or slow, and clocks jump.
 /// With FailingDisks, those disks lose power or return errors. Some faults begin at a random
 /// suspension point of what runs, and others are aimed at a change that is in flight.
 class Faults {
@@ -84,6 +84,9 @@ class Faults {
   void part_link(RandomStream& random, const Target& target);
   void part_process(RandomStream& random, const Target& target);
   void part(RandomStream& random, const Process& process, const Bricks& bricks);
+  void wait_beyond_lag(RandomStream& random);
+  void make_brick_lag(RandomStream& random, const Target& target);
+  void make_process_vanish(RandomStream& random, const Target& target);
   void kill_process(RandomStream& random, const Target& target);
   void kill_brick(RandomStream& random, const Target& target);
   void slow_down(RandomStream& random, const Target& target);

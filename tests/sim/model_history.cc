@@ -94,12 +94,13 @@ class ModelHistory {
   }
 
   /// Nothing fails meanwhile, so applications must hear of no failure.
-  void in_calm(const std::function<void()>& meanwhile) {
+  void in_calm(const std::function<void()>& meanwhile, bool has_lag = false) {
     trace_.add(Trace::fault, "* all is calm");
     cluster_.is_calm = true;
+    cluster_.are_recalls_prompt = !has_lag;
     meanwhile();
     if (shape_.has_write_delegations) this_fiber::sleep_for(2s);  // for the logged changes
-    cluster_.is_calm = false;
+    cluster_.is_calm = cluster_.are_recalls_prompt = false;
   }
 
   /// All bricks restart while a client that has delegations is cut off.
@@ -170,14 +171,59 @@ class ModelHistory {
 
   /// Availability: with one brick of each group down for good, every operation must succeed.
   void perhaps_stay_degraded() {
-    if (shape_.replica < 3 || draw(4) > 0) return;
+    if (shape_.replica < 3 || draw(2) > 0) return;
     close_files();
     if (!settle(cluster_)) return;
+    if (draw(2) == 0) return draw(4) == 0 ? stall_together() : lag_for_long();
     const std::vector<std::size_t> away = kill_one_of_each_group();
     this_fiber::sleep_for(5s);
     reached("applications work while a brick stays down");
     in_calm([this] { work(few_bursts); });
     bring_back(away);
+  }
+
+  /// Runs `fault` at a random point of the work. Every operation must succeed.
+  void work_through(const std::function<void()>& fault) {
+    this_fiber::sleep_for(5min);  // clients return to the bricks that they have left
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    Nursery nursery;
+    nursery.spawn([&, delay = Nanos(draw(1ULL << (22 + draw(8))))] {
+      this_fiber::sleep_for(delay);
+      fault();
+    });
+    in_calm([this] { work(few_bursts); }, true);
+    nursery.join();
+  }
+
+  /// One brick of each group falls silent or stalls, and no call may take more than 8 seconds.
+  void lag_for_long() {
+    const auto kind = static_cast<Cluster::Lag>(draw(Cluster::kinds_of_lag));
+    std::vector<std::size_t> lagging;
+    const std::size_t member = draw(shape_.replica);
+    for (const std::size_t group : cluster_.volume().groups())
+      lagging.push_back(group * shape_.replica + member);
+    reached("applications work while a brick lags");
+    cluster_.call_time_max = 8s;
+    work_through([&] {
+      for (const std::size_t brick : lagging) cluster_.begin_lag(brick, kind);
+    });
+    cluster_.call_time_max = never;
+    for (const std::size_t brick : lagging) cluster_.end_lag(brick, kind);
+  }
+
+  /// The other bricks have no quorum, so the clients must wait.
+  void stall_together() {
+    std::vector<std::size_t> stalled = cluster_.volume().bricks();
+    if (draw(2) == 0)
+      stalled.erase(stalled.begin() + static_cast<std::ptrdiff_t>(draw(stalled.size())));
+    reached("applications work while a quorum stalls");
+    work_through([&] {
+      for (const std::size_t brick : stalled) cluster_.begin_lag(brick, Cluster::Lag::frozen);
+      this_fiber::sleep_for(9s);
+      for (const std::size_t brick : stalled) cluster_.end_lag(brick, Cluster::Lag::frozen);
+    });
   }
 
   /// The volume grows and shrinks, and files move, while `meanwhile` runs.

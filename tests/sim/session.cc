@@ -192,4 +192,11 @@ Result<State> Session::look_at_all(const std::string& prefix) {
   return state;
 }
 
+void Session::check_call_time(std::string_view fop, Nanos began) const {
+  const Nanos took = graph_.lane().now() - began;
+  if (took > cluster_.call_time_max)
+    cluster_.trace().wrong("{} of {} waits {} ms for a brick that lags", fop, process_.name,
+                           took / std::chrono::milliseconds(1));
+}
+
 }  // namespace ashlar::sim

@@ -17,7 +17,8 @@ class Session {
  public:
   /// Suspends during a graph switch.
   Session(Cluster& cluster, Process& process, std::uint64_t owner, bool is_root = false)
-      : process_(process),
+      : cluster_(cluster),
+        process_(process),
         graph_(process.join()),
         owner_(owner),
         block_bytes_(cluster.volume().block_bytes()),
@@ -51,7 +52,10 @@ class Session {
       TRY(op.from, process_.usable(op.from));
       TRY(op.to, process_.usable(op.to));
     }
-    return graph_.top().fop(call, op);
+    const Nanos began = graph_.lane().now();
+    Result<typename F::Reply> reply = graph_.top().fop(call, op);
+    check_call_time(F::name, began);
+    return reply;
   }
   template <class F>
   Result<typename F::Reply> make(const Loc& loc, const Gfid& gfid, F op) {
@@ -111,10 +115,13 @@ class Session {
   InodePtr inode(const Iatt& iatt) const { return graph_.inodes().intern(iatt); }
 
  private:
+  void check_call_time(std::string_view fop, Nanos began) const;
+
   Result<Void> flush_as(const LkOwner& lock_owner, OpenFile& file);
   Result<Void> look_at(const std::string& path, State& state);
   Result<Void> look_into(const std::string& path, const std::string& prefix, State& state);
 
+  const Cluster& cluster_;
   Process& process_;
   Graph& graph_;
   const std::uint64_t owner_;

@@ -34,6 +34,8 @@ const SENTENCES = {
   BRICK_RESET_START: 'Brick {source-brick} of volume {volume} was stopped for a reset',
   BRICK_RESET_COMMIT: 'Brick {source-brick} of volume {volume} was reset',
   BRICK_SLOW: 'Client {client} finds {subvol} much slower than the other bricks',
+  BRICK_LAGGING: 'Client {client} continues without brick {brick}, because {reason}',
+  BRICK_REJOINED: 'Client {client} uses brick {brick} again',
   SPARE_USED: 'The spare {destination-brick} replaced {source-brick} in volume {volume}',
   POSIX_HEALTH_CHECK_FAILED: 'The disk of brick {brick} of volume {volume} failed',
   DHT_DISK_USAGE: '{usage} of the space of {subvol} is used',

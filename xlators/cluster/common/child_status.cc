@@ -5,8 +5,13 @@ namespace ashlar::cluster {
 
 void ChildStatus::start(Nursery& nursery) {
   nursery.spawn([this] {
-    constexpr Nanos startup_timeout = std::chrono::seconds(10);
-    if (this_fiber::sleep_for(startup_timeout) == Wake::canceled) return;
+    constexpr Nanos half_of_timeout = std::chrono::seconds(5);
+    if (this_fiber::sleep_for(half_of_timeout) == Wake::canceled) return;
+    if (is_starting_ && hooks_.can_work_with(group_.up())) {
+      is_starting_ = false;
+      report();
+    }
+    if (this_fiber::sleep_for(half_of_timeout) == Wake::canceled) return;
     is_starting_ = false;
     hooks_.start_heal();
     report();

@@ -10,14 +10,16 @@ namespace ashlar::cluster {
 
 /// Records in a ChildGroup which children are up, and reports ChildUp or ChildDown to the parents
 /// whenever the availability of the group changes. The first report waits until every child has
-/// reported, or for 10 seconds, so that the first fops do not run without a brick that is still
-/// connecting.
+/// reported, so that the first fops do not run without a brick that is still connecting. It waits
+/// for 10 seconds at most, and for 5 if the group can work with the children that are up.
 class ChildStatus {
  public:
   /// The translator's part. None of these functions may suspend.
   struct Hooks {
     /// Whether the group counts as up with these children.
     std::function<bool(ChildSet up)> is_available;
+    /// Whether it can read and write with them.
+    std::function<bool(ChildSet up)> can_work_with;
     /// Called for each event of a child, after the ChildGroup was updated.
     std::function<void(std::size_t child, bool is_up)> child_changed;
     /// Called when a child is up that may need heal, but not before the first report is due.

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/keys.h"
 #include "core/report.h"
 #include "protocol/qos/peer.h"
 
@@ -230,17 +231,23 @@ void HedgedReads::request(Race& race, std::size_t child) {
 }
 
 void HedgedReads::record_answer(const Race& race, std::size_t child, Nanos latency) {
-  if (race.has_caller) {
-    // The steps cancel each other when one sample in twenty is above the estimate.
-    Nanos& usual = usual_latency(race.op.size);
-    usual = latency > usual ? usual + usual / 8 : std::max(usual - usual / (8 * 19), delay_min / 2);
-  }
+  if (race.has_caller) record_usual(race.op.size, latency);
+  if (slow_.contains(child))
+    record_probe(child, latency <= race.delay);
+  else if (race.has_caller)
+    children_[child].streak = 0;
+}
+
+/// The steps cancel each other when one sample in twenty is above the estimate.
+void HedgedReads::record_usual(std::uint32_t bytes, Nanos latency) {
+  Nanos& usual = usual_latency(bytes);
+  usual = latency > usual ? usual + usual / 8 : std::max(usual - usual / (8 * 19), delay_min / 2);
+}
+
+/// Records an answer of a slow child.
+void HedgedReads::record_probe(std::size_t child, bool is_timely) {
   ChildState& state = children_[child];
-  if (!slow_.contains(child)) {
-    if (race.has_caller) state.streak = 0;
-    return;
-  }
-  state.streak = latency <= race.delay ? state.streak + 1 : 0;
+  state.streak = is_timely ? state.streak + 1 : 0;
   if (state.streak < streak_to_change) return;
   state.streak = 0;
   slow_.remove(child);
@@ -251,6 +258,47 @@ void HedgedReads::record_answer(const Race& race, std::size_t child, Nanos laten
 Nanos& HedgedReads::usual_latency(std::uint32_t bytes) {
   const auto magnitude = static_cast<std::size_t>(std::bit_width(bytes >> 16));
   return latencies_[std::min(magnitude, latencies_.size() - 1)];
+}
+
+// --- Lookups with content ------------------------------------------------------------------------
+
+ChildSet HedgedReads::prefer_fast_for_content(ChildSet children, std::size_t needed) {
+  constexpr std::uint32_t lookups_per_probe = 32;
+  ChildSet preferred = prefer_fast(children, needed);
+  for (const std::size_t child : children - preferred) {
+    ChildState& state = children_[child];
+    if (++state.lookups_avoided < lookups_per_probe || group_.lane().now() < state.probe_after)
+      continue;
+    state.lookups_avoided = 0;
+    state.probe_after = group_.lane().now() + probe_interval;
+    preferred.add(child);
+  }
+  return preferred;
+}
+
+/// Such a lookup cannot be hedged, so a child is slow if it is late while another one is not.
+Result<Lookup::Reply> HedgedReads::look_up(std::size_t child, Call& call, Lookup op,
+                                           ChildSet rivals) {
+  if (!is_enabled_ || qos::is_background(call) || !op.xdata.contains(keys::content))
+    return group_.wind(child, call, std::move(op));
+  const Nanos began = group_.lane().now();
+  Result<Lookup::Reply> reply = group_.wind(child, call, std::move(op));
+  if (!reply || reply->xdata.get_bytes(keys::content).value_or("").empty()) return reply;
+  const Nanos latency = group_.lane().now() - began;
+  const bool is_late = children_[child].is_content_late = latency > 2 * usual_latency(0);
+  if (slow_.contains(child)) {
+    record_probe(child, !is_late);
+    return reply;
+  }
+  record_usual(0, latency);
+  bool has_faster_rival = false;
+  for (const std::size_t rival : (rivals & group_.up()) - slow_)
+    has_faster_rival = has_faster_rival || !children_[rival].is_content_late;
+  if (!is_late)
+    children_[child].streak = 0;
+  else if (has_faster_rival)
+    record_loss(child);
+  return reply;
 }
 
 void HedgedReads::dump(StateDump& out) const {

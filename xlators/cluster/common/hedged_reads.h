@@ -46,6 +46,12 @@ class HedgedReads {
   ChildSet prefer_fast(ChildSet children, std::size_t needed) const {
     return (children - slow_).size() >= needed ? children - slow_ : children;
   }
+  /// As prefer_fast(), for a lookup that returns a file's content. Now and then a slow child stays
+  /// among the children, so that its recovery is noticed.
+  ChildSet prefer_fast_for_content(ChildSet children, std::size_t needed);
+  /// Sends a lookup to one child. If the reply has content, its latency counts like that of a read.
+  /// rivals  the children that can supply content. Suspends.
+  Result<Lookup::Reply> look_up(std::size_t child, Call& call, Lookup op, ChildSet rivals);
   /// Whether the read is to be hedged. If not, the caller sends it by itself.
   bool applies(const Call& call, const Read& op, const Plan& plan) const;
   /// For a plan with one first child: the first reply, or else that child's error. Suspends.
@@ -69,6 +75,8 @@ class HedgedReads {
     std::uint32_t from_memory = 0;   ///< Reads in a row that did not wait for anything.
     std::uint32_t slow_seconds = 0;  ///< Seconds with reads since it became slow.
     Nanos probe_after{0};
+    std::uint32_t lookups_avoided = 0;  ///< Since it last had the chance to get one.
+    bool is_content_late = false;       ///< In its last lookup with content.
   };
 
   Race& run(const Call& call, const Read& op, const Plan& plan);
@@ -77,6 +85,8 @@ class HedgedReads {
   bool ask(Race& race, std::size_t child, const Read& op);
   void request(Race& race, std::size_t child);
   void record_answer(const Race& race, std::size_t child, Nanos latency);
+  void record_usual(std::uint32_t bytes, Nanos latency);
+  void record_probe(std::size_t child, bool is_timely);
   void probe(Race& race, const Read& op, const Plan& plan);
   void hedge(Race& race, const Read& op, const Plan& plan);
   void record_loss(std::size_t child);

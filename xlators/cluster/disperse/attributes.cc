@@ -133,7 +133,8 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
     TRY(const ChildSet known, good_children(call, inode, fd));
     const ChildSet left = known - tried;
     if (left.empty()) return std::unexpected(std::move(last));
-    const std::size_t child = group_.choose_one(left, inode->gfid());
+    const std::size_t child =
+        group_.choose_one(hedges_.prefer_fast(group_.prefer_verified(left), 1), inode->gfid());
     Result<typename F::Reply> reply = group_.wind(child, call, op);
     // ACCESS denies with EACCES. EPERM means that this brick's fragment is immutable.
     const bool is_immutable = std::same_as<F, Access> && !reply && reply.error() == Errno::perm;

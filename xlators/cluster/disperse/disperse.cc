@@ -15,11 +15,8 @@ Disperse::Disperse(Setup setup, Options options)
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
       status_(group_, {.is_available = [this](ChildSet up) { return group_.is_enough(up); },
-                       .child_changed =
-                           [this](std::size_t, bool) {
-                             locks_.close_all();
-                             children_event_.update(*this, group_.is_enough(group_.up()));
-                           },
+                       .can_work_with = [this](ChildSet up) { return lagging_.can_work_with(up); },
+                       .child_changed = std::bind_front(&Disperse::child_changed, this),
                        .start_heal = [this] { daemon_.wake(); },
                        .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
 
@@ -55,10 +52,24 @@ Result<Void> Disperse::reconfigure(const OptionMap& map) {
 
 void Disperse::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
-  if (!child || status_.handle(*child, event)) return;
+  if (!child || status_.handle(*child, event) || lagging_.handle(*child, event)) return;
   if (const auto* waits = std::get_if<InodelkContention>(&event))
     if (waits->domain == name()) return locks_.on_contention(waits->gfid);
   notify_parents(event);
+}
+
+void Disperse::child_changed(std::size_t child, bool) {
+  locks_.close_all();
+  lagging_.child_changed(child);
+  children_event_.update(*this, group_.is_enough(group_.up()));
+}
+
+bool Disperse::needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const {
+  std::vector<EcXattrs> xattrs(group_.size());
+  for (const std::size_t child : succeeded(answers))
+    xattrs[child] = EcXattrs::read((*answers[child])->xdata);
+  const ChildSet consistent = most_that_fit(succeeded(answers), xattrs);
+  return !group_.is_quorum(consistent) && group_.is_quorum(consistent | lagging);
 }
 
 void Disperse::dump(StateDump& out) const {

@@ -5,6 +5,7 @@
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
+#include "xlators/cluster/common/lagging_children.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/group_commit.h"
 #include "xlators/cluster/disperse/heal/healer.h"
@@ -198,6 +199,10 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // data.cc
   void report_unreadable(std::size_t child, const InodePtr& file);
 
+  // disperse.cc
+  void child_changed(std::size_t child, bool is_up);
+  bool needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const;
+
   // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted);
@@ -222,6 +227,12 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
                       Read op) { return group_.wind_opened(child, call, op); },
        .report_damage = [this](std::size_t child, const Call&,
                                const InodePtr& file) { report_unreadable(child, file); }}};
+  LaggingChildren lagging_{
+      group_,
+      nursery_,
+      {.is_quorum = [this](ChildSet children) { return group_.is_quorum(children); },
+       .request = &EcXattrs::request,
+       .needs_lagging = std::bind_front(&Disperse::needs_lagging, this)}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

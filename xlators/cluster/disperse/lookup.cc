@@ -59,7 +59,9 @@ std::uint64_t Disperse::content_limit(const Lookup& op) const {
 /// The bricks that are to send their fragment with the lookup: as many as a file needs.
 ChildSet Disperse::content_senders(const Lookup& op) {
   if (content_limit(op) == 0 || !group_.is_enough(group_.up())) return {};
-  return group_.choose(group_.up(), group_.needed(), read_key(op.loc));
+  const ChildSet fast =
+      hedges_.prefer_fast_for_content(group_.prefer_verified(group_.up()), group_.needed());
+  return group_.choose(fast, group_.needed(), read_key(op.loc));
 }
 
 /// Decodes the fragments that came with a lookup into `reply`, if they have one version and no
@@ -107,7 +109,7 @@ Answers<Lookup> Disperse::ask(Call& call, const Lookup& op, ChildSet children, C
     Lookup part = request;
     if (senders.contains(child))
       part.xdata.set_uint(ashlar::keys::content, group_.in_fragment(group_.align_up(limit)));
-    return group_.wind(child, call, std::move(part));
+    return hedges_.look_up(child, call, std::move(part), group_.all());
   });
   group_.record_unverified(answers);
   return answers;

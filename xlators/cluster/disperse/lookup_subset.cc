@@ -44,7 +44,8 @@ std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, cons
   const std::size_t count = wants_content ? group_.needed() : 1;
   const std::uint64_t asked_at = good_bricks_.epoch();
   const HeldLockPtr held = directory_lock(op.loc);
-  const ChildSet asked = group_.choose(group_.all(), count, read_key(op.loc));
+  const ChildSet asked =
+      group_.choose(hedges_.prefer_fast_for_content(group_.all(), count), count, read_key(op.loc));
   const Answers<Lookup> answers = ask(call, op, asked, wants_content ? asked : ChildSet());
   const ChildSet having = succeeded(answers);
   if (op.loc.is_named()) finds_names_ = !having.empty();

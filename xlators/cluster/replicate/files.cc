@@ -141,7 +141,7 @@ Result<ChildSet> Replicate::good_listings(const Call& call, const InodePtr& dire
 }
 
 std::size_t Replicate::choose_listing(ChildSet good, const Inode& directory) const {
-  return replicas_.choose(good, directory.gfid(), true);
+  return replicas_.choose(hedges_.prefer_fast(good, 1), directory.gfid(), true);
 }
 
 /// A brick with checksums restores the sizes of its files itself.

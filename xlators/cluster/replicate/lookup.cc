@@ -24,6 +24,12 @@ ChildSet same_object(const Answers<Lookup>& answers, std::size_t chosen) {
   return same;
 }
 
+ChildSet with_content(const Answers<Lookup>& answers, ChildSet children) {
+  for (const std::size_t child : children)
+    if (!(*answers[child])->xdata.contains(keys::content)) children.remove(child);
+  return children;
+}
+
 bool has_entry_lock(const Answers<Lookup>& answers) {
   for (const auto& answer : answers)
     if (answer && xdata_of(*answer).get_int(keys::parent_entrylk).value_or(0) > 0) return true;
@@ -115,7 +121,14 @@ Answers<Lookup> Replicate::send_lookup(Call& call, const Lookup& op) {
   const Sessions sessions = group_.sessions();
   const Nanos asked_at = lane().now();
   const Gfid removed = request.xdata.get_gfid(compound_keys::before_rmdir).value_or(Gfid::null());
-  Answers<Lookup> answers = removed.is_null() ? group_.wind_all(group_.up(), call, request)
+  const ChildSet replicas = group_.up() - group_.arbiters();
+  const ChildSet avoided = replicas - hedges_.prefer_fast_for_content(replicas, 1);
+  const auto ask = [&](std::size_t child) {
+    Lookup own = request;
+    if (avoided.contains(child)) own.xdata.erase(keys::content);
+    return hedges_.look_up(child, call, std::move(own), replicas);
+  };
+  Answers<Lookup> answers = removed.is_null() ? group_.ask_all<Lookup>(group_.up(), ask)
                                               : send_before_rmdir(call, request, removed);
   record_index_state(answers, sessions, asked_at);
   return answers;
@@ -465,6 +478,8 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
     return raise(Errno::notconn,
                  "every reachable brick lacks changes; start the bricks that are down");
   if (!(attributes & sources.good_for_names).empty()) attributes &= sources.good_for_names;
+  if (const ChildSet senders = with_content(answers, attributes); !senders.empty())
+    attributes = senders;
   if (!attributes.empty()) chosen = replicas_.choose(attributes, stat.gfid, stat.is_dir());
   if (attributes.empty()) chosen = prefer_linkto(answers, answered(seen), chosen);
   Lookup::Reply reply = **answers[chosen];

@@ -91,8 +91,9 @@ std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, con
   const std::uint64_t asked_at = replicas_.epoch();
   const HeldLockPtr held = directory_lock(op.loc);
   if (held && held->known_names.lack(op.loc.name)) return raise(Errno::noent);
-  const std::size_t child = replicas_.choose(replicas, read_key(op.loc), false);
-  Result<Lookup::Reply> reply = group_.wind(child, call, request_of(op));
+  const std::size_t child =
+      replicas_.choose(hedges_.prefer_fast_for_content(replicas, 1), read_key(op.loc), false);
+  Result<Lookup::Reply> reply = hedges_.look_up(child, call, request_of(op), replicas);
   const Dict& xdata = xdata_of(reply);
   if (asked_at != replicas_.epoch() || xdata.get_int(keys::link_count) != 0) return {};
   if (!reply) {

@@ -32,8 +32,7 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
     good -= tried;
     if (good.empty()) return std::unexpected(std::move(last));
     const std::size_t child =
-        replicas_.choose(std::same_as<F, Read> ? hedges_.prefer_fast(good, 1) : good, inode->gfid(),
-                         inode->is_dir());
+        replicas_.choose(hedges_.prefer_fast(good, 1), inode->gfid(), inode->is_dir());
     const Nanos began = lane().now();
     ++group_[child].reading;
     Result<typename F::Reply> reply = [&] {

@@ -37,6 +37,7 @@ Replicate::Replicate(Setup setup, Options options)
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
       status_(group_, {.is_available = [](ChildSet up) { return !up.empty(); },
+                       .can_work_with = [this](ChildSet up) { return lagging_.can_work_with(up); },
                        .child_changed = std::bind_front(&Replicate::child_changed, this),
                        .start_heal = [this] { daemon_.wake(); },
                        .notify_parents = [this](const Event& event) { notify_parents(event); }}) {}
@@ -84,7 +85,7 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
 
 void Replicate::notify(Xlator& from, const Event& event) {
   const std::optional<std::size_t> child = group_.find(from);
-  if (!child || status_.handle(*child, event)) return;
+  if (!child || status_.handle(*child, event) || lagging_.handle(*child, event)) return;
   if (const auto* waits = std::get_if<InodelkContention>(&event)) {
     const bool is_metadata = waits->flock.start == std::numeric_limits<std::int64_t>::max() - 1;
     if (waits->domain == name() || waits->domain == name() + ":metadata")
@@ -105,11 +106,26 @@ void Replicate::notify(Xlator& from, const Event& event) {
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
   clean_.remove(child);
+  lagging_.child_changed(child);
   replicas_.outdate_hints();
   quorum_event_.update(*this, group_.quorum().is_met(group_.up()));
   children_event_.update(*this, !group_.up().empty());
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
+}
+
+/// A lagging replica that is blamed too, or that is the arbiter, would not help.
+bool Replicate::needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const {
+  ReplicaStates seen(group_.size());
+  for (const std::size_t child : succeeded(answers)) seen[child] = replicas_.read(**answers[child]);
+  const bool is_dir = seen[succeeded(answers).front()]->stat.is_dir();
+  const Readable readable = assess(seen, group_.arbiters());
+  return std::ranges::any_of(
+      std::array{is_dir ? ChangeType::entry : ChangeType::data, ChangeType::metadata},
+      [&](ChangeType type) {
+        return readable.of(type).empty() &&
+               !(lagging - group_.arbiters() - accused(witnesses_of(seen), type)).empty();
+      });
 }
 
 /// For choose-local. cost  1 round trip

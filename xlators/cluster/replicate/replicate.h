@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/hedged_reads.h"
+#include "xlators/cluster/common/lagging_children.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
@@ -232,6 +233,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   // replicate.cc
   void child_changed(std::size_t child, bool is_up);
   void find_out_if_local(std::size_t child);
+  bool needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const;
 
   Options options_;
   Group group_;
@@ -253,6 +255,12 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
        .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
          report_unreadable(call, file);
        }}};
+  LaggingChildren lagging_{
+      group_,
+      nursery_,
+      {.is_quorum = [this](ChildSet children) { return group_.quorum().is_met(children); },
+       .request = [this](Dict& xdata) { replicas_.request(xdata); },
+       .needs_lagging = std::bind_front(&Replicate::needs_lagging, this)}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;  ///< The children that are known to have pending heals.

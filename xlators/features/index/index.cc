@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "protocol/bitrot.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
 
@@ -473,6 +474,27 @@ Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
   if (!recovery_.is_started() || !Recovery::is_command(op.dict)) return next(call, op);
   TRY_VOID(recovery_.run_command(call, op.dict));
   return Setxattr::Reply{};
+}
+
+/// Answers lag::check_ipc with the first entries of the heal index.
+Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
+  constexpr std::uint64_t listing_bytes = 8192;  // 33 entries
+  if (op.op != lag::check_ipc) return next(call, op);
+  Ipc::Reply reply;
+  if (const auto since = recovery_.unverified_since())
+    reply.xdata.set_int(recovery_keys::unverified_since, *since);
+  if (counts_[pending_index] == 0) return reply;
+  const Gfid token = tokens_[pending_index];
+  const auto read = [&]() -> Result<IndexListing> {
+    TRY(const auto directory, store_.open(IndexKind::pending, {}));
+    return store_.list(IndexKind::pending, {}, *directory, 0, listing_bytes, token);
+  };
+  TRY(const IndexListing listing, offload(read, Priority::high));
+  std::string gfids;
+  for (const DirEntry& entry : listing.entries)
+    if (entry.name.size() == Gfid::text_length) gfids += entry.name;
+  reply.xdata.set_bytes(lag::pending, std::move(gfids));
+  return reply;
 }
 
 Result<std::uint64_t> Index::recount(std::size_t kind) {

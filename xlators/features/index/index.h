@@ -79,6 +79,7 @@ class Index final : public Xlator {
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
   Result<Write::Reply> fop(Call& call, Write& op) override;
   Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
   // virtual_directories.cc
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Opendir::Reply> fop(Call& call, Opendir& op) override;

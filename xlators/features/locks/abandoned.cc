@@ -7,6 +7,7 @@
 // the object, and usually finds nothing to repair.
 #include "core/connected_client.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
 #include "protocol/snapshot.h"
@@ -134,6 +135,7 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
 Result<Ipc::Reply> Locks::fop(Call& call, Ipc& op) {
   // Reads and writes can wait for a mandatory lock, and a copy cannot.
   if (clones::is_query(op) && has_mandatory_locking()) return clones::answer(clones::Support::none);
+  if (op.op == lag::blocks_others_ipc) return check_blocks_others(call.client);
   if (op.op != capture::control_ipc) return next(call, op);
   const std::string request(op.xdata.get_text(capture::fields::request).value_or(""));
   if (request == capture::requests::resume) TRY_VOID(flag_in_copy());

@@ -52,6 +52,25 @@ void Locks::send(const std::vector<Event>& notices) {
   for (const Event& notice : notices) notify_parents(notice);
 }
 
+Result<Ipc::Reply> Locks::check_blocks_others(const ClientPtr& client) const {
+  const auto is_its_own = [&](const auto& lock) {
+    return is_same_client(lock.holder.client, client);
+  };
+  const auto has_wanted_lock = [&](const auto& domain) {
+    return std::ranges::any_of(
+        domain.granted, [&](const auto& lock) { return lock.noticed_at && is_its_own(lock); });
+  };
+  bool blocks = false;
+  for (const InodePtr& inode : locked_) {
+    const InodeLocks& locks = *find_locks(*inode);
+    if (std::ranges::any_of(locks.posix.granted(), is_its_own)) return raise(Errno::busy);
+    blocks = blocks || std::ranges::any_of(locks.range_domains, has_wanted_lock) ||
+             std::ranges::any_of(locks.name_domains, has_wanted_lock);
+  }
+  if (!blocks) return raise(Errno::noent);
+  return Ipc::Reply{};
+}
+
 template <class Extent>
 bool Locks::revoke(const InodeLocks& locks, LockDomain<Extent>& domain,
                    const LockIn<Extent>& wanted) {

@@ -162,6 +162,8 @@ class Locks final : public EveryFopXlator<Locks> {
   void collect_notices(const InodeLocks& locks, LockDomain<Extent>& domain,
                        const LockIn<Extent>& wanted, std::vector<Event>& notices);
   void send(const std::vector<Event>& notices);
+  /// Answers lag::blocks_others_ipc. cost  a pass over all locks
+  Result<Ipc::Reply> check_blocks_others(const ClientPtr& client) const;
   /// Revokes the locks that conflict with `wanted` and are too old, or all conflicting locks if too
   /// many requests wait. Returns true if it revoked any; the caller then serves the queue.
   template <class Extent>

@@ -46,6 +46,9 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
       if (const auto m = xdr::read<msg::SetvolumeRequest>(body))
         learn_generation(m->dict.dict, false);
       return;
+    case lag::notice_procedure:
+      if (const auto m = xdr::read<msg::SetvolumeRequest>(body)) handle_lag_notice(m->dict.dict);
+      return;
     default:
       // The other callbacks are for management connections, or come from a newer brick. A callback
       // needs no reply.

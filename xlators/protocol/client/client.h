@@ -140,7 +140,24 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
 
   // local_reads.cc
   std::optional<Read::Reply> read_locally(const Call& call, const Read& op);
+  std::optional<Read::Reply> read_local_disk(const std::shared_ptr<LocalReader>& reader,
+                                             const Call& call, const Read& op);
   void open_local_reader(const FdPtr& fd, RemoteFd& remote);
+
+  // lag.cc
+  Nanos lag_timeout() const;
+  bool watches_silence() const;
+  void offer_lag_keys(Dict& request);
+  void watch_for_lag(Connection& connection);
+  void handle_lag_notice(const Dict& notice);
+  void report_lag(lag::State state);
+  void check_all_bricks(bool alerts_others);
+  void check_brick(bool alerts_others);
+  /// These answer lag::leave_ipc and lag::return_ipc.
+  Result<Ipc::Reply> leave_brick();
+  Result<Ipc::Reply> return_to_brick();
+  Result<Void> check_absence_is_over();
+  void record_return();
 
   // generation.cc
   generation::Generation own_generation() const {
@@ -165,7 +182,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<Void> set_volume(Connection& connection);
   Dict handshake_dict();
   Result<Void> accept_answer(const msg::SetvolumeReply& reply);
-  void went_up();
+  void went_up(Connection& connection);
   void went_down(const Error& reason);
   bool attempt_failed(const Error& error);
   void set_child_up(bool is_up);
@@ -180,6 +197,16 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   ConnectionPtr session_;
   std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
 
+  struct Lag {
+    bool has_notices = false;  ///< The brick has confirmed lag::notices.
+    bool is_stalled = false;   ///< According to its last notice on this connection.
+    bool is_left = false;      ///< It was left behind, and the client has not connected since.
+    bool is_needed = false;    ///< See lag::return_ipc.
+    bool reports_stall = false, is_checking = false;  ///< A fiber does so.
+    Nanos check_after{0};
+    Nanos absence{0}, away_until{0};  ///< After the brick was last left behind.
+  };
+  Lag lag_;
   RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;

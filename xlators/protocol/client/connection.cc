@@ -73,7 +73,7 @@ Result<Void> ProtocolClient::init() {
       RpcClient::Hooks{
           .find = [this] { return find_brick(); },
           .greet = [this](Connection& connection) { return greet(connection); },
-          .up = [this](Connection&) { went_up(); },
+          .up = [this](Connection& connection) { went_up(connection); },
           .down = [this](const Error& reason) { went_down(reason); },
           .failed = [this](const Error& error) { return attempt_failed(error); },
       });
@@ -106,6 +106,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   rpc_->connection_options() = connection_options();
   if (const ConnectionPtr& connection = rpc_->connection()) {
     connection->set_timeouts(connection_options().ping_timeout, connection_options().frame_timeout);
+    watch_for_lag(*connection);
     if (elsewhere) connection->close(Error(Errno::notconn, name(), "the brick has moved"));
     if (has_tls_changed) connection->close(Error(Errno::notconn, name(), "client.ssl has changed"));
   }
@@ -176,6 +177,7 @@ std::unexpected<Error> ProtocolClient::too_many_attempts(std::string_view fop,
 
 Result<Endpoint> ProtocolClient::find_brick() {
   TRY_VOID(check_may_connect());
+  TRY_VOID(check_absence_is_over());
   if (!options_.connect_path.empty()) return Endpoint::unix_socket(options_.connect_path);
   if (options_.transport_type == "sim") return Endpoint::sim(options_.remote_host);
   Endpoint brick = Endpoint::tcp(options_.remote_host, options_.remote_port);
@@ -280,6 +282,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
   dict.set_int(generation::accepts_notices, 1);
+  offer_lag_keys(dict);
   // A client that does not wait for a reconnect never asks what became of a request.
   if (reconnect_wait() > Nanos(0)) dict.set_int(request_log::token, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
@@ -304,6 +307,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   const Dict& dict = reply.dict.dict;
   const std::string text(dict.get_text("ERROR").value_or("no reason given"));
   if (reply.op_ret < 0) {
+    if (dict.contains(lag::stalled)) report_lag(lag::State::away);
     const auto code = static_cast<Errno>(reply.op_errno);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }
@@ -313,6 +317,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
+  lag_.has_notices = dict.get_int(lag::notices) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
@@ -333,9 +338,10 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
 
 // --- Connection state ---------------------------------------------------------------------------
 
-void ProtocolClient::went_up() {
-  log_.info("connected to {}, brick {}", rpc_->connection()->peer().text,
-            options_.remote_subvolume);
+void ProtocolClient::went_up(Connection& connection) {
+  log_.info("connected to {}, brick {}", connection.peer().text, options_.remote_subvolume);
+  watch_for_lag(connection);
+  record_return();
   was_ever_up_ = true;
   searches_ = 0;
   reported_down_ = false;
@@ -346,6 +352,7 @@ void ProtocolClient::went_up() {
 void ProtocolClient::went_down(const Error& reason) {
   lost_at_ = lane().now();
   why_lost_ = describe(reason);
+  lag_.is_stalled = false;
   session_ = {};
   forget_numbers();
   if (is_stopping_) return;
@@ -365,6 +372,7 @@ void ProtocolClient::went_down(const Error& reason) {
 
 bool ProtocolClient::attempt_failed(const Error& error) {
   const std::string before = std::exchange(why_lost_, describe(error));
+  lag_.is_stalled = false;
   // The connection may have failed while files were being reopened. The next one assigns new fd
   // numbers.
   session_ = {};
@@ -415,6 +423,7 @@ void ProtocolClient::dump(StateDump& out) const {
   });
   out.value("open-fds", open);
   out.value("requests-sent", request_count_);
+  out.value("left-behind", lag_.is_left ? 1 : 0);
   out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();

@@ -125,8 +125,11 @@ bool ProtocolClient::may_replay(const F& op) const {
 
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
-  if constexpr (std::same_as<F, Ipc>)
+  if constexpr (std::same_as<F, Ipc>) {
     if (op.op == unsynced::query_ipc) return report_unsynced(op);
+    if (op.op == lag::leave_ipc) return leave_brick();
+    if (op.op == lag::return_ipc) return return_to_brick();
+  }
   TRY_VOID(prepare(op));
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == locations::holders.text) return name_holder(call);

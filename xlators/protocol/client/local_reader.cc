@@ -44,10 +44,12 @@ bool LocalReader::is_intact(std::span<const std::byte> data, const Read& op) con
          block_checksums::mismatches(descriptor_, data, op.offset, is_at_end, sums).empty();
 }
 
-std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) {
+std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority, bool may_wait) {
   if (sums_descriptor_ >= 0 && op.offset / bitrot::block_bytes < block_checksums::blocks_in_xattr)
     return {};
   const std::size_t size = std::min<std::size_t>(op.size, read_bytes_max);
+  const bool is_brief = size <= brief_bytes_max, tries_cache = is_brief && !is_direct_;
+  if (!may_wait && (!tries_cache || sums_descriptor_ >= 0)) return {};
   IoBuf buffer = IoBuf::allocate(size);
   std::size_t done = 0;
   // The mode is checked after the read: distribute sets the sticky bit on a migrating file before
@@ -71,15 +73,15 @@ std::optional<Read::Reply> LocalReader::read(const Read& op, Priority priority) 
     is_verified = is_intact(buffer.bytes().first(done), op);
     return true;
   };
-  const bool is_brief = size <= brief_bytes_max;
-  const bool has_all =
-      (is_brief && !is_direct_ && offload_brief(read_cached_part)) ||
-      (is_brief ? offload_paced(pace_, read_rest, priority) : offload(read_rest, priority));
+  const bool is_cached = tries_cache && offload_brief(read_cached_part);
+  if (!is_cached && !may_wait) return {};
+  const bool has_all = is_cached || (is_brief ? offload_paced(pace_, read_rest, priority)
+                                              : offload(read_rest, priority));
   // Only the brick knows whether a new length is right.
   const bool is_resized = sums_descriptor_ >= 0 && st.st_size != checked_length_;
   if (!has_all || is_resized || (st.st_mode & S_ISVTX) != 0 ||
       local_file_revocation::is_revoked(descriptor_)) {
-    good_until_ = Nanos(0);
+    expire();
     return {};
   }
   if (!is_verified) return {};

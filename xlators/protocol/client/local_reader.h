@@ -23,12 +23,14 @@ class LocalReader {
   LocalReader& operator=(const LocalReader&) = delete;
 
   bool is_good(Nanos now) const { return now < good_until_; }
+  void expire() { good_until_ = Nanos(0); }
   /// The reply has no attributes. An empty result means that the caller must read through the
   /// brick: the data could not be verified, or the read failed, the file is migrating or has
   /// checksums and a new length, after which the reader is no longer good. Suspends.
   /// cost  2 system calls from the page cache; else 1 more, in the pool unless the disk is fast;
   ///       1 more with checksums
-  std::optional<Read::Reply> read(const Read& op, Priority priority);
+  /// may_wait  if false, the result is also empty unless the disk is certainly not needed
+  std::optional<Read::Reply> read(const Read& op, Priority priority, bool may_wait);
 
  private:
   bool is_intact(std::span<const std::byte> data, const Read& op) const;

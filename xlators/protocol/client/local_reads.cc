@@ -15,6 +15,7 @@ constexpr std::uint32_t reads_before_request = 8;
 /// After this time the client asks the brick again. The brick's translators may need to see reads
 /// by then, and a brick that gets no requests for a file assumes that the client no longer uses it.
 constexpr Nanos good_for = local_file_revocation::permission_lasts;
+constexpr Nanos disk_wait_max = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -25,7 +26,11 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
   if (!fd || fd->is_dir || (fd->flags & O_ACCMODE) == O_WRONLY) return {};
   if (const std::shared_ptr<LocalReader> reader = fd->local_reader;
       reader && reader->is_good(lane().now())) {
-    if (std::optional<Read::Reply> reply = reader->read(op, call.priority)) {
+    const bool may_wait = lag_timeout() == Nanos(0);
+    std::optional<Read::Reply> reply = reader->read(op, call.priority, may_wait);
+    if (!reply && !may_wait && reader->is_good(lane().now()))
+      reply = read_local_disk(reader, call, op);
+    if (reply) {
       ++local_read_count_;
       return reply;
     }
@@ -37,6 +42,26 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
   fd->ask_after = lane().now() + good_for;
   nursery_.spawn([this, fd, holder = op.fd] { open_local_reader(holder, *fd); });
   return {};
+}
+
+/// A read that is late is repeated through the brick. If the disk is stalled, the brick then finds
+/// that out, and the caller can turn to another one. Suspends.
+std::optional<Read::Reply> ProtocolClient::read_local_disk(
+    const std::shared_ptr<LocalReader>& reader, const Call& call, const Read& op) {
+  struct Outcome {
+    bool is_known = false;
+    std::optional<Read::Reply> reply;
+    Condition changed;
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  nursery_.spawn([reader, outcome, priority = call.priority, size = op.size, offset = op.offset] {
+    outcome->reply = reader->read({.offset = offset, .size = size}, priority, true);
+    outcome->is_known = true;
+    outcome->changed.notify_one();
+  });
+  outcome->changed.wait_until([&] { return outcome->is_known; }, lane().now() + disk_wait_max);
+  if (!outcome->is_known) reader->expire();
+  return std::move(outcome->reply);
 }
 
 /// If a server exports this graph, its clients would take the brick's file for the graph's, of

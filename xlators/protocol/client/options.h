@@ -5,8 +5,11 @@
 #include <tuple>
 
 #include "core/options.h"
+#include "protocol/cluster/lag.h"
 
 namespace ashlar::client {
+
+inline constexpr std::int64_t default_ping_timeout_s = 42;
 
 struct Options {
   std::string remote_host;
@@ -22,7 +25,8 @@ struct Options {
   int keepalive_count = 9;
   Seconds user_timeout{42};
   Size window;
-  Seconds ping_timeout{42};
+  Seconds ping_timeout{default_ping_timeout_s};
+  Seconds lag_timeout{lag::default_timeout_s};
   Seconds frame_timeout{1800};
   bool send_gids = true;
   bool filter_o_direct = false;
@@ -62,6 +66,9 @@ struct Options {
           .also("transport.tcp-window-size"),
       key("ping-timeout", &Options::ping_timeout,
           "Seconds of silence after which the brick counts as lost; 0: never")
+          .range(0, 1013),
+      key(lag::timeout_option, &Options::lag_timeout,
+          "Seconds after which a set continues without a silent or stalled brick; 0: never")
           .range(0, 1013),
       key("frame-timeout", &Options::frame_timeout,
           "Seconds after which an unanswered request fails; 0: never")

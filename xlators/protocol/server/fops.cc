@@ -198,6 +198,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (request && !may_send(session, call, request->sender))
       return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
     if (op.op == seal::set_ipc) return server.seal().set(server.lane());
+    if (op.op == lag::check_ipc) return server.stall_watch().check(call, op);
   }
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))
@@ -322,7 +323,11 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   Error fd_error(Errno::ok);
   Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), fd_error);
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
-  if (may_wait_for_others(*op)) call.do_not_count();
+  std::optional<StallWatch::Request> watched;
+  if (may_wait_for_others(*op))
+    call.do_not_count();
+  else
+    watched.emplace(server.stall_watch());
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
@@ -418,6 +423,8 @@ void FopProgram::serve(IncomingCall& call) {
   if (!session || session->is_lost)
     return call.refuse(is_release ? onc::AcceptStatus::system_error
                                   : onc::AcceptStatus::garbage_arguments);
+  ++session->requests;
+  server_.watch_client(call.connection(), *session);
   if (is_release) return serve_release(*session, call);
   if (procedure == 0 || procedure == proc_compound)
     return procedure == 0 ? call.reply_message(msg::Empty{})

@@ -64,8 +64,10 @@ msg::SetvolumeReply Server::set_volume(Connection& connection, const Dict& dict)
   Dict& answer = reply.dict.dict;
   if (Result<Void> greeted = greet(connection, dict, answer); !greeted) {
     const Error& error = greeted.error();
-    log_.warning("client {} from {} is not accepted: {}", text(dict, "process-uuid"),
-                 connection.peer().text, describe(error));
+    // The stall has been logged, and every client retries until it ends.
+    if (!answer.contains(lag::stalled))
+      log_.warning("client {} from {} is not accepted: {}", text(dict, "process-uuid"),
+                   connection.peer().text, describe(error));
     reply.op_ret = -1;
     reply.op_errno = static_cast<std::int32_t>(error.code);
     answer.set_text(DictKey("ERROR"), error.detail);
@@ -123,9 +125,15 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->op_version = dict.get_int("opversion").value_or(0);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
+  session->accepts_lag_notices = dict.get_int(lag::notices) == 1;
+  session->answers_pings = dict.get_int(lag::answers_pings) == 1;
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
+  }
+  if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
+    answer.set_int(lag::stalled, 1);
+    return raise(Errno::again, "the brick's disk is stalled");
   }
   session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
@@ -151,6 +159,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(relay::is_known, 1);
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
+  if (session->accepts_lag_notices) answer.set_int(lag::notices, 1);
   describe_generation(answer);
   if (dict.get_int(request_log::token) == 1) offer_request_log(*session, answer);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
@@ -160,6 +169,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   ++mount_epochs_[session->mount_epoch];
   connection.trust();
   connection.set_state(std::move(session));
+  stall_watch_.greet(connection);
   return Void{};
 }
 

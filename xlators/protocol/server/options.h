@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "core/options.h"
+#include "protocol/cluster/lag.h"
 
 namespace ashlar::server {
 
@@ -24,6 +25,7 @@ struct Options {
   int keepalive_interval = 2;
   int keepalive_count = 9;
   Seconds user_timeout{42};
+  Seconds lag_timeout{lag::default_timeout_s};
   Size window;
   std::uint32_t outstanding_limit = 64;
   bool allow_insecure = true;
@@ -66,6 +68,10 @@ struct Options {
           "Unanswered probes before the connection is dropped"),
       key("transport.tcp-user-timeout", &Options::user_timeout,
           "Seconds that sent data may stay unacknowledged; 0 leaves the system's")
+          .range(0, 1013),
+      key(lag::timeout_option, &Options::lag_timeout,
+          "Seconds after which the disk counts as stalled, and a silent client that blocks others "
+          "is disconnected; 0: never")
           .range(0, 1013),
       key("tcp-window-size", &Options::window, "Size of socket buffers; 0 leaves the system's")
           .also("transport.tcp-window-size"),

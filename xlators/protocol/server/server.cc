@@ -104,6 +104,8 @@ Result<Void> Server::init() {
   rpc_->add(local_links_);
   rpc_->add(relay_);
   configure_relay(std::move(peers));
+  stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
+  stall_watch_.start();
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
     rpc_->limit_pending({.count_max = 2048, .timeout = std::chrono::minutes(1)});
   return listen(wanted);
@@ -149,6 +151,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   follow_generation(before.generation);
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
+  stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
   configure_relay(std::move(peers));
   rpc_->connection_options().outstanding_max = options_.outstanding_limit;
   rpc_->connection_options().needs_privileged_port = !options_.allow_insecure;
@@ -207,12 +210,15 @@ void Server::lost(Connection& connection) {
   for (const CallInProgress* at = session->calls; at; at = at->next())
     at->call().deadline = lane().now();
   throttle_.wake();
-  const Nanos end = lane().now() + drain_timeout;
+  Nanos end = lane().now() + drain_timeout;
   for (Nanos pause = std::chrono::milliseconds(1);
        connection.calls_in_progress() + session->throttled > 0 && !is_stopping_ &&
        lane().now() < end;
-       pause = std::min(2 * pause, pause_max))
+       pause = std::min(2 * pause, pause_max)) {
     this_fiber::sleep_for(pause);
+    // Heal begins when the stall ends, and a request that it has held up must not follow that heal.
+    if (stall_watch_.is_stalled()) end = lane().now() + drain_timeout;
+  }
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);
   post_client_event("CLIENT_DISCONNECT", connection, *session);
   graph().client_gone(*session->client);
@@ -285,6 +291,8 @@ void Server::notify(Xlator&, const Event& event) {
   std::visit(
       [&]<class E>(const E& one) {
         if constexpr (AnyOf<E, RecallLease, InodelkContention>) throttle_.exempt(one);
+        if constexpr (AnyOf<E, InodelkContention, EntrylkContention>)
+          record_contention(one.client.get());
         if constexpr (std::same_as<E, ChildUp> || std::same_as<E, ChildDown>) {
           const bool is_up = std::same_as<E, ChildUp>;
           if (std::exchange(child_is_up_, is_up) != is_up)
@@ -313,6 +321,7 @@ Result<Getxattr::Reply> Server::fop(Call& call, Getxattr& op) {
 void Server::dump(StateDump& out) const {
   out.section("xlator.protocol.server." + name());
   out.value("listening-at", describe(endpoint_));
+  out.value("disk-stalled", stall_watch_.is_stalled() ? 1 : 0);
   relay_.dump(out);
   if (!rpc_) return;
   out.value("connections", rpc_->connection_count());

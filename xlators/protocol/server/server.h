@@ -21,6 +21,7 @@
 #include "xlators/protocol/server/request_log.h"
 #include "xlators/protocol/server/seal.h"
 #include "xlators/protocol/server/session.h"
+#include "xlators/protocol/server/stall_watch.h"
 #include "xlators/protocol/server/throttle.h"
 
 namespace ashlar::server {
@@ -85,6 +86,9 @@ class Server final : public Xlator, public ClientSource {
   void map_identity(Session& session, Call& call);
   void lost(Connection& connection);
   void ended(Connection& connection);
+  /// Makes sure that the brick notices if this client vanishes.
+  void watch_client(Connection& connection, Session& session);
+  StallWatch& stall_watch() { return stall_watch_; }
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }
   RequestLog& request_log() { return request_log_; }
@@ -109,6 +113,8 @@ class Server final : public Xlator, public ClientSource {
   void describe_generation(Dict& notice) const;
   void announce_generation();
   void follow_generation(const std::string& before);
+  void record_contention(const Client* holder);
+  void follow_client(Connection& connection);
   void check_sessions_again();
   void refuse_plain_connections();
   template <class M>
@@ -125,6 +131,7 @@ class Server final : public Xlator, public ClientSource {
   std::unique_ptr<RpcServer> rpc_;
   GroupCache groups_;
   Throttle throttle_{*this};
+  StallWatch stall_watch_{*this, nursery_, rpc_};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
   Seal seal_;
   RequestLog request_log_;

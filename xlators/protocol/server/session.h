@@ -77,7 +77,12 @@ struct Session final : Slot {
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool accepts_generation = false;    ///< See generation::accepts_notices.
+  bool accepts_lag_notices = false;   ///< See lag::notices.
+  bool answers_pings = false;         ///< See lag::answers_pings.
+  bool is_watched = false;            ///< Server::follow_client() runs.
+  bool is_contended = false;          ///< Other clients may be waiting for its locks.
   bool is_lost = false;
+  std::uint64_t requests = 0;
   std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;

@@ -1,4 +1,4 @@
-// The health check, which takes a brick with a failed disk offline.
+// The health check, which takes a brick with a failed disk offline, and the probe for a stalled disk.
 #include <fcntl.h>
 #include <signal.h>
 #include <time.h>
@@ -7,6 +7,7 @@
 #include "core/exit_cause.h"
 #include "core/report.h"
 #include "core/units.h"
+#include "xlators/storage/posix/disk_progress.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -42,6 +43,8 @@ Errno read_health_stamp(const Brick& brick, IoBuf& buffer) {
   return ::pread(file.get(), buffer.data(), buffer.size(), 0) < 0 ? last_errno() : Errno::ok;
 }
 
+}  // namespace
+
 /// Disk access that may never return.
 struct Probe {
   std::optional<Errno> outcome;
@@ -56,14 +59,30 @@ struct Probe {
     return probe;
   }
   /// Returns timedout or canceled if the probe is still running. Suspends.
-  Errno wait(seconds timeout) {
+  Errno wait(Nanos timeout) {
     const Nanos deadline = timeout.count() > 0 ? Lane::current().now() + timeout : never;
     const Wake wake = done.wait_until([this] { return outcome.has_value(); }, deadline);
     return outcome.value_or(wake == Wake::canceled ? Errno::canceled : Errno::timedout);
   }
 };
 
-}  // namespace
+/// Answers lag::probe_disk_ipc. A busy disk may delay the probe's own write for long, so the writes
+/// of others count too. Suspends.
+Result<Ipc::Reply> Posix::await_disk_progress() {
+  constexpr Nanos counter_interval = std::chrono::milliseconds(200);
+  if (!disk_probe_ || disk_probe_->outcome)
+    disk_probe_ = Probe::start(nursery_, [this] { return write_through_to_disk(*brick_); });
+  const std::shared_ptr<Probe> probe = disk_probe_;
+  std::optional<std::uint64_t> writes_before;
+  for (;;) {
+    const Errno outcome = probe->wait(counter_interval);
+    if (outcome == Errno::ok) return Ipc::Reply{};
+    if (probe->outcome || outcome == Errno::canceled) return raise(outcome);
+    const std::optional<std::uint64_t> writes = completed_writes(brick_->device());
+    if (writes_before && writes != writes_before) return Ipc::Reply{};
+    writes_before = writes;
+  }
+}
 
 Result<Void> Posix::check_health() {
   constexpr std::size_t direct_read_bytes = std::size_t{64} * 1024;

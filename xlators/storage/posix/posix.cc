@@ -6,6 +6,7 @@
 
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/quota_keys.h"
@@ -253,6 +254,7 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
+  if (op.op == lag::probe_disk_ipc) return await_disk_progress();
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
   if (lost_writes::is_query(op) || op.op == lost_writes::make_final_ipc)
     return serve_lost_writes(call, op);

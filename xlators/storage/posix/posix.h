@@ -37,6 +37,7 @@ namespace ashlar::posix {
 
 class Capture;
 class Posix;
+struct Probe;
 
 /// The brick does not pass these flags to the kernel. It syncs after each change instead, so that
 /// the sync covers the xattrs that the change sets.
@@ -450,6 +451,7 @@ class Posix final : public EveryFopXlator<Posix> {
   void health_loop();
   Result<Void> check_health();
   void fail_brick(const Error& error);
+  Result<Ipc::Reply> await_disk_progress();
 
   Result<Lookup::Reply> lookup_named(Call& call, Lookup& op);
   Result<Lookup::Reply> lookup_nameless(Call& call, Lookup& op);
@@ -494,6 +496,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Pace direct_write_pace_;
   std::atomic<bool> is_full_ = false;   ///< Only the reserve is left.
   std::optional<bool> shares_extents_;  ///< Empty until a test of the file system has told.
+  std::shared_ptr<Probe> disk_probe_;   ///< The latest of await_disk_progress().
   bool is_failed_ = false;
   Condition settings_changed_;
 };

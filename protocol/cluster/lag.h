@@ -1,0 +1,69 @@
+// The messages by which clients leave a brick behind that is silent or whose disk is stalled, and
+// by which a brick disconnects a client that has vanished. See docs/internals/lagging-bricks.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "core/fiber.h"
+#include "core/keys.h"
+
+namespace ashlar::lag {
+
+/// The option of protocol/client and protocol/server, and its default in seconds.
+inline constexpr const char* timeout_option = "ashlar.lag-timeout";
+inline constexpr std::int64_t default_timeout_s = 5;
+
+// --- In the handshake, each with the value 1 -----------------------------------------------------
+
+/// In the request: the client can continue without this brick, and accepts notices. In the reply:
+/// the brick sends notices and answers check_ipc.
+inline constexpr KeyName notices{"ashlar.lag.notices"};
+/// In the request: the brick may refuse the client while its disk is stalled.
+inline constexpr KeyName may_refuse{"ashlar.lag.may-refuse"};
+/// In the request: the brick may disconnect the client if it does not answer pings.
+inline constexpr KeyName answers_pings{"ashlar.lag.answers-pings"};
+
+// --- From a brick to its clients -----------------------------------------------------------------
+
+/// The callback that carries a notice. Its argument is a dictionary, like that of SETVOLUME. A
+/// brick that has stopped reading a connection sends notices to show that it is alive.
+inline constexpr std::uint32_t notice_procedure = 101;
+/// In a notice and in the refusal of a SETVOLUME, with the value 1: the brick's disk is stalled.
+inline constexpr KeyName stalled{"ashlar.lag.stalled"};
+/// In a notice, with the value 1: a brick may be failing, so the client is to check all its bricks.
+/// In check_ipc it asks the brick to send such a notice to its clients.
+inline constexpr KeyName alert{"ashlar.lag.alert"};
+
+// --- Requests ------------------------------------------------------------------------------------
+
+/// From a client. It succeeds as soon as the brick's disk has completed a write.
+inline constexpr std::uint32_t check_ipc = 0x414c4701;
+/// In check_ipc, with any value: asks for some entries of the heal index. The reply has their gfids
+/// as text under this key, and recovery_keys::unverified_since if the brick is unverified.
+inline constexpr KeyName pending{"ashlar.lag.pending"};
+
+/// From protocol/server to storage/posix, which replies when its disk has completed a write.
+inline constexpr std::uint32_t probe_disk_ipc = 0x414c4702;
+/// From protocol/server to features/locks. It succeeds if the calling client has no POSIX lock, and
+/// still holds a lock for which it got a contention notice.
+inline constexpr std::uint32_t blocks_others_ipc = 0x414c4703;
+
+/// From replicate or disperse to protocol/client, which does not send them on. The first closes the
+/// connection if the brick is still lagging. The second asks for a connection at once, whatever the
+/// state of the brick, because the set has no quorum without it.
+inline constexpr std::uint32_t leave_ipc = 0x414c4704, return_ipc = 0x414c4705;
+
+// --- From protocol/client to its parent, as the xdata of a CacheInvalidation ---------------------
+
+/// The value is a State. The report is repeated for as long as the state lasts.
+inline constexpr KeyName state{"ashlar.lag.state"};
+enum class State : std::uint8_t {
+  silent,
+  stalled,
+  away,  ///< The client is not connected, because the brick lags or has lagged.
+};
+/// Accompanies `state`: the timeout in seconds.
+inline constexpr KeyName timeout{"ashlar.lag.timeout"};
+
+}  // namespace ashlar::lag

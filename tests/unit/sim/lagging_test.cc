@@ -1,0 +1,406 @@
+// Sets with a silent or stalled brick, and bricks with a client that has vanished.
+#include <fcntl.h>
+#include <gmock/gmock.h>
+
+#include <deque>
+
+#include "core/report.h"
+#include "protocol/cluster/lag.h"
+#include "tests/unit/sim/sim_brick.h"
+
+namespace ashlar {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A disk whose changes hang, or whose syncs or reads take long.
+class FailingDisk final : public EveryFopXlator<FailingDisk> {
+ public:
+  using EveryFopXlator<FailingDisk>::EveryFopXlator;
+
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (InodeWrite<F> || EntryWrite<F> || AnyOf<F, Put, Fsync, Ipc>)
+      while (is_hung)
+        if (this_fiber::sleep_for(10ms) == Wake::canceled) return raise(Errno::canceled);
+    if constexpr (std::same_as<F, Fsync>) this_fiber::sleep_for(sync_time);
+    if constexpr (std::same_as<F, Lookup>)
+      if (op.xdata.contains(keys::content)) this_fiber::sleep_for(content_time);
+    return next(call, op);
+  }
+
+  bool is_hung = false;
+  Nanos sync_time{0}, content_time{0};
+};
+
+struct SetType {
+  const char* type;
+  std::size_t bricks;
+  OptionMap options;
+};
+const SetType replica3{"cluster/replicate", 3, {}};
+const SetType arbiter{"cluster/replicate", 3, {{"arbiter-count", "1"}}};
+const SetType disperse3{"cluster/disperse", 3, {{"redundancy", "1"}}};
+const SetType disperse6{"cluster/disperse", 6, {{"redundancy", "2"}}};
+
+/// Bricks and clients on a simulated network. A client has one translator for each set.
+class LagSite {
+ public:
+  LagSite(SimLane& lane, SetType type, std::size_t sets)
+      : lane_(lane), type_(std::move(type)), network_(lane), directories_(type_.bricks * sets) {
+    static const XlatorModule disk = {xlator_abi_hash(), "test/disk",
+                                      &XlatorFactory<FailingDisk>::make,
+                                      &XlatorFactory<FailingDisk>::options};
+    loader_.add(disk);
+  }
+  bool can_run() const { return directories_.front().exists(); }
+
+  void start() {
+    for (std::size_t brick = 0; brick < directories_.size(); ++brick) {
+      const std::string& path = directories_[brick].path();
+      const OptionMap index = {{"index-base", path + "/.glusterfs/indices"},
+                               {"xattrop-dirty-watchlist", "trusted.afr.dirty"},
+                               {"xattrop-pending-watchlist", "trusted.afr.leaf"}};
+      const OptionMap server = {{"transport-type", "sim"},
+                                {"transport.sim.name", host(brick)},
+                                {"auth.addr./brick.allow", "*"}};
+      graphs_.push_back(start_graph(
+          lane_, loader_,
+          {{"storage", "storage/posix", {{"directory", path}, {"health-check-interval", "0"}}, {}},
+           {"disk", "test/disk", {}, {"storage"}},
+           {"locks", "features/locks", {}, {"disk"}},
+           {"/brick", "features/index", index, {"locks"}},
+           {"server", "protocol/server", server, {"/brick"}}}));
+    }
+  }
+  void stop() {
+    for (std::size_t brick = 0; brick < directories_.size(); ++brick) disk(brick).is_hung = false;
+    for (; !graphs_.empty(); graphs_.pop_back()) graphs_.back()->stop();
+  }
+
+  Graph& connect(const std::string& name, const OptionMap& leaf_options = {}) {
+    GraphSpec spec;
+    XlatorSpec top{"top", "cluster/distribute", {}, {}};
+    for (std::size_t first = 0; first < directories_.size(); first += type_.bricks) {
+      XlatorSpec set{"vol-replicate-" + std::to_string(first), type_.type, type_.options, {}};
+      for (std::size_t brick = first; brick < first + type_.bricks; ++brick) {
+        OptionMap options = leaf_options;
+        options["transport-type"] = "sim";
+        options["remote-host"] = host(brick) + "@" + name;
+        options["remote-subvolume"] = "/brick";
+        set.children.push_back("leaf" + std::to_string(brick));
+        spec.push_back({set.children.back(), "protocol/client", options, {}});
+      }
+      top.children.push_back(set.name);
+      spec.push_back(set);
+    }
+    if (top.children.size() > 1) spec.push_back(top);
+    Graph& graph = *graphs_.emplace_back(start_graph(lane_, loader_, spec));
+    this_fiber::sleep_for(1s);
+    EXPECT_TRUE(SimClient(graph, 1).send(Lookup{.loc = Loc::of(graph.inodes().root())}));
+    return graph;
+  }
+
+  FailingDisk& disk(std::size_t brick) {
+    return static_cast<FailingDisk&>(*graphs_[brick]->find("disk"));
+  }
+  /// `client` is the name of a client, or empty for all.
+  void silence(std::size_t brick, const std::string& client = "") {
+    network_.refuse(link(brick, client), true);
+    network_.black_hole(link(brick, client), true);
+  }
+  void cut(std::size_t brick) {
+    network_.refuse(host(brick), true);
+    network_.cut(host(brick));
+  }
+  void restore(std::size_t brick) { network_.refuse(host(brick), false); }
+  static bool is_connected(Graph& client, std::size_t brick) {
+    StateDump dump;
+    client.find("leaf" + std::to_string(brick))->dump(dump);
+    return dump.text().contains("\nconnected=1");
+  }
+  /// The time that `work` takes.
+  Nanos time(const std::function<void()>& work) {
+    const Nanos began = lane_.now();
+    work();
+    return lane_.now() - began;
+  }
+  FdPtr create(Graph& client, const std::string& name) {
+    const auto created = SimClient(client, 1).create(name, O_RDWR, lane_.new_gfid());
+    EXPECT_TRUE(created) << name << ": " << describe(created.error());
+    return created ? created->fd : FdPtr();
+  }
+  FdPtr open(Graph& client, const std::string& name) {
+    SimClient user(client, 2);
+    const Loc file = Loc::of(user.inode(user.lookup(name).value().stat));
+    return user.send(Open{.loc = file, .flags = O_RDWR}).value().fd;
+  }
+  /// Writes, syncs and reads back.
+  Nanos time_write(Graph& client, const FdPtr& fd) {
+    return time([&] {
+      SimClient user(client, 1);
+      const std::string data = std::to_string(1'000'000 + user.draw(1'000'000));
+      EXPECT_TRUE(user.write(fd, 0, data));
+      EXPECT_TRUE(user.send(Fsync{.fd = fd}));
+      EXPECT_EQ(user.read(fd, 0, 100).value_or("failed"), data);
+    });
+  }
+
+  std::vector<std::string> events;
+
+ private:
+  static std::string host(std::size_t brick) { return "server" + std::to_string(brick); }
+  static std::string link(std::size_t brick, const std::string& client) {
+    return host(brick) + (client.empty() ? "" : "@" + client);
+  }
+
+  SimLane& lane_;
+  const SetType type_;
+  SimNetwork network_;
+  XlatorLoader loader_{places::built_xlators()};
+  std::deque<TemporaryBrick> directories_;
+  std::vector<std::unique_ptr<Graph>> graphs_;  ///< The bricks, and then the clients.
+  ReportSink sink_{lane_, [this](const Report& report) {
+                     if (report.name.starts_with("BRICK_")) events.push_back(report.name);
+                   }};
+};
+
+void on_site(const SetType& type, const std::function<void(LagSite&)>& body, std::size_t sets = 1) {
+  SCOPED_TRACE(fmt::format("{} of {} bricks", type.type, type.bricks));
+  SimLane lane(1);
+  LagSite site(lane, type, sets);
+  if (!site.can_run()) GTEST_SKIP() << "needs root";
+  lane.spawn([&] {
+    site.start();
+    body(site);
+    site.stop();
+    lane.stop();
+  });
+  lane.run();
+}
+
+auto takes_the_lag_timeout() { return testing::AllOf(testing::Ge(4s), testing::Lt(7s)); }
+
+TEST(LaggingBrick, ASilentBrickIsLeftBehindAndUsedAgainAfterItsReturn) {
+  for (const SetType& type : {replica3, arbiter, disperse3, disperse6})
+    on_site(type, [](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr fd = site.create(client, "f");
+      site.silence(0);
+      EXPECT_THAT(site.time_write(client, fd), takes_the_lag_timeout());
+      EXPECT_LT(site.time_write(client, fd), 1s);
+      site.restore(0);
+      this_fiber::sleep_for(10s);
+      EXPECT_TRUE(site.is_connected(client, 0));
+      EXPECT_THAT(site.events, testing::ElementsAre("BRICK_LAGGING", "BRICK_REJOINED"));
+    });
+}
+
+TEST(LaggingBrick, AStalledBrickIsLeftBehindAndRefusesClientsUntilItsDiskWorks) {
+  for (const SetType& type : {replica3, arbiter, disperse3, disperse6})
+    on_site(type, [](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr fd = site.create(client, "f");
+      site.disk(1).is_hung = true;
+      EXPECT_THAT(site.time_write(client, fd), takes_the_lag_timeout());
+      Graph& later = site.connect("b");
+      EXPECT_LT(site.time_write(later, site.create(later, "g")), 1s);
+      this_fiber::sleep_for(30s);
+      EXPECT_FALSE(site.is_connected(client, 1) || site.is_connected(later, 1));
+      site.disk(1).is_hung = false;
+      this_fiber::sleep_for(5s);
+      EXPECT_TRUE(site.is_connected(client, 1) && site.is_connected(later, 1));
+    });
+}
+
+TEST(LaggingBrick, TwoBricksOfOneSetAreLeftTogether) {
+  on_site(disperse6, [](LagSite& site) {
+    Graph& client = site.connect("a");
+    const FdPtr fd = site.create(client, "f");
+    site.silence(0);
+    site.disk(3).is_hung = true;
+    EXPECT_THAT(site.time_write(client, fd), takes_the_lag_timeout());
+  });
+}
+
+TEST(LaggingBrick, OtherSetsAndOtherClientsDoNotWaitInTurn) {
+  for (const bool is_silent : {true, false})
+    on_site(
+        replica3,
+        [&](LagSite& site) {
+          Graph &client = site.connect("a"), &idle = site.connect("b");
+          const FdPtr fd = site.create(client, "f");
+          this_fiber::sleep_for(10s);
+          for (const std::size_t brick : {0U, 3U})
+            is_silent ? site.silence(brick) : void(site.disk(brick).is_hung = true);
+          this_fiber::sleep_for(7s - site.time_write(client, fd));
+          for (const std::size_t brick : {0U, 3U})
+            EXPECT_FALSE(site.is_connected(client, brick) || site.is_connected(idle, brick));
+        },
+        2);
+}
+
+TEST(LaggingBrick, AStallOfAllOrOfAQuorumClosesNoConnection) {
+  for (const SetType& type : {replica3, disperse3})
+    for (const std::size_t stalled : {2U, 3U})
+      on_site(type, [&](LagSite& site) {
+        Graph& client = site.connect("a");
+        const FdPtr fd = site.create(client, "f");
+        for (std::size_t brick = 0; brick < stalled; ++brick) site.disk(brick).is_hung = true;
+        Nursery thaw;
+        thaw.spawn([&] {
+          this_fiber::sleep_for(20s);
+          for (std::size_t brick = 0; brick < stalled; ++brick, this_fiber::sleep_for(2s))
+            site.disk(brick).is_hung = false;
+        });
+        EXPECT_GT(site.time_write(client, fd), 20s);
+        thaw.join();
+        EXPECT_THAT(site.events, testing::IsEmpty());
+      });
+}
+
+TEST(LaggingBrick, SlowSyncsCloseNoConnectionEvenIfTheBrickStopsReading) {
+  on_site(replica3, [](LagSite& site) {
+    Graph& client = site.connect("a");
+    std::vector<FdPtr> files(80);
+    for (std::size_t i = 0; i < files.size(); ++i)
+      files[i] = site.create(client, std::to_string(i));
+    site.disk(2).sync_time = 20s;
+    for (const Nanos took : parallel(files, [&](auto& fd) { return site.time_write(client, fd); }))
+      EXPECT_GE(took, 20s);
+    EXPECT_THAT(site.events, testing::IsEmpty());
+  });
+}
+
+TEST(LaggingBrick, TheOnlySourceOfAPendingHealIsAwaited) {
+  for (const SetType& type : {arbiter, disperse3})
+    on_site(type, [](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr stale = site.create(client, "stale"), fd = site.create(client, "f");
+      site.cut(1);
+      this_fiber::sleep_for(1s);
+      site.time_write(client, stale);
+      site.restore(1);
+      this_fiber::sleep_for(10s);
+      site.silence(0);
+      EXPECT_GE(site.time_write(client, fd), 42s);
+      EXPECT_THAT(site.events, testing::IsEmpty());
+    });
+}
+
+TEST(LaggingBrick, AHealThatAnotherBrickCanServeIsNoObstacle) {
+  for (const SetType& type : {replica3, disperse6})
+    on_site(type, [](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr stale = site.create(client, "stale"), fd = site.create(client, "f");
+      site.cut(1);
+      this_fiber::sleep_for(1s);
+      site.time_write(client, stale);
+      site.restore(1);
+      this_fiber::sleep_for(10s);
+      site.silence(0);
+      EXPECT_THAT(site.time_write(client, fd), takes_the_lag_timeout());
+    });
+}
+
+TEST(LaggingBrick, TheOptionsAndTheQuorumTypeDecideAboutASilentBrick) {
+  const auto expect_wait = [](const SetType& type, const OptionMap& options, Nanos expected) {
+    on_site(type, [&](LagSite& site) {
+      Graph& client = site.connect("a", options);
+      const FdPtr fd = site.create(client, "f");
+      site.silence(1);
+      EXPECT_THAT(site.time_write(client, fd) - expected,
+                  testing::AllOf(testing::Ge(0s), testing::Lt(3s)));
+    });
+  };
+  expect_wait(replica3, {{"ping-timeout", "20"}}, 20s);
+  expect_wait(replica3, {{"ping-timeout", "20"}, {lag::timeout_option, "5"}}, 5s);
+  expect_wait(replica3, {{lag::timeout_option, "0"}}, 42s);
+  expect_wait({"cluster/replicate", 2, {{"quorum-type", "none"}}}, {}, 42s);
+  expect_wait({"cluster/replicate", 2, {{"quorum-type", "auto"}}}, {}, 5s);
+}
+
+TEST(LaggingBrick, TheAbsenceDoublesButEndsWhenTheQuorumNeedsTheBrick) {
+  on_site(replica3, [](LagSite& site) {
+    Graph& client = site.connect("a");
+    const FdPtr fd = site.create(client, "f");
+    const auto lag_and_await_return = [&](const std::function<void()>& meanwhile) {
+      site.silence(0);
+      site.time_write(client, fd);
+      site.restore(0);
+      meanwhile();
+      return site.time([&] {
+        while (!site.is_connected(client, 0)) this_fiber::sleep_for(100ms);
+      });
+    };
+    for (const Nanos absence : {2s, 4s, 8s, 16s})
+      EXPECT_THAT(lag_and_await_return([] {}) - absence,
+                  testing::AllOf(testing::Gt(-500ms), testing::Lt(4s)));
+    EXPECT_LT(lag_and_await_return([&] { site.cut(1); }), 1s);
+  });
+}
+
+TEST(LaggingBrick, LookupsAvoidABrickThatIsSlowToReturnContent) {
+  for (const SetType& type : {replica3, disperse6})
+    on_site(type, [](LagSite& site) {
+      constexpr int lookups = 100;
+      Graph& client = site.connect("a");
+      SimClient user(client, 1);
+      for (int i = 0; i < 8; ++i) site.time_write(client, site.create(client, std::to_string(i)));
+      this_fiber::sleep_for(5s);
+      site.disk(1).content_time = 100ms;
+      int slow = 0;
+      for (int i = 0; i < lookups; ++i) {
+        Lookup look{.loc = Loc::of(user.root(), std::to_string(i % 8))};
+        look.xdata.set_uint(keys::content, 4096);
+        slow += site.time([&] {
+          EXPECT_TRUE(user.send(look).value().xdata.contains(keys::content));
+        }) >= 100ms;
+      }
+      EXPECT_THAT(slow, testing::AllOf(testing::Gt(0), testing::Le(lookups / 10)));
+    });
+}
+
+TEST(VanishedClient, LosesItsLocksUnlessItHasAPosixLock) {
+  for (const SetType& type : {replica3, disperse3})
+    for (const bool has_posix_lock : {false, true})
+      on_site(type, [&](LagSite& site) {
+        Graph &holder = site.connect("a"), &other = site.connect("b");
+        const FdPtr held = site.create(holder, "f"), locked = site.create(holder, "g");
+        const FdPtr fd = site.open(other, "f");
+        if (has_posix_lock) {
+          ASSERT_TRUE(SimClient(holder, 1).lock(locked, Flock::write));
+        }
+        ASSERT_TRUE(SimClient(holder, 1).write(held, 0, "x"));
+        for (std::size_t brick = 0; brick < 3; ++brick) site.silence(brick, "a");
+        const Nanos took = site.time_write(other, fd);
+        if (has_posix_lock)
+          EXPECT_GT(took, 40s);
+        else
+          EXPECT_THAT(took, takes_the_lag_timeout());
+      });
+}
+
+TEST(VanishedClient, AClientThatAnswersKeepsALockForWhichOthersWait) {
+  on_site(replica3, [](LagSite& site) {
+    Graph &holder = site.connect("a"), &other = site.connect("b");
+    const auto lock = [](Graph& client, std::uint32_t type) {
+      return SimClient(client, 1).send(Inodelk{.loc = Loc::of(client.inodes().root()),
+                                               .volume = "test",
+                                               .cmd = LockCmd::setlkw,
+                                               .flock = {.type = type}});
+    };
+    ASSERT_TRUE(lock(holder, Flock::write));
+    Nursery later;
+    later.spawn([&] {
+      this_fiber::sleep_for(30s);
+      for (std::size_t brick = 0; brick < 3; ++brick) site.silence(brick, "a");
+    });
+    EXPECT_THAT(site.time([&] { EXPECT_TRUE(lock(other, Flock::write)); }) - 30s,
+                takes_the_lag_timeout());
+    later.join();
+  });
+}
+
+}  // namespace
+}  // namespace ashlar

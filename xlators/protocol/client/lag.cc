@@ -1,0 +1,139 @@
+// Reports a lagging brick to the parent, and leaves it behind if the parent decides so
+// (docs/internals/lagging-bricks.md).
+#include <algorithm>
+
+#include "core/reached.h"
+#include "core/report.h"
+#include "xlators/protocol/client/client.h"
+
+namespace ashlar::client {
+namespace {
+
+constexpr Nanos lag_report_interval = std::chrono::milliseconds(250);
+/// The time away doubles with each lag that follows within `lag_memory` of the last absence.
+constexpr Nanos first_absence = std::chrono::seconds(2), absence_max = std::chrono::seconds(256);
+constexpr Nanos lag_memory = std::chrono::minutes(10);
+
+}  // namespace
+
+/// Returns 0 if the brick is never left behind.
+Nanos ProtocolClient::lag_timeout() const {
+  return is_redundant_ ? std::chrono::seconds(options_.lag_timeout.count) : Nanos(0);
+}
+
+/// An administrator's own ping timeout decides about a silent brick, unless both options are set.
+bool ProtocolClient::watches_silence() const {
+  return lag_timeout() > Nanos(0) && (options_.ping_timeout.count == default_ping_timeout_s ||
+                                      raw_options_.contains(lag::timeout_option));
+}
+
+void ProtocolClient::offer_lag_keys(Dict& request) {
+  const std::int64_t ping_timeout = options_.ping_timeout.count;
+  const bool is_patient = ping_timeout == 0 || ping_timeout > default_ping_timeout_s;
+  if (!is_patient || raw_options_.contains(lag::timeout_option))
+    request.set_int(lag::answers_pings, 1);
+  if (is_redundant_) request.set_int(lag::notices, 1);
+  if (lag_timeout() > Nanos(0) && !lag_.is_needed) request.set_int(lag::may_refuse, 1);
+}
+
+void ProtocolClient::watch_for_lag(Connection& connection) {
+  constexpr int checks_per_timeout = 20;
+  if (!lag_.has_notices || !watches_silence()) return connection.watch_silence({}, {});
+  connection.watch_silence(std::min(lag_timeout() / checks_per_timeout, lag_report_interval),
+                           [this](Nanos silence) {
+                             const Nanos suspicious = lag_timeout() / 10;
+                             if (silence >= lag_timeout())
+                               report_lag(lag::State::silent);
+                             else if (silence >= suspicious && silence < 3 * suspicious)
+                               check_all_bricks(true);
+                           });
+}
+
+void ProtocolClient::handle_lag_notice(const Dict& notice) {
+  if (notice.contains(lag::alert)) check_all_bricks(false);
+  lag_.is_stalled = notice.contains(lag::stalled);
+  if (!lag_.is_stalled || std::exchange(lag_.reports_stall, true)) return;
+  nursery_.spawn([this] {
+    while (lag_.is_stalled && !this_fiber::stopping()) {
+      if (rpc_->connection() && lag_timeout() > Nanos(0)) report_lag(lag::State::stalled);
+      this_fiber::sleep_for(lag_report_interval);
+    }
+    lag_.reports_stall = false;
+  });
+}
+
+void ProtocolClient::report_lag(lag::State state) {
+  CacheInvalidation report;
+  report.xdata.set_int(lag::state, static_cast<std::int64_t>(state));
+  report.xdata.set_int(lag::timeout, options_.lag_timeout.count);
+  notify_parents(report);
+}
+
+/// A server or a disk may have several bricks of the volume. This starts all their timeouts now, so
+/// that a call does not wait for one after the other. With `alerts_others`, the bricks' other
+/// clients do the same: one that began to wait later would meanwhile hold its locks.
+void ProtocolClient::check_all_bricks(bool alerts_others) {
+  for (const std::unique_ptr<Xlator>& xlator : graph().xlators())
+    if (xlator->type() == type())
+      // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
+      static_cast<ProtocolClient&>(*xlator).check_brick(alerts_others);
+}
+
+void ProtocolClient::check_brick(bool alerts_others) {
+  if (!rpc_ || !rpc_->connection() || !lag_.has_notices || lag_timeout() == Nanos(0)) return;
+  if (lag_.is_checking || lane().now() < lag_.check_after || is_stopping_) return;
+  lag_.is_checking = true;
+  lag_.check_after = lane().now() + lag_timeout() / 5;
+  rpc_->connection()->ping();
+  nursery_.spawn([this, alerts_others] {
+    Call call;
+    Ipc check{.op = lag::check_ipc};
+    if (alerts_others) check.xdata.set_int(lag::alert, 1);
+    if (const auto checked = every(call, check); !checked)
+      log_.debug("the check of the brick has failed: {}", describe(checked.error()));
+    lag_.is_checking = false;
+  });
+}
+
+Result<Ipc::Reply> ProtocolClient::leave_brick() {
+  const ConnectionPtr connection = rpc_->connection();
+  if (!connection || lag_timeout() == Nanos(0)) return raise(Errno::again);
+  if (!lag_.is_stalled && connection->silence() < lag_timeout()) return raise(Errno::again);
+  const char* cause = lag_.is_stalled ? "its disk is stalled" : "it does not answer";
+  reached(lag_.is_stalled ? "a client leaves a stalled brick" : "a client leaves a silent brick");
+  const Nanos now = lane().now();
+  const bool is_repeated = lag_.absence > Nanos(0) && now - lag_.away_until < lag_memory;
+  lag_.absence = is_repeated ? std::min(2 * lag_.absence, absence_max) : first_absence;
+  lag_.away_until = now + lag_.absence;
+  lag_.is_left = true;
+  const std::string brick = options_.remote_host + ":" + options_.remote_subvolume;
+  log_.warning(
+      "continuing without brick {}, because {} (network.lag-timeout is {} s) and the other bricks "
+      "of its set have a quorum. The client tries it again in {} s, and heal then repairs it",
+      brick, cause, options_.lag_timeout.count, lag_.absence / std::chrono::seconds(1));
+  post_event(lane(), "BRICK_LAGGING", {{"subvol", name()}, {"brick", brick}, {"reason", cause}});
+  connection->close(Error(Errno::notconn, name(), std::string("left behind, because ") + cause));
+  return Ipc::Reply{};
+}
+
+Result<Ipc::Reply> ProtocolClient::return_to_brick() {
+  if (!rpc_->connection() && !std::exchange(lag_.is_needed, true)) rpc_->retry_now();
+  return Ipc::Reply{};
+}
+
+Result<Void> ProtocolClient::check_absence_is_over() {
+  if (lane().now() >= lag_.away_until || lag_.is_needed || lag_timeout() == Nanos(0)) return Void{};
+  report_lag(lag::State::away);
+  return raise(Errno::notconn, "it was left behind, because it lagged");
+}
+
+void ProtocolClient::record_return() {
+  lag_.is_needed = false;
+  if (!std::exchange(lag_.is_left, false)) return;
+  lag_.away_until = std::min(lag_.away_until, lane().now());
+  post_event(
+      lane(), "BRICK_REJOINED",
+      {{"subvol", name()}, {"brick", options_.remote_host + ":" + options_.remote_subvolume}});
+}
+
+}  // namespace ashlar::client

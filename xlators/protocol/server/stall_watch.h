@@ -1,0 +1,69 @@
+// Finds out when the brick's disk is stalled, and tells the clients
+// (docs/internals/lagging-bricks.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "core/xlator.h"
+#include "rpc/server.h"
+
+namespace ashlar::server {
+
+/// A request can take long for many reasons, such as a recall or a snapshot. So a slow request only
+/// starts a probe of the disk, and the brick is stalled if that probe does not end.
+class StallWatch {
+ public:
+  /// Counts a request as in progress for as long as it exists.
+  class Request {
+   public:
+    explicit Request(StallWatch& watch);
+    ~Request() { --(round_ == watch_.round_ ? watch_.recent_ : watch_.overdue_); }
+    Request(const Request&) = delete;
+    Request& operator=(const Request&) = delete;
+
+   private:
+    StallWatch& watch_;
+    const std::uint64_t round_;
+  };
+
+  /// `rpc` is null while the server does not run.
+  StallWatch(Xlator& server, Nursery& nursery, const std::unique_ptr<RpcServer>& rpc)
+      : server_(server), log_(server.name()), nursery_(nursery), rpc_(rpc) {}
+
+  void start();
+  /// With a timeout of 0 the brick never counts as stalled.
+  void set_timeout(Nanos timeout) { timeout_ = timeout; }
+  bool is_stalled() const { return is_stalled_; }
+  /// Tells a new client if the disk is stalled.
+  void greet(Connection& connection) const {
+    if (is_stalled_) send_notice(connection, false);
+  }
+  /// Serves lag::check_ipc. Suspends. errors  timedout: the disk has completed no write
+  Result<Ipc::Reply> check(Call& call, Ipc& op);
+
+ private:
+  void run();
+  void start_probe();
+  void judge_probe();
+  void set_stalled(bool is_stalled);
+  void alert_clients();
+  void send_notice(Connection& connection, bool is_alert) const;
+  void reassure_unread_clients();
+
+  Xlator& server_;
+  const Log log_;
+  Nursery& nursery_;
+  const std::unique_ptr<RpcServer>& rpc_;
+  Nanos timeout_{0};
+  std::uint64_t round_ = 0;
+  std::size_t recent_ = 0;   ///< The requests that began in this round.
+  std::size_t overdue_ = 0;  ///< Those that began earlier.
+  std::optional<Nanos> probe_began_;
+  Nanos probe_after_{0}, alert_after_{0};
+  bool is_idle_ = false, is_stalled_ = false, has_alerted_ = false;
+  Condition wanted_, probe_ended_;
+};
+
+}  // namespace ashlar::server

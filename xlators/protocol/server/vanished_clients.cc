@@ -1,0 +1,72 @@
+// Disconnects a client that does not answer while others wait for its locks
+// (docs/internals/lagging-bricks.md).
+#include "core/reached.h"
+#include "xlators/protocol/server/server.h"
+
+namespace ashlar::server {
+namespace {
+
+constexpr Nanos quiet_time = std::chrono::milliseconds(500);
+/// Enough to read an answer that has arrived together with another client's request.
+constexpr Nanos reading_time = std::chrono::milliseconds(20);
+
+/// Returns null once the connection is lost.
+Session* live_session(const Connection& connection) {
+  return connection.is_open() ? connection.state<Session>() : nullptr;
+}
+
+}  // namespace
+
+void Server::watch_client(Connection& connection, Session& session) {
+  if (!session.answers_pings || options_.lag_timeout.count == 0) return;
+  if (std::exchange(session.is_watched, true)) return;
+  nursery_.spawn([this, watched = ConnectionPtr(&connection)] {
+    follow_client(*watched);
+    if (auto* left = watched->state<Session>()) left->is_watched = false;
+  });
+}
+
+void Server::record_contention(const Client* holder) {
+  if (!rpc_) return;
+  rpc_->for_each([&](Connection& connection) {
+    auto* session = connection.state<Session>();
+    if (!session || session->client.get() != holder) return;
+    session->is_contended = true;
+    watch_client(connection, *session);
+  });
+}
+
+/// Pings the client when its requests end, and for as long as it blocks others. The first ping lets
+/// the timeouts of all bricks run at the same time, whenever a request comes to wait for one of them.
+/// Suspends.
+void Server::follow_client(Connection& connection) {
+  for (Session* session = live_session(connection); session; session = live_session(connection)) {
+    const Nanos timeout = std::chrono::seconds(options_.lag_timeout.count);
+    const std::uint64_t requests = session->requests;
+    const Nanos due =
+        lane().now() + std::clamp(timeout - connection.silence(), reading_time, quiet_time);
+    if (timeout == Nanos(0) || this_fiber::sleep_until(due) == Wake::canceled) return;
+    session = live_session(connection);
+    // If this process was suspended, it has yet to read what the client has sent.
+    if (!session || session->requests != requests || lane().now() - due > quiet_time) continue;
+    connection.ping();
+    if (!std::exchange(session->is_contended, false)) return;
+    const ClientPtr client = session->client;
+    Call call{.pid = pids::translator, .client = client};
+    Ipc ask{.op = lag::blocks_others_ipc};
+    const bool blocks_others = next(call, ask).has_value();
+    session = live_session(connection);
+    if (!session || !blocks_others) continue;
+    session->is_contended = true;
+    if (connection.silence() < timeout) continue;
+    reached("a brick disconnects a silent client");
+    log_.warning(
+        "disconnecting client {} from {}, because others wait for its locks and it has not "
+        "answered "
+        "for {} s (network.lag-timeout)",
+        client->uid(), connection.peer().text, options_.lag_timeout.count);
+    connection.close(Error(Errno::notconn, name(), "the client does not answer"));
+  }
+}
+
+}  // namespace ashlar::server
