@@ -1,11 +1,16 @@
 """Delegations on real mounts. Their round trips are counted in tests/unit/xlators/performance/delegations."""
 
+import errno
+import itertools
 import os
 import re
 import signal
 import tempfile
 import time
 
+from lib import restarts
+from lib.case import expect_errno
+from lib.gfapi_client import GfapiClient
 from lib.kinds import for_kinds
 from lib.shell import is_alive, wait_for
 from lib.tree_workloads import CHMOD, READ, REMOVE, RSYNC, UNTAR, Tree
@@ -90,3 +95,64 @@ def umount_waits_for_the_changes_under_write_delegations(box, kind):
     box.mounts.remove(mount)
     wait_for("the end of the client", lambda: not is_alive(client))
     assert not missing
+
+
+def sync(directory):
+    fd = os.open(directory, os.O_RDONLY)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+def lose_an_rmdir(volume, mkdir_and_sync, rmdir):
+    """Returns a directory whose removal the client has acknowledged, and the brick refuses."""
+    numbers = itertools.count()
+
+    def attempt():
+        name = f"work/{next(numbers)}"
+        mkdir_and_sync(name)
+        (volume.brick / name / "unknown-to-the-client").touch()
+        return rmdir(name) and name
+
+    mkdir_and_sync("work")
+    return wait_for("an rmdir under a write delegation", attempt)
+
+
+@for_kinds("graph-switch", "restart", "both")
+def fsync_reports_a_failed_change_after(box, kind):
+    volume = Volume.create(box.node(), options=[("performance.delegations", "write")])
+    mount = volume.node.mount(volume.node, volume.name)
+
+    def mkdir_and_sync(name):
+        (mount / name).mkdir()
+        sync(mount / name)
+
+    def rmdir(name):
+        (mount / name).rmdir()  # wait_for() repeats an attempt that fails
+        return True
+
+    kept = lose_an_rmdir(volume, mkdir_and_sync, rmdir)
+    if kind != "restart":
+        volume.set("performance.quick-read", "off")
+        wait_for("the graph switch", lambda: "switched to graph" in mount.log())
+    if kind != "graph-switch":
+        restarts.restart(mount)
+    wait_for("the end of the kernel's negative entry", (mount / kept).exists)
+    for directory in (mount.path, mount / "work", mount / kept):
+        expect_errno(errno.EIO, sync, directory)
+        sync(directory)
+
+
+def test_libgfapi_reports_a_failed_change_after_a_graph_switch(box):
+    volume = Volume.create(box.node(), options=[("performance.delegations", "write")])
+    with GfapiClient(volume.node, volume.node, volume.name) as program:
+        assert program.ask("opendir", "/") == "ok"
+
+        def mkdir_and_sync(name):
+            assert [program.ask("mkdir", name), program.ask("fsyncdir")] == ["ok", "ok"]
+
+        lose_an_rmdir(volume, mkdir_and_sync, lambda name: program.ask("rmdir", name) == "ok")
+        volume.set("performance.quick-read", "off")
+        wait_for("the graph switch", lambda: program.ask("volfile-has", "performance/quick-read") == "no")
+        assert [program.ask("fsyncdir"), program.ask("fsyncdir")] == ["EIO", "ok"]

@@ -51,6 +51,8 @@ for line in sys.stdin:
     elif verb == b"opendir":
         directory = c_void_p(lib.glfs_opendir(fs, words[0]))
         answer = outcome(0 if directory else -1)
+    elif verb == b"fsyncdir":
+        answer = outcome(lib.glfs_fsync(directory, None, None))
     elif verb == b"reopendir":  # continues the listing through a new descriptor, as NFS-Ganesha does
         position = ctypes.c_long(lib.glfs_telldir(directory))
         lib.glfs_closedir(directory)

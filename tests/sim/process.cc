@@ -157,6 +157,7 @@ Result<Void> Process::move_files(Graph& next) {
     file->fd = file->awaits_brick ? front::unopened_fd(next, *file->fd) : moved.value_or(FdPtr{});
     file->has_lost_writes |= handover.has_lost_writes();
   }
+  front::keep_failed_changes(old, sync_errors);
   is_switching_ = false;
   hold_requests(Nanos(0));
   return Void{};

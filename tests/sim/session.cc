@@ -83,7 +83,7 @@ Result<Void> Session::fsync(OpenFile& file, bool is_datasync) {
 Result<Void> Session::sync_directory(const InodePtr& directory) {
   TRY(const Opendir::Reply opened, send(Opendir{.loc = Loc::of(directory)}));
   TRY_VOID(send(Fsyncdir{.fd = opened.fd}));
-  return Void{};
+  return process_.sync_errors.take_for_directory(directory->gfid());
 }
 
 Result<Open::Reply> Session::open(const Place& place, std::int32_t flags) {

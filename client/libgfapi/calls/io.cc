@@ -139,6 +139,7 @@ Result<PrePostReply> sync(Request& request, const FdPtr& fd, bool data_only) {
   if (fd->inode()->is_dir()) {
     Fsyncdir op{.fd = fd, .datasync = data_only};
     TRY_VOID(request.send(op));
+    TRY_VOID(request.volume().sync_errors.take_for_directory(fd->gfid()));
     return PrePostReply{};
   }
   Fsync op{.fd = fd, .datasync = data_only};

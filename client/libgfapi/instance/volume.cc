@@ -132,12 +132,15 @@ Result<Void> Volume::switch_to(Graph& next) {
   use_->wait_unused(lane_.now() + front::switch_timeout);
   graph().catch_up();
   move_files(graph(), next);
+  front::keep_failed_changes(graph(), sync_errors);
+  move_files(graph(), next);  // calls that were in flight may have opened files meanwhile
   const std::unique_ptr<front::GraphUse> old =
       std::exchange(use_, std::make_unique<front::GraphUse>());
   use_->graph = &next;
   is_switching_ = false;
   hold_requests(Nanos(0));
   old->wait_unused();
+  front::keep_failed_changes(*old->graph, sync_errors);  // those of calls that were still in flight
   paused_listings.close_fds();
   return Void{};
 }

@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <limits>
 
+#include "core/check.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
+#include "protocol/mount/failed_changes.h"
 #include "protocol/mount/unwritten.h"
 
 namespace ashlar::front {
@@ -94,6 +96,20 @@ bool has_unwritten_changes(Graph& graph, const Gfid& file) {
     const Result<Ipc::Reply> reply = xlator->fop(call, op);
     return !reply || reply->xdata.contains(unwritten::file_key);
   });
+}
+
+void keep_failed_changes(Graph& graph, SyncErrors& sync_errors) {
+  const Shield shield;
+  const std::string cause = "a change that was acknowledged earlier has failed";
+  for (const std::unique_ptr<Xlator>& xlator : graph.xlators()) {
+    if (xlator->type() != "performance/delegations") continue;
+    Call call;
+    Ipc op = failed_changes::request();
+    const Result<Ipc::Reply> reply = xlator->fop(call, op);
+    check(reply.has_value(), "only a cancellation fails the request, and the fiber is shielded");
+    for (const failed_changes::Failure& one : failed_changes::failures_in(*reply))
+      sync_errors.record(one.object, one.code, cause);
+  }
 }
 
 Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd) {

@@ -1,7 +1,8 @@
 // Keeps the errors of the syncs that a graph switch performs for the application's next fsync.
 //
 // A brick reports a failed write-back only once. If the switch receives that report, the fsync of
-// the application on the new graph would otherwise succeed.
+// the application on the new graph would otherwise succeed. The same holds for the errors of
+// changes that the old graph has logged under write delegations.
 #pragma once
 
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "core/gfid.h"
 #include "core/result.h"
+#include "protocol/mount/failed_changes.h"
 
 namespace ashlar::front {
 
@@ -27,9 +29,21 @@ class SyncErrors {
   }
   /// Returns one of the file's errors, if it has any, and forgets it.
   Result<Void> take(const Gfid& file) {
-    const auto found = errors_.find(file);
+    if (auto own = errors_.extract(file)) return std::unexpected(std::move(own.mapped()));
+    const auto found = errors_.find(failed_changes::every_file());
     if (found == errors_.end()) return Void{};
-    return std::unexpected(std::move(errors_.extract(found).mapped()));
+    return std::unexpected(found->second);
+  }
+  /// Returns an error that a sync of the directory must report, and forgets all such errors.
+  Result<Void> take_for_directory(const Gfid& directory) {
+    Result<Void> outcome = Void{};
+    for (const Gfid& object :
+         {failed_changes::every_file(), failed_changes::any_directory(), directory}) {
+      if (const auto found = errors_.find(object); found != errors_.end())
+        outcome = std::unexpected(found->second);
+      errors_.erase(object);
+    }
+    return outcome;
   }
   bool contains(const Gfid& file) const { return errors_.contains(file); }
   std::vector<std::pair<Gfid, Errno>> all() const {

@@ -72,6 +72,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
       return true;
     });
   }
+  front::keep_failed_changes(from, sync_errors_);
   std::unique_ptr<GraphUse> old = std::move(graph_);
   graph_ = std::make_unique<GraphUse>();
   graph_->graph = &next;
@@ -80,6 +81,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   switched_.notify_all();
   forget_attributes();
   old->wait_unused();
+  front::keep_failed_changes(from, sync_errors_);  // those of requests that were still in flight
   log_.info("switched to graph {}", next.id());
   return Void{};
 }

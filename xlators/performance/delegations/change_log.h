@@ -8,6 +8,7 @@
 
 #include "activity.h"
 #include "core/xlator.h"
+#include "protocol/mount/failed_changes.h"
 #include "record.h"
 
 namespace ashlar::delegation {
@@ -54,6 +55,9 @@ class ChangeLog {
   Result<Void> take_error(const Inode& object);
   /// The same for a file, without clearing the error.
   Result<Void> find_error(const Gfid& file) const;
+  /// Answers a request with unwritten::query_ipc. Suspends only for failed_changes::request().
+  /// errors  canceled
+  Result<Ipc::Reply> answer_query(const Ipc& op);
 
   void dump(StateDump& out) const;
 

@@ -76,10 +76,8 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    // Only failures count, because a mount that logs changes is not resumed after a crash.
     if constexpr (std::same_as<F, Ipc>)
-      if (op.op == unwritten::query_ipc)
-        return unwritten::reply(!changes_.find_error(unwritten::file_in(op)));
+      if (op.op == unwritten::query_ipc) return changes_.answer_query(op);
     if constexpr (Loggable<F>)
       if (directories_.mode() == Mode::write && !call.is_internal() && target_inode(op))
         if (auto answer = local_changes_.apply(call, op)) return *std::move(answer);

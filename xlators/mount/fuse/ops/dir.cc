@@ -172,8 +172,10 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
 
 Result<Void> fsyncdir(Request& request, fuse_ino_t, int datasync, fuse_file_info* info) {
   TRY(FdPtr fd, request.fd(info));
+  const Gfid directory = fd->gfid();
   Fsyncdir op{.fd = std::move(fd), .datasync = datasync != 0};
   TRY_VOID(request.send(op));
+  TRY_VOID(request.bridge().sync_errors_.take_for_directory(directory));
   request.done();
   return Void{};
 }

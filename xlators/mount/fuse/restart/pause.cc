@@ -210,7 +210,9 @@ void Pause::complete_writes(Work& work) {
     if (!work.is_abandoned && file.has_locks)
       work.lockinfo.emplace(file.handle, front::read_lockinfo(graph, file.fd));
   });
-  if (!work.is_abandoned) graph.catch_up();  // the syncs may have taken eager locks
+  if (work.is_abandoned) return;
+  graph.catch_up();  // the syncs may have taken eager locks
+  front::keep_failed_changes(graph, bridge_.sync_errors_);
 }
 
 /// The translators and the bricks report a lost write only once, and the sync has consumed that
