@@ -103,7 +103,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <EntryWriteOrPut F>
   Result<typename F::Reply> lock_and_change(Call& call, F& op, bool& is_sent);
   template <EntryWriteOrPut F>
-  Answers<F> send(ChildSet targets, Call& call, F& op);
+  Answers<F> send(ChildSet targets, ChildSet unfilled, Call& call, F& op);
   void index_recreated(const Call& call, const InodePtr& inode);
   // attributes.cc
   template <AttributeChange F>

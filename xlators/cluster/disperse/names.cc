@@ -140,12 +140,48 @@ bool roll_back_names(Group& group, Call& call, const F& op, const Answers<F>& an
   }
 }
 
+/// The members on which heal has yet to fill one of the locked directories.
+ChildSet with_unfilled_directory(const std::list<LockRef>& locks) {
+  ChildSet found;
+  for (const LockRef& held : locks)
+    for (const std::size_t child : held->members())
+      if (held->xattrs_of(child).is_unfilled()) found.add(child);
+  return found;
+}
+
+/// Heal removes no name because an unfilled directory lacks it. A removal that reached only such
+/// bricks could thus leave a name whose file has too few fragments, so they get it last.
+/// cost  1 round trip; 2 with unfilled bricks. Suspends.
+template <AnyOf<Unlink, Rename> F>
+Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call& call,
+                        const F& op) {
+  const ChildSet first = targets - unfilled, last = targets & unfilled;
+  if (first.empty() || last.empty()) return group.wind_all(targets, call, op);
+  Answers<F> answers = group.wind_all(first, call, op);
+  if (succeeded(answers).empty()) {
+    for (const std::size_t child : last) answers[child] = answers[first.front()];
+    return answers;
+  }
+  F rest = op;
+  // The first step has decided about the quota, and whether to yield to the holder of the file lock.
+  rest.xdata.set_int(quota_keys::accepted, 1);
+  file_lock::ignore_holder(rest.xdata);
+  Answers<F> later = group.wind_all(last, call, rest);
+  for (const std::size_t child : last) answers[child] = std::move(later[child]);
+  return answers;
+}
+
 }  // namespace
 
 template <EntryWriteOrPut F>
-Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
+Answers<F> Disperse::send(ChildSet targets, [[maybe_unused]] ChildSet unfilled, Call& call, F& op) {
   if constexpr (std::same_as<F, Put>) return put_fragments(group_, targets, call, op);
-  const auto to_all = [&] { return group_.wind_all(targets, call, op); };
+  const auto to_all = [&] {
+    if constexpr (AnyOf<F, Unlink, Rename>)
+      return send_removal(group_, targets, unfilled, call, op);
+    else
+      return group_.wind_all(targets, call, op);
+  };
   if constexpr (std::same_as<F, Mkdir>)
     if (const HeldLockPtr held = locks_.request_with_mkdir(op, targets, call)) {
       Answers<F> answers = to_all();
@@ -157,7 +193,7 @@ Answers<F> Disperse::send(ChildSet targets, Call& call, F& op) {
       const Answers<Lookup> found = send_lookup(call, cluster::lookup_of_removed(op));
       if constexpr (std::same_as<F, Unlink>)
         if (const ChildSet last_holders = cluster::with_last_link(found);
-            group_.is_quorum(targets - last_holders))
+            !last_holders.empty() && group_.is_quorum(targets - last_holders))
           return cluster::unlink_one_of_several(group_, targets, last_holders, call, op);
       return cluster::send_keeping_file<F>(group_, targets, found, to_all);
     }
@@ -249,7 +285,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if constexpr (std::same_as<F, Create>)
     created = locks_.request_with_create(request, targets, call);
   is_sent = true;
-  Answers<F> answers = send(targets, call, request);
+  Answers<F> answers = send(targets, with_unfilled_directory(locks), call, request);
   if constexpr (std::same_as<F, Create>)
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();

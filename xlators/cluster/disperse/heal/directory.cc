@@ -29,6 +29,17 @@ ChildSet with_null_gfid(const Answers<Lookup>& answers) {
   return found;
 }
 
+/// Those of `candidates` that have the object to which the name leads on the most bricks. Stale
+/// bricks count too: while the others were down, clients may have found a file there and changed it.
+ChildSet with_commonest_object(const Answers<Lookup>& answers, ChildSet candidates) {
+  const auto object_on = [&](std::size_t child) { return identity_of((*answers[child])->stat); };
+  ChildSet having;
+  for (const std::size_t child : succeeded(answers))
+    for (const std::size_t candidate : candidates)
+      if (object_on(child) == object_on(candidate)) having.add(child);
+  return most_alike(having, object_on) & candidates;
+}
+
 /// The bricks on which the locked directory is on a new disk, and may still lack any name.
 ChildSet unfilled_in(const HeldLock& held) {
   ChildSet found;
@@ -261,7 +272,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   // After an interrupted rename, the file that was to be replaced may already be lost. The other
   // file then gets the name.
   while (!is_kept && !candidates.empty()) {
-    same = most_alike(candidates, [&](std::size_t child) { return identity_of(stat(child)); });
+    same = with_commonest_object(answers, candidates);
     candidates -= same;
     is_kept = true;
     if (same.contains(witnesses)) break;

@@ -94,4 +94,39 @@ inline void change_a_file_that_is_gone(SimGroup& group, std::size_t away) {
   other->stop();
 }
 
+/// While one of three bricks is away, a rename that replaces a file reaches only one of the others.
+/// That brick then fails, and a client writes to the file, which the other two still have.
+inline void write_to_the_target_of_an_interrupted_rename(SimGroup& group, std::size_t away,
+                                                         std::size_t reached) {
+  SCOPED_TRACE(fmt::format("brick {} away, {} reached", away, reached));
+  auto dying = group.start_client();
+  GroupClient renamer(*dying, 1);
+  this_fiber::sleep_for(1s);
+  make_file(renamer, "f", "renamed.");
+  make_file(renamer, "g", "old.");
+  this_fiber::sleep_for(3s);
+  group.stop(away);
+  SimGroup::gate(*dying, 3 - away - reached).before = [](std::string_view fop) {
+    return fop == "rename" ? Errno::notconn : Errno::ok;
+  };
+  EXPECT_FALSE(renamer.send(Rename{.from = named(renamer, "f"), .to = named(renamer, "g")}));
+  EXPECT_FALSE(std::filesystem::exists(group.path(reached) + "/f"));
+  dying->stop();
+  group.stop(reached);
+  group.start(away);
+
+  auto graph = group.start_client();
+  GroupClient client(*graph, 2);
+  this_fiber::sleep_for(15s);
+  const FdPtr fd = open_file(client, "g");
+  EXPECT_TRUE(fd && client.write(fd, 4, "new.") && client.send(Fsync{.fd = fd}));
+  this_fiber::sleep_for(3s);
+  group.start(reached);
+  GroupTest::settle();
+  heal_all(group);
+  EXPECT_EQ(outcome_of(client.content("g")), "old.new.");
+  EXPECT_EQ(outcome_of(client.content("f")), "renamed.");
+  graph->stop();
+}
+
 }  // namespace ashlar

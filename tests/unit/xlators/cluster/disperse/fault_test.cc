@@ -335,6 +335,58 @@ TEST_F(FaultTest, ARenameThatOneOfTwoBricksHasDoneLosesNoFile) {
     }
 }
 
+TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
+  for (std::size_t away = 0; away < 3; ++away)
+    for (const std::size_t reached : {(away + 1) % 3, (away + 2) % 3})
+      REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+        write_to_the_target_of_an_interrupted_rename(group, away, reached);
+      }));
+}
+
+/// Brick 1 has missed all changes of the root, so heal takes its disk for a new one. The file "g"
+/// has only two fragments, and the request that removes it does not reach the brick `lost`.
+void interrupt_removal_beside_a_new_disk(SimGroup& group, bool is_rename, std::size_t lost) {
+  SCOPED_TRACE(fmt::format("{} lost on the way to {}", is_rename ? "rename" : "unlink", lost));
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  group.stop(1);
+  make_file(client, "g", "");
+  EXPECT_TRUE(client.send(Unlink{.loc = named(client, "g")}));
+  this_fiber::sleep_for(3s);
+  group.stop(2);
+  group.start(1);
+  GroupTest::settle();
+  EXPECT_TRUE(client.send(Getxattr{.loc = Loc::of(client.root()), .name_ = "trusted.ec.heal"}));
+  std::array<char, 16> dirty{};
+  EXPECT_GT(::getxattr(group.path(1).c_str(), "trusted.ec.dirty", dirty.data(), dirty.size()), 0);
+  EXPECT_EQ(dirty[0], 0x20) << "the root is marked as unfilled";
+  make_file(client, "f", "new.");
+  make_file(client, "g", "old.");
+  this_fiber::sleep_for(3s);
+  SimGroup::gate(*graph, lost).before = [](std::string_view fop) {
+    return fop == "rename" || fop == "unlink" ? Errno::notconn : Errno::ok;
+  };
+  const Loc target = named(client, "g");
+  EXPECT_FALSE(is_rename ? client.send(Rename{.from = named(client, "f"), .to = target}).has_value()
+                         : client.send(Unlink{.loc = target}).has_value());
+  SimGroup::gate(*graph, lost).before = {};
+  group.start(2);
+  GroupTest::settle();
+  heal_all(group);
+  expect_content(client, "g", "old.", is_rename ? "new." : absent, false);
+  for (std::size_t brick = 0; brick < 3; ++brick) EXPECT_TRUE(index_of(group.path(brick)).empty());
+  graph->stop();
+}
+
+TEST_F(FaultTest, AnInterruptedRemovalBesideANewDiskLeavesNoUnreadableFile) {
+  for (const bool is_rename : {false, true})
+    for (const std::size_t lost : {0U, 1U})
+      REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+        interrupt_removal_beside_a_new_disk(group, is_rename, lost);
+      }));
+}
+
 /// The client died when one of six bricks had renamed the file, another one has its old content, and one never had it.
 /// Heal then loses a brick at every point of its way.
 TEST_F(FaultTest, HealThatLosesABrickKeepsARenamedFile) {
