@@ -240,6 +240,9 @@ class Healer final : public HealWork {
                                     const Inspection& directory, ChildSet sources);
   bool is_removed_by_most(const Inspection& copies, const Inspection& directory,
                           ChildSet having) const;
+  bool is_majority(ChildSet children) const;
+  ChildSet with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
+                             ChildSet authorities);
   std::optional<std::size_t> with_renamed_file(Call& call, const Inspection& found,
                                                const Inspection& directory, ChildSet sources,
                                                ChildSet keepers);

@@ -117,6 +117,12 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return removers;
 }
 
+/// Whether these are more than half of the children, or the half that every quorum needs.
+bool Healer::is_majority(ChildSet children) const {
+  const std::size_t twice = children.size() * 2;
+  return twice > group_.size() || (twice == group_.size() && group_.quorum().is_needed(children));
+}
+
 /// Whether a client has removed a name of a file on a majority, which `having` have missed. That
 /// majority can still have the file as an anonymous inode. Heal does not take a majority's last
 /// name for a minority's rename, but other implementations do. Such a rename shows in the mdata
@@ -134,9 +140,44 @@ bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& dire
     }
     if (blames_all) removers.add(child);
   }
-  if (is_renamed || removers.size() * 2 <= group_.size()) return false;
+  if (is_renamed || !is_majority(removers)) return false;
   reached("replicate heal: an anonymous inode does not bring a removed name back");
   return true;
+}
+
+/// Returns the children whose file keeps this name although an interrupted rename has replaced it
+/// on some of `authorities`. They are a quorum and blame those for the file, so clients may have
+/// changed it after the rename. Empty if there are none, if they lack a good replica, or if the
+/// renamed file could be left without a name.
+/// cost  0, or 3 round trips for each child. Suspends.
+ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
+                                   ChildSet authorities) {
+  const ChildSet having = found.with_gfid();
+  const ChildSet keepers =
+      most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
+  const ChildSet renamers = (authorities & having) - keepers;
+  if (directory.present != group_.all() || renamers.empty() ||
+      !group_.quorum().is_needed(keepers) || found.seen[keepers.front()]->stat.is_dir() ||
+      !in_doubt(found, directory).contains(renamers))
+    return {};
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : keepers) witnesses[child] = found.witnesses[child];
+  const ChildSet old_data = accused(witnesses, ChangeType::data);
+  const ChildSet old_attributes = accused(witnesses, ChangeType::metadata);
+  if (!(old_data | old_attributes).contains(renamers) ||
+      old_data.contains(keepers - group_.arbiters()) || old_attributes.contains(keepers))
+    return {};
+  for (const std::size_t child : renamers) {
+    const InodePtr renamed = group_.inodes().intern(found.seen[child]->stat);
+    if (renamed->is_dir()) return {};
+    if (anonymous_.count_names(call, child, renamed).value_or(0) > 1) continue;
+    // remove_unless_last() keeps a majority's last name while the others have an anonymous inode.
+    if (!anonymous_.are_used()) return {};
+    for (const std::size_t keeper : keepers)
+      if (!anonymous_.has_name(call, keeper, renamed)) return {};
+  }
+  reached("replicate heal: a minority's rename is undone because the replaced file has changed");
+  return keepers;
 }
 
 /// Returns a source on which an interrupted rename has replaced the file that `keepers` have under

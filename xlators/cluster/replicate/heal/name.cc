@@ -87,7 +87,11 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet present = directory.present, having = succeeded(found.answers);
   TRY_VOID(check_name_known(group_, found.answers, present));
   ChildSet authorities = direction->sources.empty() ? present : direction->sources;
-  const ChildSet most = carried_out_by_most(call, found, directory, authorities);
+  const ChildSet changed = request.op == HealOp::none
+                               ? with_changed_file(call, found, directory, authorities)
+                               : ChildSet();
+  const ChildSet most =
+      changed.empty() ? carried_out_by_most(call, found, directory, authorities) : changed;
   if (!most.empty()) authorities = most;
   if (const ChildSet keepers = keep_directory(call, found, directory, authorities);
       !keepers.empty()) {
@@ -147,7 +151,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet keepers =
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
   if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
-  const ChildSet deciders = request.op == HealOp::none ? direction->sources : ChildSet();
+  const ChildSet deciders =
+      request.op == HealOp::none && changed.empty() ? direction->sources : ChildSet();
   const auto renamer = with_renamed_file(call, found, directory, deciders, keepers);
   return propagate_object(call, place, found, directory, renamer.value_or(*source), without_gfid);
 }
@@ -185,8 +190,8 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
   lock.domain += ":last-name";
   if (!lock_all(lock, all, false)) return Healed::incomplete;
   const Result<Healed> outcome = [&]() -> Result<Healed> {
-    const bool is_of_most = !object->is_dir() && having.size() * 2 > group_.size() &&
-                            !group_.quorum().is_met(all - having);
+    const bool is_of_most =
+        !object->is_dir() && is_majority(having) && !group_.quorum().is_met(all - having);
     for (const std::size_t child : is_of_most ? having : all - lacking) {
       TRY(const std::size_t names, anonymous_.count_names(call, child, object));
       if (names > (having.contains(child) ? 1U : 0U)) return remove();

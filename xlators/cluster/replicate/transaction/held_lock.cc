@@ -275,6 +275,8 @@ Result<Void> HeldLock::blame_outsiders() {
     apply_new_blame(answers);
     const ChildSet recorded = arbiters | succeeded(answers);
     if (!recorded.empty()) blamed_ |= guilty;
+    // A child that is down invalidates the cache when it connects. The others would still be read.
+    if (!(guilty & group_.up()).empty()) replicas_.forget(*inode());
     failed_ |= targets - recorded;
   }
 }

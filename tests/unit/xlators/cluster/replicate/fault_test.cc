@@ -48,6 +48,68 @@ TEST_F(FaultTest, NoAnsweredChangeIsLostWhileABrickIsAway) {
       }));
 }
 
+/// The brick stays connected, so only the blame shows that it is behind.
+TEST_F(FaultTest, ABrickThatFailsToLockIsNotReadAfterTheChange) {
+  const SimGroup::Plan plan{.options = {{"read-subvolume-index", "2"}}};
+  REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "old");
+    const FdPtr fd = open_file(client, "f");
+    ASSERT_TRUE(fd);
+    settle();
+    EXPECT_TRUE(client.send(Read{.fd = fd, .size = 100}));
+    SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+      return fop.ends_with("inodelk") ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_TRUE(client.write(fd, 0, "new"));
+    const auto read = client.send(Read{.fd = fd, .size = 100});
+    EXPECT_EQ(read ? read->data.to_string() : describe(read.error()), "new");
+
+    Setxattr set{.loc = Loc::of(fd->inode())};
+    set.dict.set_bytes(DictKey("user.colour"), "red");
+    EXPECT_TRUE(client.send(set));
+    EXPECT_TRUE(client.send(Getxattr{.loc = set.loc, .name_ = "user.colour"}));
+    graph->stop();
+  }));
+}
+
+TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
+  for (std::size_t away = 0; away < 3; ++away)
+    for (const std::size_t reached : {(away + 1) % 3, (away + 2) % 3})
+      REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+        write_to_the_target_of_an_interrupted_rename(group, away, reached);
+      }));
+}
+
+TEST_F(FaultTest, ARenameThatOnlyTheSecondOfTwoBricksHasDoneYieldsToALaterWrite) {
+  const SimGroup::Plan plan{.bricks = 2, .options = {{"quorum-type", "auto"}}};
+  REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "renamed.");
+    make_file(client, "g", "old.");
+    this_fiber::sleep_for(3s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "rename" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(client.send(Rename{.from = named(client, "f"), .to = named(client, "g")}));
+    SimGroup::gate(*graph, 0).before = {};
+    group.stop(1);
+    settle();
+    EXPECT_TRUE(client.write(open_file(client, "g"), 4, "new."));
+    this_fiber::sleep_for(3s);
+    group.start(1);
+    settle();
+    heal_all(group);
+    EXPECT_EQ(outcome_of(client.content("g")), "old.new.");
+    EXPECT_EQ(outcome_of(client.content("f")), "renamed.");
+    graph->stop();
+  }));
+}
+
 TEST_F(FaultTest, ALookupThatTooFewBricksAnswerTellsNothing) {
   REQUIRE_BRICKS(simulate(21, {}, [](SimGroup& group) {
     auto graph = group.start_client();

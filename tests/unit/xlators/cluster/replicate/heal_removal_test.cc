@@ -234,6 +234,38 @@ TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
   });
 }
 
+/// The stale half has two links, so the unlink leaves anonymous inodes on the half with the quorum.
+TEST_F(HealRemovalTest, ARemovedFileDoesNotReturnUnderTheOldNameThatHalfOfTheBricksHave) {
+  for (const std::size_t bricks : {2U, 4U}) {
+    plan = {.bricks = bricks, .options = {{"quorum-type", "auto"}}, .has_times = true};
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& simulated) {
+      const auto own = simulated.start_client();
+      GroupClient client(*own, 1);
+      this_fiber::sleep_for(1s);
+      const InodePtr directory = make_directory(client, client.root(), "d");
+      make_file(client, directory, "old", "text");
+      this_fiber::sleep_for(3s);
+      for (std::size_t brick = bricks / 2; brick < bricks; ++brick) {
+        simulated.stop(brick);
+        // The brick has missed the post-op of the creation.
+        const std::string path = simulated.path(brick) + "/d";
+        EXPECT_EQ(::setxattr(path.c_str(), "trusted.afr.dirty", "\0\0\0\0\0\0\0\0\0\0\0\1", 12, 0),
+                  0);
+      }
+      EXPECT_TRUE(client.send(
+          Rename{.from = Loc::of(directory, "old"), .to = Loc::of(client.root(), "new")}));
+      this_fiber::sleep_for(3s);
+      for (std::size_t brick = bricks / 2; brick < bricks; ++brick) simulated.start(brick);
+      settle();
+      EXPECT_TRUE(client.send(Unlink{.loc = named(client, "new")}));
+      EXPECT_TRUE(has_anonymous_inodes(simulated.path(0)));
+      heal_all(simulated);
+      EXPECT_EQ(outcome_of(client.content(directory, "old")), absent) << bricks << " bricks";
+      own->stop();
+    }));
+  }
+}
+
 TEST_F(HealRemovalTest, ACopyThatIsMadeAgainKnowsWhoIsBehind) {
   with_three_bricks([&](GroupClient& client) {
     make_file(client, "f", "old");
