@@ -1,6 +1,8 @@
 // The table of implicit translators, and their insertion into a graph.
 #include "client/implicit_xlators.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -78,6 +80,36 @@ std::optional<OptionMap> brick_delegation_options(const XlatorSpec&, const Graph
                    {"lease-file", storage->options.at("directory") + "/.glusterfs/leases"}};
 }
 
+/// The number of a set's bricks without which the others are a quorum, and meet every other quorum.
+std::int64_t spare_bricks_of(const XlatorSpec& set) {
+  const auto text = [&](const char* key) {
+    const auto found = set.options.find(key);
+    return found == set.options.end() ? std::string() : found->second;
+  };
+  const auto number = [&](const char* key) {
+    return option_text::parse_int(text(key)).value_or(0);
+  };
+  const auto size = static_cast<std::int64_t>(set.children.size());
+  if (set.type == "cluster/disperse") return number("redundancy");
+  if (set.type != "cluster/replicate" || text("quorum-type") == "none") return 0;
+  if (text("quorum-type") != "fixed") return (size - 1) / 2;
+  return std::min(number("quorum-count") - 1, size - number("quorum-count"));
+}
+
+/// The option "spare-bricks" of performance/delegations.
+std::string spare_bricks_in(const GraphSpec& spec) {
+  const auto is_brick = [&](const std::string& name) {
+    const auto found = std::ranges::find(spec, name, &XlatorSpec::name);
+    return found != spec.end() && found->type == "protocol/client";
+  };
+  std::string sets;
+  for (const XlatorSpec& one : spec)
+    if (const std::int64_t spare = spare_bricks_of(one);
+        spare > 0 && std::ranges::all_of(one.children, is_brick))
+      sets += fmt::format("{}{}:{}", sets.empty() ? "" : " ", spare, fmt::join(one.children, ","));
+  return sets;
+}
+
 /// Shard and stripe keep a file's data in other objects than the one that a delegation covers.
 std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, const GraphSpec& spec,
                                                    const Arguments& arguments) {
@@ -86,7 +118,7 @@ std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, cons
       find_type(spec, "cluster/stripe") || find_type(spec, "protocol/server") ||
       !find_type(spec, "protocol/client") || arguments.mount.client_pid.value_or(0) < 0)
     return {};
-  OptionMap options;
+  OptionMap options{{"spare-bricks", spare_bricks_in(spec)}};
   for (const auto& [name, own_name] :
        {std::pair("ashlar.delegations", "mode"), {"ashlar.delegation-cache-size", "cache-size"}})
     if (const auto set = utime.options.find(name); set != utime.options.end())

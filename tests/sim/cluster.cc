@@ -1,6 +1,7 @@
 #include "tests/sim/cluster.h"
 
 #include <filesystem>
+#include <ranges>
 
 #include "core/reached.h"
 #include "protocol/recovery_keys.h"
@@ -32,6 +33,11 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection&
   static const XlatorModule journal_tap = {xlator_abi_hash(), "test/journal-tap",
                                            &XlatorFactory<JournalTap>::make,
                                            &XlatorFactory<JournalTap>::options};
+  static const XlatorModule cache_audit = {xlator_abi_hash(), "test/cache-audit",
+                                           &XlatorFactory<CacheAudit>::make,
+                                           &XlatorFactory<CacheAudit>::options};
+  loader_.add(cache_audit);
+  CacheAudit::on_cached_name = std::bind_front(&Cluster::audit_cached_name, this);
   loader_.add(journal_tap);
   loader_.add(audit);
   loader_.add(tap);
@@ -96,6 +102,26 @@ void Cluster::audit(Brick& brick) {
   above.is_above = true;
   above.ledger = static_cast<DelegationAudit&>(*brick.graph->find("audit-below")).ledger =
       brick.ledger.get();
+}
+
+/// In each group, the bricks that would not recall the delegation must be too few for a change.
+void Cluster::audit_cached_name(const Xlator& cache, const Gfid& directory) {
+  const std::size_t size = shape().replica;
+  std::map<std::size_t, std::size_t> unprotected;  // by group
+  for (const Xlator* child : cache.children() | std::views::drop(1)) {
+    const auto& tap = static_cast<const Tap&>(*child);
+    const auto& ledger = bricks_[tap.brick]->ledger;
+    if (ledger && ledger->protects(tap.holder_name(), directory)) continue;
+    const std::size_t group = tap.brick / size;
+    const std::size_t spare = shape().is_dispersed(group) ? shape().redundancy : (size - 1) / 2;
+    if (++unprotected[group] == spare + 1)
+      trace_.wrong("{} answers from its cache of {}, which too few bricks of group {} protect",
+                   tap.holder_name(), directory.text().substr(0, 8), group);
+  }
+  if (shape().is_sharded) reached("the cache of a sharded volume answers");
+  if (unprotected.empty()) return;
+  reached("a cache answers while a brick is away");
+  if (are_clients_apart) reached("a cache answers while the clients reach different bricks");
 }
 
 /// All from `first` on. The mode of their roots matters only where they check permissions.
@@ -225,6 +251,9 @@ GraphSpec Cluster::process_spec(const Process& process) const {
     spec.push_back(std::move(one));
     spec.push_back(std::move(tap));
   }
+  // A directory whose mkdir is still in the log has no grants of its own.
+  if (shape().has_read_delegations && process.user == Volume::User::client)
+    insert_above(spec, "vol-delegations", {.name = "cache-audit", .type = "test/cache-audit"});
   if (shape().has_journal && process.user == Volume::User::client)
     insert_above(spec, "vol-dht", {.name = "journal-tap", .type = "test/journal-tap"});
   return spec;

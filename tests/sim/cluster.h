@@ -115,6 +115,7 @@ class Cluster {
   std::function<void(const NameChange&)> before_name_change;
   /// Is called when a brick has carried out an UNLINK or a RENAME. It must not suspend.
   std::function<void(const NameChange&)> after_removal;
+  bool are_clients_apart = false;  ///< Each client misses another brick of each group.
   bool are_renames_split = false;  ///< See Faults::split_renames().
   /// A process has lost its locks, and pauses before it copies this directory to a brick.
   std::optional<Gfid> paused_directory;
@@ -147,6 +148,7 @@ class Cluster {
   };
 
   void audit(Brick& brick);
+  void audit_cached_name(const Xlator& cache, const Gfid& directory);
   void stop_graph(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
   GraphSpec brick_spec(std::size_t brick) const;

@@ -21,6 +21,7 @@ void DelegationLedger::restarted() {
 
 void DelegationLedger::renewing(const Call& call, const Dict& request) {
   Holder& holder = holder_of(call);
+  if (const auto name = request.get_text(holder_name_key)) holder.name = *name;
   if (request.contains(delegation::last_key)) holder.grants.clear();
   for (const delegation::Id id : delegation::ids_in(request)) {
     holder.grants.erase(id);
@@ -48,6 +49,7 @@ void DelegationLedger::granted(const Call& call, const Gfid& directory, const Di
   const auto id = static_cast<delegation::Id>(request.get_int(delegation::id_key).value_or(0));
   if (holder.returned.contains(id)) return;
   Grant& grant = holder.grants[id];
+  grant.directory = directory;
   grant.objects = entries_[directory];
   grant.objects.insert(directory);
   grant.is_write |= request.contains(delegation::write_key);
@@ -70,6 +72,14 @@ void DelegationLedger::passed(const Call& call, const Access& access) {
             (access.is_change || grant.is_write) && grant.objects.contains(gfid))
           trace_.wrong("{} of {} by process {} passes delegation {} of {}", access.fop,
                        gfid.text().substr(0, 8), call.pid, id, name);
+}
+
+bool DelegationLedger::protects(const std::string& holder, const Gfid& directory) const {
+  for (const auto& [uid, one] : holders_)
+    for (const auto& [id, grant] : one.grants)
+      if (one.name == holder && grant.directory == directory && grant.usable_until > lane_.now())
+        return true;
+  return false;
 }
 
 void DelegationLedger::answered(std::string_view fop, Nanos arrived) {

@@ -1,6 +1,8 @@
-// Checks on a brick that no fop passes features/delegations against a delegation in force.
+// Checks on a brick that no fop passes features/delegations against a delegation in force, and on a
+// client that its cache answers only while enough bricks have promised to recall the delegation.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -13,6 +15,9 @@
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {
+
+/// The taps add this key to a RENEW, with the name of the client and the number of its graph.
+inline constexpr KeyName holder_name_key{"sim.holder"};
 
 /// What one brick has promised, reconstructed from its replies alone. It outlives the brick's
 /// restarts, as the clients' trust does.
@@ -36,15 +41,18 @@ class DelegationLedger {
   void listed(const Gfid& directory, bool is_first, const std::vector<DirEntry>& entries);
   void passed(const Call& call, const Access& access);
   void answered(std::string_view fop, Nanos arrived);
+  /// Whether the brick has promised to recall the holder's delegation of the directory.
+  bool protects(const std::string& holder, const Gfid& directory) const;
 
  private:
   struct Grant {
+    Gfid directory;
     std::set<Gfid> objects;
     bool is_write = false;
     Nanos usable_until{0}, recalled_at = never;
   };
   struct Holder {
-    std::string connection;
+    std::string connection, name;
     Nanos lease_end{0};
     std::map<delegation::Id, Grant> grants;
     std::set<delegation::Id> returned;
@@ -115,6 +123,26 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
     if constexpr (AnyOf<F, Readdir, Readdirp>)
       if (reply && lists_gfids && call.id == 0 && !op.fd->is_anonymous())
         ledger->listed(op.fd->gfid(), op.offset == 0, reply->entries);
+    return reply;
+  }
+};
+
+/// Stands directly above a client's performance/delegations. Every request to a brick takes time,
+/// so a lookup that takes none was answered by the cache.
+class CacheAudit final : public Xlator {
+ public:
+  using Xlator::fop;
+  using Xlator::Xlator;
+
+  /// cache  has the client's taps as its children after the first
+  static inline std::function<void(const Xlator& cache, const Gfid& directory)> on_cached_name;
+
+  Result<Lookup::Reply> fop(Call& call, Lookup& op) override {
+    const Nanos began = lane().now();
+    const Gfid directory = op.loc.is_named() ? op.loc.pargfid() : Gfid::null();
+    Result<Lookup::Reply> reply = next(call, op);
+    if (reply && !directory.is_null() && lane().now() == began)
+      on_cached_name(*children().front(), directory);
     return reply;
   }
 };

@@ -22,6 +22,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_his
     allocator_dep])
 test('cluster-sim-drawn', cluster_sim, timeout: 300,
   args: ['--seeds', '1-24', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
+    '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
 test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', is_sanitized ? '25-120' : '25-2000'], suite: 'long',
   timeout: 3600)

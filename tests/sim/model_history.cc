@@ -47,6 +47,8 @@ class ModelHistory {
     if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });
     if (shape_.has_delegations() && !shape_.has_disk_faults() && draw(6) == 0) outlast_leases();
+    if (shape_.has_delegations() && !shape_.has_disk_faults() && shape_.replica > 2 && draw(3) == 0)
+      work_apart();
     VolumeChecker checker(cluster_);
     if (shape_.has_check) {
       if (!cluster_.may_be_behind) checker.check_in_calm([this] { work(few_bursts); });
@@ -121,6 +123,32 @@ class ModelHistory {
     std::ignore = changing.send(Setattr{.loc = Loc::of(changing.root())});
     for (const std::size_t brick : bricks) cluster_.reunite(Cluster::link(*holder, brick));
     this_fiber::sleep_for(5s);
+  }
+
+  /// Each client misses another brick of each group, so that they have as few bricks in common as
+  /// their quorums allow. Only those bricks can recall one client's delegations for the other.
+  void work_apart() {
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::size_t first = draw(shape_.replica);
+    const std::size_t spare = shape_.has_classes ? 1 : std::max<std::size_t>(shape_.redundancy, 1);
+    std::vector<std::string> links;
+    for (const std::size_t group : cluster_.volume().groups())
+      for (std::size_t i = 0; i < spare * Cluster::clients; ++i)
+        links.push_back(Cluster::link(*cluster_.client(i / spare),
+                                      group * shape_.replica + (first + i) % shape_.replica));
+    trace_.add(Trace::fault, "* these links are down: {}", fmt::join(links, ", "));
+    for (const std::string& link : links) cluster_.part(link, false);
+    cluster_.are_clients_apart = true;
+    work(bursts);
+    cluster_.are_clients_apart = false;
+    trace_.add(Trace::fault, "* the links are up again");
+    for (const std::string& link : links) cluster_.reunite(link);
+    // The daemon has lost no connection, so it would heal only after its timeout.
+    for (const std::size_t brick : cluster_.volume().bricks())
+      cluster_.network.cut(Cluster::link(*cluster_.daemon(), brick));
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 
   /// In each group, as many disks fail as the group can spare, while applications work.

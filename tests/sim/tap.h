@@ -7,6 +7,7 @@
 #include "core/xlator.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/index_keys.h"
+#include "tests/sim/delegation_audit.h"
 #include "tests/sim/process.h"
 #include "tests/sim/trace.h"
 
@@ -42,6 +43,8 @@ class Tap final : public EveryFopXlator<Tap> {
     if constexpr (AnyOf<F, Mkdir, Rename>) before_name_change(name_change(call, op));
     if (process->is_killed) return raise(Errno::notconn, "the process was killed");
     if constexpr (EntryWrite<F> || InodeWrite<F> || AnyOf<F, Put, Fsync>) on_change();
+    if constexpr (std::same_as<F, Ipc>)
+      if (op.op == delegation::renew_op) op.xdata.set_text(holder_name_key, holder_name());
     ++*requests;
     Result<typename F::Reply> reply = next(call, op);
     if (process->is_killed) return raise(Errno::notconn, "the process was killed");
@@ -56,6 +59,8 @@ class Tap final : public EveryFopXlator<Tap> {
       if (reply) after_removal(name_change(call, op));
     return reply;
   }
+
+  std::string holder_name() const { return fmt::format("{}/{}", process->name, graph().id()); }
 
   Process* process = nullptr;
   std::size_t brick = 0;

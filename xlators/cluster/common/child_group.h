@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "core/xlator.h"
@@ -43,6 +44,9 @@ struct OpenFd final : Slot {
     std::uint32_t child;
   };
   std::vector<ListedEntry> listed;  ///< From the first entry to the reader's position.
+  /// Set if the listing has acquired a delegation from bricks that have named all entries on which
+  /// they may differ. It holds those entries.
+  std::optional<std::unordered_set<Gfid, GfidHash>> unsettled;
 };
 
 /// The children of a cluster translator: which of them are up, and how fops are sent to them.

@@ -8,8 +8,11 @@
 
 #include "core/graph.h"
 #include "core/leaf_offset.h"
+#include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/grant_report.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
@@ -23,6 +26,31 @@ bool all_agree(const A& answers, ChildSet children, ValueOf value_of) {
   for (const std::size_t child : children)
     if (value_of(**answers[child]) != value_of(**answers[children.front()])) return false;
   return true;
+}
+
+/// The sum of the reports that the children have sent with their grants.
+struct Reports {
+  std::unordered_set<Gfid, GfidHash> unsettled;
+  bool need_heal = false;
+  bool are_complete = true;  ///< Every child has sent one.
+};
+
+Reports reports_in(const Answers<Readdir>& answers) {
+  Reports all;
+  for (const std::size_t child : succeeded(answers)) {
+    const auto report = delegation::GrantReport::in((*answers[child])->xdata);
+    all.are_complete &= report.has_value();
+    if (!report) continue;
+    all.need_heal |= report->needs_heal;
+    all.unsettled.insert(report->unsettled.begin(), report->unsettled.end());
+  }
+  return all;
+}
+
+bool have_same_attributes(const Answers<Lookup>& copies, ChildSet children) {
+  return all_agree(copies, children, [](const Lookup::Reply& one) {
+    return std::tuple(one.stat.mode, one.stat.uid, one.stat.gid, one.stat.mtime, one.stat.ctime);
+  });
 }
 
 /// Returns the child whose brick is packed into a directory offset, if it is one of the group.
@@ -103,14 +131,16 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
 /// One child gets the READDIRP and the others a READDIR. Each request carries the ACQUIRE, the
 /// lookup that assesses the directory, and the request for the digest. The reply has the result of
 /// the caller's lookup if the children agree on it.
-/// cost  1 round trip; if the children differ, also as begin_listing. Suspends.
-/// errors  again: a child has failed · as begin_listing
+/// cost  1 round trip; 2 if the child that lists is stale or unverified. If the children differ
+///       without a need for heal, also as begin_listing. Suspends.
+/// errors  again: a child has failed, or too few are up · as find_sources and begin_listing
 Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op) {
   const InodePtr directory = op.fd->inode();
   attached::Request request = *attached::Request::take_from(op.xdata);
   const Lookup wanted{.loc = Loc::of(directory), .xdata = request.lookup};
-  const ChildSet compared = group_.all() - never_listed();
-  const std::size_t chosen = choose_listing(compared, *directory);
+  const ChildSet asked = group_.up(), compared = asked - never_listed();
+  if (!meet_every_quorum(asked)) return group_.raise(Errno::again, "too few bricks are up");
+  std::size_t chosen = choose_listing(compared, *directory);
   const std::optional<listing_keys::Digest> digest = digest_for(true);
   Answers<Readdir> answers;
   Answers<Lookup> copies(group_.size());
@@ -126,7 +156,7 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
   };
   const ChildSet good = assess_directory(wanted, [&](const Lookup& lookup) {
     request.lookup = lookup.xdata;
-    answers = group_.ask_all<Readdir>(group_.all(), ask);
+    answers = group_.ask_all<Readdir>(asked, ask);
     for (const std::size_t child : succeeded(answers))
       if (auto copy = attached::lookup_reply_in((*answers[child])->xdata))
         copies[child].emplace(*std::move(copy));
@@ -134,22 +164,67 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
   });
   if (!failed(answers).empty())
     return group_.raise(Errno::again, describe_answers(group_, answers));
-  if (succeeded(copies) != group_.all()) return Readdir::Reply{.at_end = true};  // a refusal
-  const auto digest_of = [](const Readdir::Reply& one) {
+  if (succeeded(copies) != asked) return Readdir::Reply{.at_end = true};  // a refusal
+  Reports reports = reports_in(answers);
+  ChildSet sources = compared;
+  if (reports.need_heal) {
+    TRY(sources, find_sources(answers, copies, good));
+    forget_unsettled(*directory, reports.unsettled);
+  }
+  const bool are_alike = all_agree(answers, sources, [](const Readdir::Reply& one) {
     return one.xdata.get_int(listing_keys::digest);
-  };
-  if (!good.contains(compared) || !all_agree(answers, compared, digest_of))
-    return begin_listing(call, op);
-  Readdir::Reply reply = std::move(**answers[chosen]);
+  });
+  if (!reports.need_heal && !(are_alike && good.contains(compared))) return begin_listing(call, op);
+  if (!sources.contains(chosen)) {
+    chosen = choose_listing(sources, *directory);
+    answers[chosen].emplace(group_.wind(chosen, call, op));
+  }
+  TRY(Readdir::Reply reply, std::move(*answers[chosen]));
   reply.xdata.clear();
-  const auto attributes_of = [](const Lookup::Reply& one) {
-    return std::tuple(one.stat.mode, one.stat.uid, one.stat.gid, one.stat.mtime, one.stat.ctime);
-  };
-  if (all_agree(copies, compared, attributes_of))
+  if (have_same_attributes(copies, sources))
     attached::add_lookup_reply(reply.xdata, **copies[chosen]);
-  if (OpenFd* open = group_.open_fd(*op.fd)) open->listed.clear();
+  if (OpenFd* open = group_.open_fd(*op.fd)) {
+    open->listed.clear();
+    open->unsettled.reset();
+    // If sizes differ, a file that no counter shows may be among those that do.
+    if (are_alike && reports.are_complete && (reports.need_heal || asked != group_.all()))
+      open->unsettled = std::move(reports.unsettled);
+  }
   record_entries(*op.fd, call, chosen, reply.entries);
   return reply;
+}
+
+/// Returns the children that may list a delegated directory although something needs heal.
+///
+/// A brick recalls a delegation only for the entries that it has itself. One that has missed a
+/// rename into the directory would let a change of that file pass, so it does not count. Nor does
+/// an unverified brick.
+/// errors  again: too few children count
+Result<ChildSet> DirectoryReader::find_sources(const Answers<Readdir>& answers,
+                                               const Answers<Lookup>& copies, ChildSet good) const {
+  const auto entries_on = [&](std::size_t child) {
+    return (*answers[child])->xdata.get_int(delegation::GrantReport::entries_key);
+  };
+  ChildSet verified, covering;
+  for (const std::size_t child : succeeded(copies))
+    if (!recovery_keys::unverified_in((*copies[child])->xdata)) verified.add(child);
+  const ChildSet sources = (good & verified) - never_listed();
+  if (sources.empty()) return group_.raise(Errno::again, "no verified brick is up to date");
+  for (const std::size_t child : verified)
+    if (entries_on(child) && entries_on(child) == entries_on(sources.front())) covering.add(child);
+  if (!covering.contains(sources) || !meet_every_quorum(covering))
+    return group_.raise(Errno::again, "too few verified bricks have the same entries");
+  reached("a directory is delegated although something in it needs heal");
+  if (verified != succeeded(copies)) reached("an unverified brick grants a delegation");
+  return sources;
+}
+
+/// The cache is filled with ordinary fops, which must not rely on what was known before the grant.
+void DirectoryReader::forget_unsettled(Inode& directory,
+                                       const std::unordered_set<Gfid, GfidHash>& unsettled) {
+  invalidate_listings(directory);
+  for (const Gfid& gfid : unsettled)
+    if (const InodePtr object = group_.inodes().find(gfid)) invalidate_listings(*object);
 }
 
 /// Looks up the entries that differ on all children. That heals a missing name, and keeps a shorter
@@ -224,12 +299,16 @@ void DirectoryReader::drop_listed(Fd& fd, std::vector<DirEntry>& entries) const 
 /// Records the entries as returned, and then filters them for the caller.
 void DirectoryReader::record_entries(Fd& fd, const Call& call, std::size_t child,
                                      std::vector<DirEntry>& entries) {
-  if (OpenFd* open = group_.open_fd(fd))
+  OpenFd* open = group_.open_fd(fd);
+  if (open)
     for (const DirEntry& entry : entries)
       open->listed.push_back({.offset = entry.d_off,
                               .name = std::hash<std::string>()(entry.name),
                               .child = static_cast<std::uint32_t>(child)});
-  check_listing(*fd.inode(), call, child, entries);
+  const bool is_reported = open && open->unsettled;
+  check_listing(*fd.inode(), call, child, entries, is_reported);
+  for (DirEntry& entry : entries)
+    if (is_reported && open->unsettled->contains(entry.stat.gfid)) entry.stat = {};
 }
 
 template Result<Readdir::Reply> DirectoryReader::list(Call&, Readdir&);

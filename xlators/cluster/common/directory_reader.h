@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <optional>
+#include <unordered_set>
 
 #include "protocol/listing_keys.h"
 #include "xlators/cluster/common/child_group.h"
@@ -16,8 +17,8 @@ namespace ashlar::cluster {
 /// No heal counter shows a name that another program has removed from a brick. Where that matters,
 /// a listing begins with a comparison of the children's digests, in the same round trip.
 ///
-/// A listing with an attached ACQUIRE sends one request to each child. It returns no entries unless
-/// all of them grant the delegation.
+/// A listing with an attached ACQUIRE sends one request to each child that is up. It returns no
+/// entries unless all of them grant the delegation, and every change has to reach one of them.
 class DirectoryReader {
  public:
   explicit DirectoryReader(ChildGroup& group) : group_(group) {}
@@ -32,14 +33,16 @@ class DirectoryReader {
 
   using SendLookup = std::function<Answers<Lookup>(const Lookup&)>;
 
-  /// Assesses a directory as a lookup would, with a request that `send` takes to all children.
-  /// Returns the children that have all its names and attributes, or none if a child has not
-  /// answered. Suspends in `send`.
+  /// Assesses a directory as a lookup would, with a request that `send` takes to all children
+  /// that are up. Returns the children that have all its names and attributes, or none if a child
+  /// has not answered. Suspends in `send`.
   virtual ChildSet assess_directory(const Lookup& op, const SendLookup& send) = 0;
   /// The children that are never listed, and whose digests are not compared.
   virtual ChildSet never_listed() const { return {}; }
   /// Whether enough children are up to list a directory.
   virtual bool may_list() const = 0;
+  /// Whether these children can serve reads, and every acknowledged change reaches one of them.
+  virtual bool meet_every_quorum(ChildSet children) const = 0;
   /// The children that have all names of the directory; never empty. May suspend.
   /// errors  notconn, io
   virtual Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) = 0;
@@ -53,11 +56,12 @@ class DirectoryReader {
   /// Precedes the lookup of a name that some children lack, if a lookup does not heal it at once.
   /// May suspend.
   virtual void heal_listed_name(const Call&, const Loc&) {}
-  /// Called when a child fails: the cached result of good_listings() may be out of date.
-  virtual void invalidate_listings(Inode& directory) = 0;
+  /// Discards the cached assessment of an object, and those that are under way.
+  virtual void invalidate_listings(Inode& object) = 0;
   /// Removes hidden entries, and attributes that may be stale on this child.
+  /// are_settled  an entry counts as current unless the child is known to be stale for it
   virtual void check_listing(const Inode& directory, const Call& call, std::size_t child,
-                             std::vector<DirEntry>& entries) = 0;
+                             std::vector<DirEntry>& entries, bool are_settled) = 0;
 
  private:
   /// What a comparison of the listings has found, before the names were healed.
@@ -69,6 +73,9 @@ class DirectoryReader {
   template <class F>
   Result<Readdir::Reply> begin_listing(Call& call, const F& op);
   Result<Readdir::Reply> acquire_and_list(Call& call, Readdirp op);
+  Result<ChildSet> find_sources(const Answers<Readdir>& answers, const Answers<Lookup>& copies,
+                                ChildSet good) const;
+  void forget_unsettled(Inode& directory, const std::unordered_set<Gfid, GfidHash>& unsettled);
   Result<Disagreement> resolve_differences(Call& call, const InodePtr& directory, ChildSet good,
                                            listing_keys::Digest digest);
   template <class F>

@@ -172,13 +172,14 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   template <class F>
   Result<typename F::Reply> on_open_children(Call& call, F& op);
   bool may_list() const override { return group_.is_enough(group_.up()); }
+  bool meet_every_quorum(ChildSet children) const override { return group_.is_enough(children); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
   void heal_listed_name(const Call& call, const Loc& place) override;
   void invalidate_listings(Inode& directory) override { good_bricks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
-                     std::vector<DirEntry>& entries) override;
+                     std::vector<DirEntry>& entries, bool are_settled) override;
 
   // data.cc
   Result<PrePostReply> resize(Call& call, const FdPtr& fd, std::uint64_t size);

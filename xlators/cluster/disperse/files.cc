@@ -231,7 +231,7 @@ void Disperse::heal_listed_name(const Call& call, const Loc& place) {
 
 /// Drops attributes that may be wrong on this brick, so that the caller looks them up.
 void Disperse::check_listing(const Inode& directory, const Call&, std::size_t child,
-                             std::vector<DirEntry>& entries) {
+                             std::vector<DirEntry>& entries, bool are_settled) {
   std::erase_if(entries, [&](const DirEntry& entry) { return is_private(directory, entry.name); });
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
@@ -241,8 +241,9 @@ void Disperse::check_listing(const Inode& directory, const Call&, std::size_t ch
     const InodePtr inode = inodes().find(entry.stat.gfid);
     const auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
     const bool is_known = state && good_bricks_.is_known(*state);
-    const bool is_right = !group_.unverified().contains(child) &&
-                          (is_known ? state->up_to_date.contains(child) : is_clean());
+    const bool is_right =
+        !group_.unverified().contains(child) &&
+        (is_known ? state->up_to_date.contains(child) : are_settled || is_clean());
     if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->held))))
       entry.stat = {};
     else if (entry.stat.is_regular())

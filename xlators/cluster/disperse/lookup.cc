@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/group_keys.h"
@@ -127,10 +128,10 @@ ChildSet Disperse::assess_directory(const Lookup& op, const SendLookup& send) {
   const std::uint64_t asked_at = good_bricks_.epoch();
   const Nanos began = lane().now();
   const Answers<Lookup> answers = send(request_of(op));
-  if (succeeded(answers) != group_.all()) return {};
+  if (succeeded(answers) != group_.up() || !may_list()) return {};
   group_.record_unverified(answers);
   record_index_state(answers, asked_at, began);
-  return learn(*op.loc.inode, answers, group_.all(), asked_at).up_to_date;
+  return learn(*op.loc.inode, answers, group_.up(), asked_at).up_to_date;
 }
 
 /// Caches which bricks are up to date. `asked_at` is GoodBricks::epoch() before they were asked.
@@ -404,6 +405,7 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
   // The file can be seen and removed, though not read.
   log_.info("{}: {}", describe(op.loc), describe(now.error()));
   group_.show_size(reply.stat, EcXattrs::read(reply.xdata).size);
+  delegation::set_uncacheable(reply.xdata);
   return Void{};
 }
 

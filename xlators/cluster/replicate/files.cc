@@ -154,10 +154,11 @@ void Replicate::invalidate_listings(Inode& directory) { replicas_.forget(directo
 
 /// Removes hidden entries, and attributes that may be stale on this child.
 void Replicate::check_listing(const Inode& directory, const Call& call, std::size_t child,
-                              std::vector<DirEntry>& entries) {
+                              std::vector<DirEntry>& entries, bool are_settled) {
   std::erase_if(entries,
                 [&](const DirEntry& entry) { return is_hidden(directory, entry.name, call); });
-  const bool all_clean = clean_ == group_.all() && !group_.options().consistent_metadata;
+  const bool all_clean =
+      (are_settled || clean_ == group_.all()) && !group_.options().consistent_metadata;
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const InodePtr inode = inodes().find(entry.stat.gfid);

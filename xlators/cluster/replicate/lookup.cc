@@ -1,6 +1,7 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
 #include "core/reached.h"
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/settled_name.h"
@@ -142,10 +143,10 @@ ChildSet Replicate::assess_directory(const Lookup& op, const SendLookup& send) {
   const Sessions sessions = group_.sessions();
   const Nanos asked_at = lane().now();
   const Answers<Lookup> answers = send(request_of(op));
-  if (succeeded(answers) != group_.all()) return {};
+  if (succeeded(answers) != group_.up() || group_.up().empty()) return {};
   record_index_state(answers, sessions, asked_at);
   ReplicaStates seen(group_.size());
-  for (const std::size_t child : group_.all()) seen[child] = replicas_.read(**answers[child]);
+  for (const std::size_t child : group_.up()) seen[child] = replicas_.read(**answers[child]);
   Readable readable = assess(seen, group_.arbiters());
   leave_out_new(answers, readable);
   replicas_.learn(*op.loc.inode, readable, epoch);
@@ -468,6 +469,7 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
   if (!attributes.empty()) chosen = replicas_.choose(attributes, stat.gfid, stat.is_dir());
   if (attributes.empty()) chosen = prefer_linkto(answers, answered(seen), chosen);
   Lookup::Reply reply = **answers[chosen];
+  if (is_blamed) delegation::set_uncacheable(reply.xdata);  // other fops must fail
   if (!data.empty() && !data.contains(chosen) && stat.is_regular())
     take_sizes(reply, **answers[replicas_.choose(data, stat.gfid, false)]);
   // A replica that missed a rename may have both names. If every replica is stale, that is the

@@ -14,6 +14,8 @@ namespace ashlar::replicate {
 /// Records from the answers to any lookup which bricks have an empty heal index.
 void Replicate::record_indices(const Answers<Lookup>& answers, const Sessions& sessions,
                                Nanos asked_at) {
+  // A brick may have answered before the change whose blame another reply has shown.
+  const bool is_overtaken = asked_at < pending_seen_at_;
   ChildSet clean;
   for (std::size_t child = 0; child < answers.size(); ++child) {
     if (!answers[child]) continue;
@@ -23,8 +25,10 @@ void Replicate::record_indices(const Answers<Lookup>& answers, const Sessions& s
     if (has_index && has_index != 0) {
       clean_.remove(child);
       pending_heal_.add(child);
+      pending_seen_at_ = lane().now();
     }
   }
+  if (is_overtaken) return;
   clean = group_.same_session(clean, sessions);
   clean_ |= clean;
   pending_heal_ -= clean;

@@ -193,6 +193,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
   bool may_list() const override;
+  bool meet_every_quorum(ChildSet children) const override {
+    return group_.quorum().may_heal(children);
+  }
   ChildSet never_listed() const override { return group_.arbiters(); }
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   void recheck_listings(const Call& call, const InodePtr& directory) override {
@@ -202,7 +205,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
   void invalidate_listings(Inode& directory) override;
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
-                     std::vector<DirEntry>& entries) override;
+                     std::vector<DirEntry>& entries, bool are_settled) override;
 
   // sync.cc
   bool may_sync_unlocked(const Call& call, const InodePtr& inode);
@@ -255,8 +258,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
        }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
-  ChildSet pending_heal_;  ///< The children that are known to have pending heals.
-  Nanos clean_at_{0};      ///< When all children last reported an empty heal index.
+  ChildSet pending_heal_;     ///< The children that are known to have pending heals.
+  Nanos clean_at_{0};         ///< When all children last reported an empty heal index.
+  Nanos pending_seen_at_{0};  ///< When the last report of a pending heal arrived.
   /// Objects have the mdata xattr, so their times are equal on all bricks.
   bool has_times_ = false;
   bool finds_names_ = false;  ///< The last lookup found something.

@@ -68,7 +68,8 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   Result<typename F::Reply> every(Call& call, F& op) {
     const HolderId sender = identify(call);
     if (is_exempt(op)) return next(call, op);
-    const bool changes = is_change(op);
+    const bool rolls_back = effects_of(op).rolls_back;
+    const bool changes = rolls_back || is_change(op);
     const Touched touched = touched_by(op);
     std::optional<Table::Request> request;
     if (changes || DomainLock<F>) request.emplace(table_, sender, touched);
@@ -77,7 +78,8 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     // since.
     if (changes && call.deadline <= lane().now()) return raise(Errno::intr);
     const bool is_heal = call.pid == pids::self_heal && !AnyOf<F, Xattrop, Fxattrop>;
-    if (changes && (call.time_flags & tracked_flag) == 0 && (ChangesNames<F> || is_heal))
+    const bool is_tracked = (call.time_flags & tracked_flag) != 0;
+    if (rolls_back || (changes && !is_tracked && (ChangesNames<F> || is_heal)))
       recall_from_sender(sender, touched);
     const std::uint64_t own_changes = own_changes_;
     Result<typename F::Reply> reply = pass(call, op, sender);
@@ -114,6 +116,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
  private:
   struct Identity final : Slot {
     HolderId id = 0;
+    bool wants_reports = false;
   };
 
   HolderId identify(const Call& call);
@@ -127,13 +130,16 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   Result<typename F::Reply> pass(Call& call, F& op, HolderId sender);
 
   Result<Ipc::Reply> renew(const Call& call, const Dict& request);
-  Result<Lease::Reply> acquire(const Call& call, const Lease& op);
+  bool wants_report(const Call& call, const Lease& op) const;
+  /// report  if not null, the delegation is granted even if objects need heal
+  Result<Lease::Reply> acquire(const Call& call, const Lease& op, GrantReport* report = nullptr);
   bool acquire_attached(const Call& call, const Lease& op, Dict& reply);
   template <AnyOf<Readdir, Readdirp> F>
   Result<Readdir::Reply> list(Call& call, F& op);
-  Result<Void> grant(const Call& call, const Lease& op, HolderId sender, Id id);
+  Result<Void> grant(const Call& call, const Lease& op, HolderId sender, Id id,
+                     GrantReport* report);
   Result<Inspector::Findings> find_coverage(const Call& call, const Lease& op, HolderId sender,
-                                            Delegation& delegation);
+                                            Delegation& delegation, bool accepts_heal);
 
   Options options_;
   Table table_{
@@ -274,6 +280,8 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
     return raise(recorded.error().code);
   }
   has_logged_lease_error_ = false;
+  call.client->slots().get_or_make<Identity>(index()).wants_reports =
+      request.contains(wants_reports_key);
   watch_space();
   Holder& holder = table_.add_holder(sender);
   if (!holder.client) holder.client = call.client;
@@ -286,12 +294,20 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
   return reply;
 }
 
+/// A write delegation needs bricks that agree, and a new directory has nothing to report.
+bool BrickDelegations::wants_report(const Call& call, const Lease& op) const {
+  const auto* identity = call.client ? call.client->slots().get<Identity>(index()) : nullptr;
+  return identity && identity->wants_reports && !op.xdata.contains(write_key) &&
+         !op.xdata.contains(new_gfid_key);
+}
+
 /// Never waits for another client. A refusal leaves an existing read delegation as it is.
-Result<Lease::Reply> BrickDelegations::acquire(const Call& call, const Lease& op) {
+Result<Lease::Reply> BrickDelegations::acquire(const Call& call, const Lease& op,
+                                               GrantReport* report) {
   const HolderId sender = identify(call);
   const auto id = static_cast<Id>(op.xdata.get_int(id_key).value_or(0));
   const bool is_new = !table_.find(sender, id);
-  const Result<Void> granted = grant(call, op, sender, id);
+  const Result<Void> granted = grant(call, op, sender, id, report);
   Lease::Reply reply;
   if (granted) {
     reply.xdata.set_int(granted_key, 1);
@@ -307,8 +323,11 @@ Result<Lease::Reply> BrickDelegations::acquire(const Call& call, const Lease& op
 
 /// Adds the decision to the xdata of the fop's reply, and returns true for a grant.
 bool BrickDelegations::acquire_attached(const Call& call, const Lease& op, Dict& reply) {
-  const Result<Lease::Reply> decided = acquire(call, op);
+  GrantReport report;
+  const bool reports = wants_report(call, op);
+  const Result<Lease::Reply> decided = acquire(call, op, reports ? &report : nullptr);
   const bool is_granted = decided && decided->xdata.contains(granted_key);
+  if (is_granted && reports) report.add_to(reply);
   reply.set(is_granted ? attached::granted_id_key : attached::refused_id_key,
             *op.xdata.find(id_key));
   return is_granted;
@@ -358,20 +377,21 @@ Result<Readdir::Reply> BrickDelegations::list(Call& call, F& op) {
 
 /// Covers the directory itself first, so that a change of its names during the listing is noticed.
 Result<Inspector::Findings> BrickDelegations::find_coverage(const Call& call, const Lease& op,
-                                                            HolderId sender,
-                                                            Delegation& delegation) {
+                                                            HolderId sender, Delegation& delegation,
+                                                            bool accepts_heal) {
   const std::optional<Gfid> new_gfid = op.xdata.get_gfid(new_gfid_key);
   delegation.directory = object_key(new_gfid.value_or(op.loc.gfid()));
   if (!table_.cover(delegation, {delegation.directory}, false))
     return raise(Errno::again, "another client uses the directory");
   const auto limit = static_cast<std::size_t>(op.xdata.get_int(limit_key).value_or(entries_max));
-  if (!new_gfid) return inspector_.inspect(call.client, sender, op.loc.inode, limit);
+  if (!new_gfid) return inspector_.inspect(call.client, sender, op.loc.inode, limit, accepts_heal);
   return Inspector::Findings{.parent = op.loc.gfid(),
                              .name = std::string(op.xdata.get_text(new_name_key).value_or("")),
                              .objects = {*new_gfid}};
 }
 
-Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId sender, Id id) {
+Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId sender, Id id,
+                                     GrantReport* report) {
   const bool is_write = op.xdata.contains(write_key);
   const auto is_allowed = [&] {
     return options_.grant == "write" || (options_.grant == "read" && !is_write);
@@ -381,7 +401,8 @@ Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId
   Holder* holder = table_.find(sender);
   Delegation* delegation = holder ? table_.add(*holder, id) : nullptr;
   if (!delegation) return raise(Errno::again, "the client has no lease, or the table is full");
-  TRY(const Inspector::Findings found, find_coverage(call, op, sender, *delegation));
+  TRY(const Inspector::Findings found,
+      find_coverage(call, op, sender, *delegation, report != nullptr));
   if (is_write && !inspector_.has_room()) return raise(Errno::again, "the brick is almost full");
   // Nothing suspends from here on.
   delegation = table_.find(sender, id);
@@ -396,6 +417,7 @@ Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId
   if (inspector_.was_locked_meanwhile(found, sender) ||
       !table_.cover(*delegation, std::move(keys), is_write))
     return raise(Errno::again, "another client uses the directory");
+  if (report) *report = found.report;
   return Void{};
 }
 

@@ -8,6 +8,7 @@
 #include "protocol/disperse_keys.h"
 #include "protocol/listing_keys.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/reserved_names.h"
 #include "protocol/recovery_keys.h"
 
 namespace ashlar::delegation {
@@ -20,6 +21,20 @@ constexpr std::uint32_t page_bytes = 128 * 1024;
 
 std::unexpected<Error> refusal(std::string reason) {
   return fail(Errno::again, {}, std::move(reason));
+}
+
+Result<Void> report_heal(Inspector::Findings& findings, std::string_view reason) {
+  if (!findings.accepts_heal) return refusal(std::string(reason));
+  findings.report.needs_heal = true;
+  return Void{};
+}
+
+/// The hash is independent of the order of the entries, and leaves out those that each brick has
+/// for itself.
+void add_to_hash(GrantReport& report, const Gfid& parent, std::string_view name, const Gfid& gfid) {
+  const ReservedName* reserved = parent == Gfid::root() ? find_reserved_name(name) : nullptr;
+  if (reserved && reserved->is_private_to_brick) return;
+  report.entries += name_key(parent, name) ^ object_key(gfid);
 }
 
 void request_counters(Dict& xdata) {
@@ -98,18 +113,19 @@ void Inspector::forget_earlier_lockers(const InodePtr& inode, HolderId sender) {
 }
 
 /// The sender's own change in progress is no obstacle, although it has made the object dirty.
-Result<Void> Inspector::check_object(Call& call, HolderId sender, const Findings& findings,
+Result<Void> Inspector::check_object(Call& call, HolderId sender, Findings& findings,
                                      const Gfid& gfid, const Dict& xdata) {
   if (xdata.contains(lookup_keys::xattrs_incomplete))
     return refusal("an object has too many xattrs to find its heal counters");
-  bool is_dirty = false;
+  bool is_dirty = false, is_blaming = false;
   for (const auto& [key, value] : xdata) {
     const bool is_dirty_key = key == keys::afr_dirty || key == disperse_keys::dirty;
     if (!is_dirty_key && !key.text().starts_with("trusted.afr.")) continue;
     if (on_disk(value).find_first_not_of('\0') == std::string::npos) continue;
-    if (!is_dirty_key) return refusal("an object needs heal");
-    is_dirty = true;
+    (is_dirty_key ? is_dirty : is_blaming) = true;
   }
+  if (is_dirty || is_blaming) findings.report.unsettled.push_back(gfid);
+  if (is_blaming) TRY_VOID(report_heal(findings, "an object needs heal"));
   if (!is_dirty && !counts_locks(xdata)) {
     forget_lockers(gfid, findings.began);
     return Void{};
@@ -122,7 +138,7 @@ Result<Void> Inspector::check_object(Call& call, HolderId sender, const Findings
     if (lockers && lockers->is_only(sender)) return Void{};
     return refusal("another client may have a lock");
   }
-  return is_dirty ? Result<Void>(refusal("an object may need heal")) : Void{};
+  return is_dirty ? report_heal(findings, "an object may need heal") : Void{};
 }
 
 Result<bool> Inspector::has_heal_backlog(Call& call) {
@@ -153,23 +169,28 @@ Result<Void> Inspector::find_name(Call& call, const InodePtr& directory, Finding
   if (path.entries.size() < 2) return refusal("the directory has no name");
   findings.parent = path.entries[path.entries.size() - 2].stat.gfid;
   findings.name = path.entries.back().name;
+  add_to_hash(findings.report, findings.parent, findings.name, directory->gfid());
   return Void{};
 }
 
 Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId sender,
-                                               const InodePtr& directory, std::size_t limit) {
+                                               const InodePtr& directory, std::size_t limit,
+                                               bool accepts_heal) {
   Call call{.client = client};
-  Findings findings{.objects = {directory->gfid()}, .began = lock_requests_};
+  Findings findings{
+      .objects = {directory->gfid()}, .began = lock_requests_, .accepts_heal = accepts_heal};
   Lookup look{.loc = Loc::of(directory)};
   look.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   recovery_keys::request(look.xdata);
   request_counters(look.xdata);
   request_lock_counts(look.xdata);
   TRY(const Lookup::Reply found, self_.next(call, look));
-  if (recovery_keys::unverified_in(found.xdata)) return refusal("the brick is unverified");
+  const bool is_unverified = recovery_keys::unverified_in(found.xdata).has_value();
+  if (is_unverified) TRY_VOID(report_heal(findings, "the brick is unverified"));
   TRY_VOID(check_object(call, sender, findings, directory->gfid(), found.xdata));
-  // The counters of the entries are read only if the heal index has any entry.
-  bool reads_counters = found.xdata.get_int(keys::link_count) != 0;
+  // The counters of the entries are read only if the heal index has any entry, or may have lost
+  // some.
+  bool reads_counters = is_unverified || found.xdata.get_int(keys::link_count) != 0;
   if (!reads_counters) {
     TRY(reads_counters, has_heal_backlog(call));
   }
@@ -184,6 +205,7 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
       if (!entry.stat.is_valid()) return refusal("an entry is being changed or has no gfid");
       TRY_VOID(check_object(call, sender, findings, entry.stat.gfid, entry.dict));
       findings.objects.push_back(entry.stat.gfid);
+      add_to_hash(findings.report, directory->gfid(), entry.name, entry.stat.gfid);
     }
     if (page.at_end || page.entries.empty()) break;
     if (offset == 0 && !has_low_limit) TRY_VOID(check_size(call, opened.fd, entries_max));

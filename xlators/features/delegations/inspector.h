@@ -5,12 +5,14 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/cluster/grant_report.h"
 #include "table.h"
 
 namespace ashlar::delegation {
 
 /// A client fills its cache from one replica, which is right only while all replicas agree. They
-/// may differ if an object needs heal, or while another client has it locked.
+/// may differ if an object needs heal, or while another client has it locked. A client that reads
+/// the GrantReport can cope with the first case.
 class Inspector {
  public:
   struct Findings {
@@ -18,6 +20,8 @@ class Inspector {
     std::string name;
     std::vector<Gfid> objects;  ///< The directory and its entries.
     std::uint64_t began = 0;
+    GrantReport report = {};
+    bool accepts_heal = false;
   };
 
   /// self  the translator whose child is asked, and whose inode slots are used
@@ -29,9 +33,10 @@ class Inspector {
   /// Called before and after each request for an inode lock or an entry lock.
   void record_lock_request(Inode& inode, HolderId sender);
   /// Lists the directory, unless it has more than `limit` entries. Suspends.
+  /// accepts_heal  report a need for heal, instead of refusing
   /// errors  again, with the reason for the refusal · those of the child
   Result<Findings> inspect(const ClientPtr& client, HolderId sender, const InodePtr& directory,
-                           std::size_t limit);
+                           std::size_t limit, bool accepts_heal);
   /// Whether another client has asked for a lock on one of the objects since inspect() began.
   bool was_locked_meanwhile(const Findings& findings, HolderId sender) const;
   /// Whether the brick has room for what clients may log until they learn of a recall. Suspends.
@@ -55,7 +60,7 @@ class Inspector {
   Result<bool> has_heal_backlog(Call& call);
   Result<Void> check_size(Call& call, const FdPtr& fd, std::size_t limit);
   /// xdata  the object's counters and lock counts, which were requested after the inspection began
-  Result<Void> check_object(Call& call, HolderId sender, const Findings& findings, const Gfid& gfid,
+  Result<Void> check_object(Call& call, HolderId sender, Findings& findings, const Gfid& gfid,
                             const Dict& xdata);
   Result<Void> find_name(Call& call, const InodePtr& directory, Findings& findings);
 

@@ -18,6 +18,7 @@
 #include "own_change.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/mount/unwritten.h"
 #include "requested_xattrs.h"
@@ -61,16 +62,20 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   struct Options {
     std::string mode = "read";
     Size cache_size{.bytes = 128 << 20};
+    std::string spare_bricks;
     static constexpr auto keys = std::tuple{
         key("mode", &Options::mode, "The delegations that the client asks for")
             .one_of("off|read|write"),
         key("cache-size", &Options::cache_size, "Memory for names, attributes and contents")
             .range(1 << 20, 1e15),
+        key("spare-bricks", &Options::spare_bricks,
+            "For each set, COUNT:BRICK,BRICK,...; that many of its bricks may be down"),
     };
   };
 
   ClientDelegations(Setup setup, const Options& options)
-      : EveryFopXlator<ClientDelegations>(std::move(setup)) {
+      : EveryFopXlator<ClientDelegations>(std::move(setup)),
+        first_spare_bricks_(options.spare_bricks) {
     apply(options);
   }
 
@@ -104,7 +109,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   }
 
   Result<Void> init() override {
-    if (children().size() > 1) return Void{};
+    if (children().size() > 1) return directories_.leases().set_spare_bricks(first_spare_bricks_);
     return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
   }
   void catch_up() override {
@@ -118,6 +123,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   }
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(const Options options, load_options<Options>(map, name()));
+    TRY_VOID(directories_.leases().set_spare_bricks(options.spare_bricks));
     apply(options);
     return Void{};
   }
@@ -149,6 +155,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
   Result<Lookup::Reply> look_up(Call& call, Lookup& op);
   Result<Mkdir::Reply> make_directory(Call& call, const Mkdir& op, OwnChange& change);
 
+  const std::string first_spare_bricks_;
   Cache cache_;
   ChangeLog changes_{*this, nursery_, cache_.activity};
   Fetcher fetcher_{*this, cache_, changes_};
@@ -250,7 +257,7 @@ Result<typename F::Reply> ClientDelegations::miss(Call& call, F& op) {
     const Tick sent = cache_.activity.now();
     TRY(typename F::Reply reply, send(call, op));
     Object* object = cache_.fillable(gfid, sent);
-    if (!object) return reply;
+    if (!object || !is_cacheable(reply.xdata)) return reply;
     if constexpr (AnyOf<F, Stat, Fstat>) {
       if (reply.stat.is_valid()) cache_.set_stat(*object, reply.stat);
     } else if constexpr (std::same_as<F, Readlink>) {

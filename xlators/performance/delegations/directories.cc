@@ -68,7 +68,7 @@ void Directories::pause(const Gfid& gfid) {
 
 bool Directories::wants_write(const Gfid& gfid) const {
   const Nanos now = self_.lane().now();
-  if (mode_ != Mode::write || now > writing_until_) return false;
+  if (mode_ != Mode::write || now > writing_until_ || !leases_.have_all_bricks()) return false;
   const auto history = histories_.find(gfid);
   return history == histories_.end() || history->second.write.until <= now;
 }

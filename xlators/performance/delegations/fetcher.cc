@@ -13,6 +13,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/listing_keys.h"
 #include "protocol/lookup_keys.h"
 
@@ -27,7 +28,8 @@ void request_xattrs(Dict& xdata) {
   xdata.set_int(keys::mdata, 1);
 }
 
-/// Under a delegation no replica needs heal, so one replica's answer is as good as that of all.
+/// The cluster translators ask only one brick if nothing needs heal. They have seen the state of
+/// the heal indices with the grant.
 Lookup lookup_for_cache(Loc loc) {
   Lookup op{.loc = std::move(loc)};
   op.xdata.set_int(lookup_keys::may_be_old, 1);
@@ -53,6 +55,7 @@ Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
   Lookup request = op;
   request_xattrs(request.xdata);
   TRY(Lookup::Reply reply, self_.next(call, request));
+  if (!is_cacheable(reply.xdata)) return reply;
   if (Object* object = cache_.fillable(reply.stat.gfid, sent)) {
     cache_.set_stat(*object, reply.stat);
     cache_.set_xattrs(*object, reply.xdata);
@@ -134,6 +137,7 @@ Result<Void> Fetcher::complete_entry(const InodePtr& directory, DirEntry& entry)
     entry.name.clear();
     return Void{};
   }
+  if (!is_cacheable(reply->xdata)) return fail(Errno::again, {}, "an entry has no good copy");
   entry.stat = reply->stat;
   entry.dict = std::move(reply->xdata);
   entry.d_ino = entry.stat.ino;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/grant_report.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -26,10 +27,33 @@ Leases::Leases(Xlator& self, Nursery& nursery, Hooks hooks)
     bricks_.push_back({.xlator = self.children()[child]});
 }
 
+Result<Void> Leases::set_spare_bricks(const std::string& option) {
+  std::vector<std::string_view> names;
+  names.reserve(bricks_.size());
+  for (const Brick& brick : bricks_) names.emplace_back(brick.xlator->name());
+  TRY(BrickSets sets, BrickSets::parse(option, names));
+  if (sets == sets_) return Void{};
+  sets_ = std::move(sets);
+  count_bricks();
+  for (Brick& brick : bricks_) expire(brick);  // the next RENEW tells each brick what to report
+  hooks_.lost();
+  return Void{};
+}
+
+void Leases::count_bricks() {
+  has_enough_bricks_ = sets_.are_enough([&](std::size_t brick) { return bricks_[brick].is_up; });
+}
+
+void Leases::find_earliest_end() {
+  valid_until_ = has_enough_bricks_ && !has_ended_ ? never : Nanos::min();
+  for (const Brick& brick : bricks_)
+    if (brick.is_up) valid_until_ = std::min(valid_until_, brick.valid_until);
+}
+
 bool Leases::are_possible() const {
   const Nanos now = lane_.now();
-  return !has_ended_ && std::ranges::all_of(bricks_, [&](const Brick& brick) {
-    return brick.is_up && brick.retry_at <= now;
+  return !has_ended_ && has_enough_bricks_ && std::ranges::all_of(bricks_, [&](const Brick& brick) {
+    return !brick.is_up || brick.retry_at <= now;
   });
 }
 
@@ -89,6 +113,8 @@ void Leases::renew(Brick& brick) {
   const Nanos sent_at = brick.sent_at = lane_.now();
   Call call{.deadline = sent_at + 2 * lease_time};
   Ipc request{.op = renew_op};
+  if (sets_.has_spare(static_cast<std::size_t>(&brick - bricks_.data())))
+    request.xdata.set_int(wants_reports_key, 1);
   if (!returned.empty()) request.xdata.set_bytes(ids_key, encode_ids(returned));
   const Result<Ipc::Reply> reply = brick.xlator->fop(call, request);
   if (!reply || !reply->xdata.contains(granted_key)) {
@@ -106,11 +132,18 @@ void Leases::renew(Brick& brick) {
   if (generation != brick.generation) return;
   brick.accepts_attached = reply->xdata.contains(attached::accepted_key);
   brick.valid_until = sent_at + client_lease_time;
-  valid_until_ = std::ranges::min_element(bricks_, {}, &Brick::valid_until)->valid_until;
+  find_earliest_end();
   renewed_.notify_all();
 }
 
+void Leases::record_request(Id id) {
+  for (Brick& brick : bricks_)
+    if (brick.is_up) brick.last_id = std::max(brick.last_id, id);
+}
+
 bool Leases::acquire(const Lease& request) {
+  if (!have_all_bricks()) return false;
+  record_request(static_cast<Id>(request.xdata.get_int(id_key).value_or(0)));
   const std::vector<bool> grants = parallel(bricks_, [&](const Brick& brick) {
     Call call{.deadline = lane_.now() + seconds(30)};
     Lease copy = request;
@@ -121,14 +154,17 @@ bool Leases::acquire(const Lease& request) {
 }
 
 bool Leases::accept_attached() const {
-  return std::ranges::all_of(bricks_, &Brick::accepts_attached);
+  return std::ranges::all_of(
+      bricks_, [](const Brick& brick) { return !brick.is_up || brick.accepts_attached; });
 }
 
 bool Leases::acquire_attached(Id id, const std::function<void()>& send) {
   const auto decisions = decisions_.try_emplace(id).first;
+  record_request(id);
   send();
-  const bool is_granted =
-      !decisions->second.is_refused && decisions->second.granted.size() == bricks_.size();
+  bool is_granted = has_enough_bricks_ && !decisions->second.is_refused;
+  for (std::size_t brick = 0; brick < bricks_.size(); ++brick)
+    is_granted &= !bricks_[brick].is_up || decisions->second.granted.contains(brick);
   decisions_.erase(decisions);
   return is_granted;
 }
@@ -151,6 +187,7 @@ void Leases::record_decision(std::size_t brick, const Dict& decision) {
 
 void Leases::give_back(Id id) {
   for (Brick& brick : bricks_) {
+    if (!brick.is_up && id > brick.last_id) continue;
     brick.returned.push_back(id);
     if (brick.has_recalls || brick.returned.size() >= returned_max) start_renewal(brick);
   }
@@ -186,8 +223,11 @@ void Leases::notify(const Xlator& from, const Event& event) {
     start_renewal(*brick);
   } else if (is_up || std::holds_alternative<ChildDown>(event) ||
              std::holds_alternative<ChildConnecting>(event)) {
+    if (!is_up && !brick->is_up) return;  // an attempt to connect has failed
     expire(*brick);
     brick->is_up = is_up;
+    count_bricks();
+    find_earliest_end();
     brick->accepts_attached = false;
     brick->retry_at = Nanos::min();
     hooks_.lost();

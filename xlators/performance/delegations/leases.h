@@ -1,19 +1,23 @@
-// The client's side of RENEW and ACQUIRE, which reach every brick.
+// The client's side of RENEW and ACQUIRE, which reach every brick that is connected.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
+#include "brick_sets.h"
 #include "core/xlator.h"
 #include "protocol/delegation.h"
 
 namespace ashlar::delegation {
 
-/// The cache may answer only while the client has a running lease of every brick. Leases are
-/// renewed only while the cache is in use.
+/// The cache may answer only while the client has a running lease of every brick to which it is
+/// connected, and each set has enough such bricks. Leases are renewed only while the cache is in
+/// use.
 class Leases {
  public:
   struct Hooks {
@@ -21,12 +25,16 @@ class Leases {
     /// been called, and false if the delegation is unknown.
     /// is_contended  the recall came while the client was using its cache
     std::function<bool(Id id, bool is_contended)> recalled;
-    /// A connection has ended, so no delegation counts any longer.
+    /// A connection has begun or ended, or a quorum has changed, so no delegation counts any
+    /// longer.
     std::function<void()> lost;
   };
 
   /// The bricks are the children of `self` after the first.
   Leases(Xlator& self, Nursery& nursery, Hooks hooks);
+
+  /// errors  as BrickSets::parse
+  Result<Void> set_spare_bricks(const std::string& option);
 
   /// Whether the cache may answer now. After an idle period this suspends for one round trip.
   bool use();
@@ -36,16 +44,19 @@ class Leases {
   void keep_alive();
   bool are_running() const { return lane_.now() < valid_until_; }
   Nanos valid_until() const { return valid_until_; }
-  /// Whether all bricks are connected and, as far as is known, support delegations.
+  /// Whether enough bricks are connected and, as far as is known, all of those support delegations.
   bool are_possible() const;
+  bool have_all_bricks() const { return std::ranges::all_of(bricks_, &Brick::is_up); }
 
-  /// Sends the ACQUIRE to every brick, and returns true if all have granted it. Suspends.
+  /// Sends the ACQUIRE to every brick, and returns true if all have granted it. It returns false
+  /// at once while a brick is down. Suspends.
   /// cost  1 round trip
   bool acquire(const Lease& request);
-  /// Whether every brick accepts an ACQUIRE that is attached to another fop.
+  /// Whether every connected brick accepts an ACQUIRE that is attached to another fop.
   bool accept_attached() const;
   /// Runs `send`, which sends fops with the attached ACQUIRE of this id through the cluster
-  /// translators. Returns true if every brick has granted it, and none has refused it. Suspends.
+  /// translators. Returns true if every connected brick has granted it, and none has refused it.
+  /// Suspends.
   bool acquire_attached(Id id, const std::function<void()>& send);
   /// Whether a brick has refused the ACQUIRE that acquire_attached() is sending.
   bool is_refused(Id id) const;
@@ -65,6 +76,7 @@ class Leases {
     /// Counts the events after which the reply to an earlier RENEW gives no lease.
     std::uint64_t generation = 0;
     Nanos sent_at = Nanos::min(), valid_until = Nanos::min(), retry_at = Nanos::min();
+    Id last_id = 0;  ///< The brick was not asked for any later delegation.
     std::vector<Id> returned;
   };
 
@@ -75,6 +87,9 @@ class Leases {
   };
 
   void record_decision(std::size_t brick, const Dict& decision);
+  void record_request(Id id);
+  void count_bricks();
+  void find_earliest_end();
   void expire(Brick& brick);
   void start_renewal(Brick& brick);
   void renew(Brick& brick);
@@ -84,6 +99,8 @@ class Leases {
   Nursery& nursery_;
   const Hooks hooks_;
   std::vector<Brick> bricks_;
+  BrickSets sets_;
+  bool has_enough_bricks_ = false;
   std::map<Id, Decisions> decisions_;
   Nanos valid_until_ = Nanos::min();  ///< The earliest end of a lease.
   Nanos wall_offset_{0};

@@ -269,7 +269,9 @@ TEST_F(ReadDelegationTest, AListingContinuesWithoutItsDelegationAndOnAnotherFd) 
   });
 }
 
-TEST_F(ReadDelegationTest, NothingIsDelegatedWhileItNeedsHealOrIdentitiesAreMapped) {
+TEST_F(ReadDelegationTest,
+       NothingIsDelegatedWhileIdentitiesAreMappedOrWithoutQuorumWhileItNeedsHeal) {
+  volume.options["cluster.quorum-type"] = "none";
   share("replica3", [&](App& holder, App& other) {
     const auto is_cached = [&] {
       this_fiber::sleep_for(61s);

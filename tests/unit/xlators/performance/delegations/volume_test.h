@@ -228,14 +228,17 @@ class VolumeTest : public testing::Test {
   /// The client's connections are named BRICK@NAME.
   App mount(const std::string& name, const std::string& mode = "read") {
     volume.options["performance.delegations"] = mode;
+    App app(*clients_.emplace_back(start_graph(lane, loader_, client_spec(name))));
+    this_fiber::sleep_for(2s);
+    app.send(Lookup{.loc = Loc::of(app.root())});
+    return app;
+  }
+  GraphSpec client_spec(const std::string& name) const {
     GraphSpec spec = spec_of(client_volfile(volume, true));
     for (XlatorSpec& one : spec)
       if (one.type == "protocol/client") one.options["remote-host"] += "@" + name;
     if (adapt_client) adapt_client(spec);
-    App app(*clients_.emplace_back(start_graph(lane, loader_, spec)));
-    this_fiber::sleep_for(2s);
-    app.send(Lookup{.loc = Loc::of(app.root())});
-    return app;
+    return spec;
   }
   void unmount(const App& app) {
     app.graph().stop();
@@ -286,7 +289,7 @@ class VolumeTest : public testing::Test {
   /// Null while the brick is stopped.
   Graph* brick_graph(std::size_t brick) { return bricks_[brick].get(); }
 
-  std::function<void(GraphSpec&)> adapt_client;
+  std::function<void(GraphSpec&)> adapt_client, adapt_brick;
   SimLane lane{1};
   SimNetwork network{lane};
   Volume volume{.name = "v",
@@ -300,6 +303,7 @@ class VolumeTest : public testing::Test {
   GraphSpec brick_spec(std::size_t brick) const {
     GraphSpec spec = spec_of(brick_volfile(volume, volume.bricks[brick], 1));
     spec.back().options["transport.sim.name"] = volume.bricks[brick].host;
+    if (adapt_brick) adapt_brick(spec);
     return spec;
   }
   static GraphSpec spec_of(const Volfile& volfile) {
