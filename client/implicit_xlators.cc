@@ -110,11 +110,14 @@ std::string spare_bricks_in(const GraphSpec& spec) {
   return sets;
 }
 
-/// Shard and stripe keep a file's data in other objects than the one that a delegation covers.
+/// Stripe keeps a file's data in other objects than the one that a delegation covers. Shard does so
+/// only beyond the first block, and marks the replies that depend on such data.
 std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, const GraphSpec& spec,
                                                    const Arguments& arguments) {
   const XlatorSpec* distribute = find_type(spec, "cluster/distribute");
-  if (!distribute || utime.children != std::vector{distribute->name} ||
+  const XlatorSpec* shard = find_type(spec, "features/shard");
+  const XlatorSpec& above = shard && utime.children == std::vector{shard->name} ? *shard : utime;
+  if (!distribute || above.children != std::vector{distribute->name} ||
       find_type(spec, "cluster/stripe") || find_type(spec, "protocol/server") ||
       !find_type(spec, "protocol/client") || arguments.mount.client_pid.value_or(0) < 0)
     return {};
@@ -123,6 +126,8 @@ std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, cons
        {std::pair("ashlar.delegations", "mode"), {"ashlar.delegation-cache-size", "cache-size"}})
     if (const auto set = utime.options.find(name); set != utime.options.end())
       options[own_name] = set->second;
+  // A logged file is sent as a PUT, which shard does not support.
+  if (shard && options.contains("mode") && options["mode"] == "write") options["mode"] = "read";
   if (is_switched_off("delegations", spec)) options["mode"] = "off";
   return options;
 }

@@ -102,7 +102,7 @@ def test_other_commands_print_notes(box):
 def test_groups_and_volume_types_print_notes(box):
     node, store = box.node(), box.new_store()
     volume = new_volume(node, form=("replica", "3"), bricks=3, start=False)
-    assert "features.shard is on, which switches off delegations, combined requests for new files and pipelined " \
+    assert "features.shard is on, which switches off combined requests for new files and pipelined " \
            "writes." in notes(volume, "set", "group", "virt")
     striped = Volume(node, "striped", store / "stripe0", store / "stripe1")
     (note,) = notes(striped, "create", "stripe", "2", striped.brick_name(0), striped.brick_name(1), "force")

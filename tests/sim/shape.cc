@@ -37,7 +37,7 @@ struct Feature {
   bool (*is_possible)(const Shape&) = [](const Shape&) { return true; };
 };
 
-bool can_delegate(const Shape& shape) { return !shape.is_sharded && !shape.is_striped; }
+bool can_delegate(const Shape& shape) { return !shape.is_striped; }
 bool uses_model(const Shape& shape) { return shape.guarantee != Guarantee::durability; }
 
 constexpr std::array features = {
@@ -48,7 +48,9 @@ constexpr std::array features = {
     Feature{"quota", &Shape::has_quota, 15},
     Feature{"caches", &Shape::has_caches, 60},
     Feature{"write", &Shape::has_write_delegations, 15,
-            [](const Shape& shape) { return can_delegate(shape) && !shape.has_quota; }},
+            [](const Shape& shape) {
+              return can_delegate(shape) && !shape.is_sharded && !shape.has_quota;
+            }},
     Feature{"read", &Shape::has_read_delegations, 60,
             [](const Shape& shape) { return can_delegate(shape) && !shape.has_write_delegations; }},
     Feature{"stream", &Shape::has_streams, 30,

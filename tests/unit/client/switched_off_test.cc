@@ -35,7 +35,7 @@ std::set<std::string> missing_features(std::map<std::string, std::string> option
   std::set<std::string> missing;
   if (!cache || cache->options.at("mode") == "off" || grant == "none")
     missing.insert("delegations");
-  else if (grant == "read")
+  else if (grant == "read" || cache->options.at("mode") == "read")
     missing.insert("write-delegations");
   if (!find_type(client, "performance/new-files")) missing.insert("new-files");
   return missing;

@@ -5,6 +5,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/uncacheable.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -51,6 +52,7 @@ Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state
     return std::unexpected(done.error());
   }
   state->is_time_stored = state->written_at == time;
+  state->time_stored_at = lane().now();
   return Void{};
 }
 
@@ -66,7 +68,9 @@ Result<PrePostReply> Shard::set_attributes(Call& call, F& op) {
   if (!file.state) return pass(call, op);
   std::lock_guard turn(file.state->timing);
   if (op.valid & (setattr_valid::mtime | setattr_valid::mtime_now)) file.state->written_at.reset();
-  return pass(call, op);
+  TRY(PrePostReply reply, pass(call, op));
+  delegation::set_uncacheable(reply.xdata);  // the size is the one that this client saw last
+  return reply;
 }
 
 Result<Setattr::Reply> Shard::handle(Call& call, Setattr& op) { return set_attributes(call, op); }

@@ -5,6 +5,7 @@
 #include <shared_mutex>
 
 #include "protocol/append_keys.h"
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
@@ -94,6 +95,8 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
       TRY_VOID(read_segments(call, file, op, segments, false));
   }
   Read::Reply reply{.stat = state.stat, .at_end = end >= size};
+  // A write to a shard recalls no delegation.
+  if (size > file.block_size()) delegation::set_uncacheable(reply.xdata);
   for (const Segment& segment : segments) {
     const std::uint64_t wanted = within(segment.part, size);
     const Payload data = segment.data.slice(0, wanted);

@@ -123,6 +123,7 @@ struct FileState {
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
   std::optional<FileTime> written_at;
   bool is_time_stored = false;
+  Nanos time_stored_at = Nanos::min();
   bool has_timer = false;
   Mutex timing;
   /// Set once the file is unlinked: the size that its removal marker is known to cover.
@@ -154,6 +155,11 @@ struct FileState {
     stat.size = sizes.size;
     stat.blocks = sizes.blocks;
     truncations = sizes.truncations;
+  }
+  /// Whether this client changes, or has changed, the times of block 0 after a request that it sent
+  /// at `sent`.
+  bool stores_time_after(Nanos sent) const {
+    return (written_at && !is_time_stored) || time_stored_at >= sent;
   }
   /// Updates `stat` from the attributes of block 0.
   void observe(const Iatt& base) {

@@ -1,11 +1,23 @@
 // Namespace fops: lookup, stat, listing, create, open, unlink and rename.
 #include <algorithm>
 
+#include "protocol/cluster/uncacheable.h"
+#include "protocol/delegation.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
+namespace {
+
+/// Returns the attributes for the reply to a request that was sent at `sent`. The cache of
+/// delegations does not learn of the times that this client stores in the background.
+Iatt reported_stat(const FileState& state, Nanos sent, Dict& reply) {
+  if (state.stores_time_after(sent)) delegation::set_uncacheable(reply);
+  return state.stat;
+}
+
+}  // namespace
 
 // --- Lookup and listing -------------------------------------------------------------------------
 
@@ -13,6 +25,7 @@ namespace ashlar::shard {
 Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
   ask_for_own(op.xdata);
   const std::uint64_t asked = sizes_.changes();
+  const Nanos sent = lane().now();
   Result<Lookup::Reply> reply = next(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
@@ -20,7 +33,7 @@ Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
   TRY(const FileStatePtr state, update_state(reply->stat, reply->xdata, asked));
   drop_own(reply->xdata);
   if (!state) return reply;
-  reply->stat = state->stat;
+  reply->stat = reported_stat(*state, sent, reply->xdata);
   // A lookup can return the content of a small file, but only that of block 0.
   const auto content = reply->xdata.get_bytes(keys::content);
   if (content && content->size() != reply->stat.size) reply->xdata.erase(keys::content);
@@ -32,12 +45,13 @@ template <class F>
 Result<StatReply> Shard::stat(Call& call, F& op) {
   ask_for_own(op.xdata);
   const std::uint64_t asked = sizes_.changes();
+  const Nanos sent = lane().now();
   Result<StatReply> reply = next(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
   TRY(const FileStatePtr state, update_state(reply->stat, reply->xdata, asked));
   drop_own(reply->xdata);
-  if (state) reply->stat = state->stat;
+  if (state) reply->stat = reported_stat(*state, sent, reply->xdata);
   return reply;
 }
 
@@ -85,6 +99,7 @@ Result<Readdir::Reply> Shard::handle(Call& call, Readdir& op) { return list(call
 Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
   ask_for_own(op.xdata);
   const std::uint64_t asked = sizes_.changes();
+  const Nanos sent = lane().now();
   Result<Readdirp::Reply> reply = list(call, op);
   drop_own(op.xdata);
   if (!reply) return reply;
@@ -92,7 +107,7 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
     if (entry.dict.contains(block_size_key)) {
       if (const Result<FileStatePtr> state = update_state(entry.stat, entry.dict, asked);
           state && *state)
-        entry.stat = (*state)->stat;
+        entry.stat = reported_stat(**state, sent, entry.dict);
       else
         entry.stat = {};  // a lookup of the entry reports the error
     }
@@ -249,6 +264,7 @@ Result<Rmdir::Reply> Shard::handle(Call& call, Rmdir& op) {
       call, op.loc.inode, [&](std::string_view entry) { has_others |= entry != directory_name; }));
   if (has_others) return reply;
   Call own = as_root(call);
+  own.time_flags &= ~delegation::tracked_flag;  // this client's cache does not know of the move
   Rename move{.from = Loc::of(op.loc.inode, directory_name),
               .to = Loc::of(inodes().root(), directory_name)};
   move.from.inode = store_.directory();

@@ -8,6 +8,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/classes/keys.h"
+#include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/features/shard/allocation.h"
@@ -195,7 +196,10 @@ Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
   Mkdir op{.loc = Loc::of(parent, name), .mode = 0755};
   op.xdata.set_gfid(keys::gfid_req, gfid);
   op.xdata.set_int(keys::internal_fop, 1);
-  const Result<Mkdir::Reply> made = files(caller).send(std::move(op));
+  // This client's cache does not know that the root gets an entry.
+  Call untracked = caller;
+  untracked.time_flags &= ~delegation::tracked_flag;
+  const Result<Mkdir::Reply> made = files(untracked).send(std::move(op));
   if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
   if (!made) TRY_VOID(files(caller).find(lookup_of(Loc::of(parent, name), gfid)));
   // A subvolume that is down has not created the directory, so it has nothing to sync.

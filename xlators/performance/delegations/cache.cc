@@ -6,6 +6,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "protocol/cluster/uncacheable.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -133,6 +135,7 @@ void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entri
     Object& object = set_name(directory, entry.name, entry.stat);
     if (object.type == S_IFDIR) directory.subdirectories.push_back(gfid);
     if (!entry.stat.is_valid() || !activity.is_unchanged_since(object_key(gfid), sent)) continue;
+    if (!is_cacheable(entry.dict)) continue;
     set_stat(object, entry.stat);
     if (entry.dict.contains(xattrs_key)) set_xattrs(object, entry.dict);
   }

@@ -1,7 +1,7 @@
 // performance/delegations: caches the directories that the bricks have delegated to this client.
 //
-// Place     client graph, below features/utime. The first child is the top cluster translator, and
-//           the others are the protocol/client of every brick.
+// Place     client graph, below features/utime. The first child leads to the cluster translators,
+//           and the others are the protocol/client of every brick.
 // Promise   an answer from the cache is the answer that the bricks would give at that moment.
 //           Everything else goes to the first child unchanged. In write mode, simple changes are
 //           acknowledged first and sent later, but before any other client can look.

@@ -83,7 +83,7 @@ void Fetcher::read_content(const Gfid& gfid, std::uint64_t size) {
           .size = static_cast<std::uint32_t>(size)};
   const Result<Read::Reply> reply = self_.next(call, op);
   Object* object = cache_.fillable(gfid, sent);
-  if (reply && object && reply->data.size() == size)
+  if (reply && object && reply->data.size() == size && is_cacheable(reply->xdata))
     cache_.set_content(*object, gfid, reply->data.to_string());
 }
 
@@ -137,7 +137,6 @@ Result<Void> Fetcher::complete_entry(const InodePtr& directory, DirEntry& entry)
     entry.name.clear();
     return Void{};
   }
-  if (!is_cacheable(reply->xdata)) return fail(Errno::again, {}, "an entry has no good copy");
   entry.stat = reply->stat;
   entry.dict = std::move(reply->xdata);
   entry.d_ino = entry.stat.ino;

@@ -5,6 +5,7 @@
 
 #include "cache.h"
 #include "directories.h"
+#include "protocol/cluster/uncacheable.h"
 
 namespace ashlar::delegation {
 
@@ -31,7 +32,7 @@ class OwnChange {
   template <class F>
   void finish(const F& op, const Result<typename F::Reply>& reply) {
     if constexpr (AnyOf<F, Setattr, Fsetattr>) {
-      if (reply) attributes_set(reply->poststat);
+      if (reply && is_cacheable(reply->xdata)) attributes_set(reply->poststat);
     } else if constexpr (std::same_as<F, Rename>) {
       reply ? renamed(op, *reply) : (failed(op.from, reply.error()), failed(op.to, reply.error()));
     } else if constexpr (std::same_as<F, Link>) {

@@ -296,7 +296,7 @@ TEST_F(DegradedTest, AFileInSplitBrainIsNotCached) {
                              std::string("\0\0\0\1\0\0\0\0\0\0\0\0", 12));
       ASSERT_TRUE(graph.find("v-delegations")->fop(call, blame));
     }
-    EXPECT_FALSE(can_cache(reader));
+    EXPECT_TRUE(can_cache(reader));
     const auto opened = reader.attempt(Open{.loc = reader.at("d/f0"), .flags = O_RDONLY});
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code, Errno::io);
