@@ -13,6 +13,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/uncacheable.h"
 #include "protocol/listing_keys.h"
 #include "protocol/lookup_keys.h"
 
@@ -27,7 +28,8 @@ void request_xattrs(Dict& xdata) {
   xdata.set_int(keys::mdata, 1);
 }
 
-/// Under a delegation no replica needs heal, so one replica's answer is as good as that of all.
+/// The cluster translators ask only one brick if nothing needs heal. They have seen the state of
+/// the heal indices with the grant.
 Lookup lookup_for_cache(Loc loc) {
   Lookup op{.loc = std::move(loc)};
   op.xdata.set_int(lookup_keys::may_be_old, 1);
@@ -53,6 +55,7 @@ Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
   Lookup request = op;
   request_xattrs(request.xdata);
   TRY(Lookup::Reply reply, self_.next(call, request));
+  if (!is_cacheable(reply.xdata)) return reply;
   if (Object* object = cache_.fillable(reply.stat.gfid, sent)) {
     cache_.set_stat(*object, reply.stat);
     cache_.set_xattrs(*object, reply.xdata);
@@ -80,7 +83,7 @@ void Fetcher::read_content(const Gfid& gfid, std::uint64_t size) {
           .size = static_cast<std::uint32_t>(size)};
   const Result<Read::Reply> reply = self_.next(call, op);
   Object* object = cache_.fillable(gfid, sent);
-  if (reply && object && reply->data.size() == size)
+  if (reply && object && reply->data.size() == size && is_cacheable(reply->xdata))
     cache_.set_content(*object, gfid, reply->data.to_string());
 }
 
