@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "core/statedump.h"
@@ -17,7 +19,20 @@ namespace ashlar::delegation {
 /// Identifies a client across reconnects. 0 is the brick itself.
 using HolderId = std::uint64_t;
 
+struct Delegation;
 struct Holder;
+
+/// A set of keys, and the delegations that cover exactly these. The readers of an unchanged
+/// directory share one, so the table has each of its entries once.
+struct Coverage : std::enable_shared_from_this<Coverage> {
+  using Member = std::pair<HolderId, Id>;
+
+  std::vector<Key> keys;
+  std::uint64_t digest = 0;  ///< Of the keys, in any order.
+  std::map<Member, Delegation*> members;
+  std::set<Member> unrecalled;
+  std::size_t write_count = 0;
+};
 
 struct Delegation {
   Holder* holder = nullptr;
@@ -25,7 +40,8 @@ struct Delegation {
   bool is_write = false;
   Key directory = 0;
   Key parent_listing = 0;  ///< Covered by write delegations only.
-  std::vector<Key> keys;   ///< All that it covers.
+  /// Null while it covers nothing.
+  std::shared_ptr<Coverage> coverage = nullptr;
   /// After a recall: the time at which the brick stops waiting for the holder.
   Nanos revoke_at = never;
 };
@@ -91,8 +107,8 @@ class Table {
   /// do not count: two holders could wait for each other's logs.
   Nanos outdated_until(HolderId sender);
   bool holds_for_writing(HolderId holder, Key key) const;
-  /// Recalls the delegations of other clients that conflict with a fop, and returns the time until
-  /// which it may have to wait for them. A time in the past means that the fop can proceed.
+  /// Recalls the delegations of other clients that conflict with a fop, and returns the time at
+  /// which it must ask again at the latest. A time in the past means that the fop can proceed.
   Nanos recall_others(HolderId sender, const Touched& touched, bool is_change);
   /// Waits until a delegation has ended, or until the deadline. Suspends.
   Wake wait_for_others(Nanos deadline) { return ended_.wait(deadline); }
@@ -100,21 +116,36 @@ class Table {
   void dump(StateDump& out) const;
 
  private:
-  std::vector<Delegation*> covering(Key key) const;
+  using CoveragePtr = std::shared_ptr<Coverage>;
+
+  std::vector<CoveragePtr> covering(Key key) const;
+  bool has_key(const Coverage& coverage, Key key) const;
+  /// Revokes the conflicting delegations of idle holders. Returns false if another one conflicts.
+  bool clear_conflicts(const Delegation& delegation, Key key, bool as_write);
+  /// Returns the coverage that has the keys of `base`, which may be null, and the `added` ones.
+  CoveragePtr find_extended(const Coverage* base, const std::vector<Key>& added) const;
+  void extend(Delegation& delegation, const std::vector<Key>& added);
+  void add_keys(Coverage& coverage, const std::vector<Key>& keys);
+  void forget_digest(const Coverage& coverage);
+  void leave_coverage(Delegation& delegation);
+  Nanos recall_members(Coverage& coverage, HolderId sender, bool is_change);
   void recall(Delegation& delegation);
   /// Ends a delegation without the holder, which learns of it with its next RENEW.
   void revoke(Delegation& delegation);
   void erase(Delegation& delegation);
   bool has_foreign_request(HolderId holder, const std::vector<Key>& sorted_keys) const;
+  bool is_full() const;
   void revoke_idle();
 
   Lane& lane_;
   const std::function<void(const ClientPtr&)> ask_to_renew_;
   std::map<HolderId, Holder> holders_;
-  std::unordered_multimap<Key, Delegation*> covered_;
+  std::unordered_multimap<Key, Coverage*> covered_;
+  /// After a collision of digests, a coverage is missing here and is not shared.
+  std::unordered_map<std::uint64_t, Coverage*> by_digest_;
   std::vector<Delegation*> outdated_;
   Request* requests_ = nullptr;
-  std::size_t write_count_ = 0;
+  std::size_t count_ = 0, write_count_ = 0;
   std::uint64_t recall_count_ = 0, timeout_count_ = 0;
   Condition ended_;
 };
