@@ -23,6 +23,10 @@ inline constexpr KeyName notices{"ashlar.lag.notices"};
 inline constexpr KeyName may_refuse{"ashlar.lag.may-refuse"};
 /// In the request: the brick may disconnect the client if it does not answer pings.
 inline constexpr KeyName answers_pings{"ashlar.lag.answers-pings"};
+/// In the request: the client has worked without this brick. In a notice: a client has returned or
+/// has vanished, so the heal daemon is to read the indices. protocol/client passes that on to its
+/// parent as the xdata of a CacheInvalidation.
+inline constexpr KeyName heal_due{"ashlar.lag.heal-due"};
 
 // --- From a brick to its clients -----------------------------------------------------------------
 

@@ -83,7 +83,7 @@ class Site:
         names = [f"{self.nodes[index % 3].address}:{path}" for index, path in enumerate(paths)]
         self.volume = DiskVolume(self.nodes[0], "vol", *paths)
         self.nodes[0].gluster("volume", "create", "vol", *words, *names, "force")
-        self.volume.start()
+        self.nodes[0].gluster("volume", "start", "vol")
         self.client = network.remote_node(box, round_trip_us)
         self.mount = self.client.mount(self.nodes[0], "vol")
         self.wait_for_return()

@@ -1,6 +1,8 @@
 // Tracks the state of a group's children, and reports the group's state to its parents.
 #include "xlators/cluster/common/child_status.h"
 
+#include "protocol/cluster/lag.h"
+
 namespace ashlar::cluster {
 
 void ChildStatus::start(Nursery& nursery) {
@@ -19,6 +21,11 @@ void ChildStatus::start(Nursery& nursery) {
 }
 
 bool ChildStatus::handle(std::size_t child, const Event& event) {
+  if (const auto* report = std::get_if<CacheInvalidation>(&event);
+      report && report->xdata.contains(lag::heal_due)) {
+    if (!is_starting_) hooks_.start_heal();
+    return true;
+  }
   const bool is_up = std::holds_alternative<ChildUp>(event);
   const bool is_refused = std::holds_alternative<AuthFailed>(event);
   // A child that is reconnecting has lost its locks, just like a child that is down.

@@ -14,6 +14,7 @@
 #include "core/xlator.h"
 #include "fair_gate.h"
 #include "priorities.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/local_file.h"
 #include "protocol/qos/pacer.h"
@@ -82,6 +83,12 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override {
     if (op.name_ == LocalFile::key.text) activity_.count_local_reader(lane().now());
     return every(call, op);
+  }
+
+  /// A busy brick must not look like one whose disk is stalled.
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
+    return op.op == lag::probe_disk_ipc || op.op == lag::check_ipc ? next(call, op)
+                                                                   : every(call, op);
   }
 
   template <class F>

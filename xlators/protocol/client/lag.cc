@@ -33,6 +33,7 @@ void ProtocolClient::offer_lag_keys(Dict& request) {
   if (!is_patient || raw_options_.contains(lag::timeout_option))
     request.set_int(lag::answers_pings, 1);
   if (is_redundant_) request.set_int(lag::notices, 1);
+  if (is_redundant_ && reported_down_) request.set_int(lag::heal_due, 1);
   if (lag_timeout() > Nanos(0) && !lag_.is_needed) request.set_int(lag::may_refuse, 1);
 }
 
@@ -51,6 +52,11 @@ void ProtocolClient::watch_for_lag(Connection& connection) {
 
 void ProtocolClient::handle_lag_notice(const Dict& notice) {
   if (notice.contains(lag::alert)) check_all_bricks(false);
+  if (notice.contains(lag::heal_due)) {
+    CacheInvalidation report;
+    report.xdata.set_int(lag::heal_due, 1);
+    notify_parents(report);
+  }
   lag_.is_stalled = notice.contains(lag::stalled);
   if (!lag_.is_stalled || std::exchange(lag_.reports_stall, true)) return;
   nursery_.spawn([this] {

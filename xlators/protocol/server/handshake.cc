@@ -170,6 +170,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   connection.trust();
   connection.set_state(std::move(session));
   stall_watch_.greet(connection);
+  if (dict.contains(lag::heal_due)) stall_watch_.wake_heal_daemons();
   return Void{};
 }
 

@@ -12,6 +12,7 @@ constexpr Nanos round_time = std::chrono::milliseconds(250);
 /// A probe that has succeeded is evidence for this long.
 constexpr Nanos probe_interval = std::chrono::milliseconds(500);
 constexpr Nanos alert_interval = std::chrono::seconds(1);
+constexpr Nanos heal_delay = std::chrono::seconds(1);
 constexpr Nanos check_wait_max = std::chrono::seconds(lag::default_timeout_s);
 /// If no request of a full connection ends for this long, the client's timeouts apply.
 constexpr Nanos reassurance_max = std::chrono::seconds(40);
@@ -79,21 +80,31 @@ void StallWatch::set_stalled(bool is_stalled) {
         timeout_ / std::chrono::seconds(1));
   else
     log_.info("the brick no longer counts as stalled");
-  rpc_->for_each([&](Connection& connection) { send_notice(connection, false); });
+  rpc_->for_each([&](Connection& connection) { send_notice(connection); });
 }
 
 void StallWatch::alert_clients() {
   if (server_.lane().now() < alert_after_ || !rpc_) return;
   alert_after_ = server_.lane().now() + alert_interval;
-  rpc_->for_each([&](Connection& connection) { send_notice(connection, true); });
+  rpc_->for_each([&](Connection& connection) { send_notice(connection, lag::alert); });
 }
 
-void StallWatch::send_notice(Connection& connection, bool is_alert) const {
+void StallWatch::wake_heal_daemons() {
+  if (std::exchange(is_waking_, true)) return;
+  nursery_.spawn([this] {
+    const Wake wake = this_fiber::sleep_for(heal_delay);
+    is_waking_ = false;
+    if (wake == Wake::canceled || !rpc_) return;
+    rpc_->for_each([&](Connection& connection) { send_notice(connection, lag::heal_due); });
+  });
+}
+
+void StallWatch::send_notice(Connection& connection, std::optional<KeyName> request) const {
   const auto* session = connection.state<Session>();
   if (!session || session->is_lost || !session->accepts_lag_notices) return;
   msg::SetvolumeRequest notice;
   if (is_stalled_) notice.dict.dict.set_int(lag::stalled, 1);
-  if (is_alert) notice.dict.dict.set_int(lag::alert, 1);
+  if (request) notice.dict.dict.set_int(*request, 1);
   connection.post_message(msg::programs::callback, lag::notice_procedure, notice);
 }
 
@@ -102,7 +113,7 @@ void StallWatch::reassure_unread_clients() {
   const Nanos now = server_.lane().now();
   rpc_->for_each([&](Connection& connection) {
     if (connection.is_full() && now - connection.last_heard() < reassurance_max)
-      send_notice(connection, false);
+      send_notice(connection);
   });
 }
 

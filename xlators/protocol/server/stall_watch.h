@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "core/keys.h"
 #include "core/xlator.h"
 #include "rpc/server.h"
 
@@ -38,8 +39,10 @@ class StallWatch {
   bool is_stalled() const { return is_stalled_; }
   /// Tells a new client if the disk is stalled.
   void greet(Connection& connection) const {
-    if (is_stalled_) send_notice(connection, false);
+    if (is_stalled_) send_notice(connection);
   }
+  /// Sends lag::heal_due a moment later, when the brick has flagged what a lost session has left.
+  void wake_heal_daemons();
   /// Serves lag::check_ipc. Suspends. errors  timedout: the disk has completed no write
   Result<Ipc::Reply> check(Call& call, Ipc& op);
 
@@ -49,7 +52,7 @@ class StallWatch {
   void judge_probe();
   void set_stalled(bool is_stalled);
   void alert_clients();
-  void send_notice(Connection& connection, bool is_alert) const;
+  void send_notice(Connection& connection, std::optional<KeyName> request = {}) const;
   void reassure_unread_clients();
 
   Xlator& server_;
@@ -62,7 +65,7 @@ class StallWatch {
   std::size_t overdue_ = 0;  ///< Those that began earlier.
   std::optional<Nanos> probe_began_;
   Nanos probe_after_{0}, alert_after_{0};
-  bool is_idle_ = false, is_stalled_ = false, has_alerted_ = false;
+  bool is_idle_ = false, is_stalled_ = false, has_alerted_ = false, is_waking_ = false;
   Condition wanted_, probe_ended_;
 };
 

@@ -37,8 +37,8 @@ void Server::record_contention(const Client* holder) {
 }
 
 /// Pings the client when its requests end, and for as long as it blocks others. The first ping lets
-/// the timeouts of all bricks run at the same time, whenever a request comes to wait for one of them.
-/// Suspends.
+/// the timeouts of all bricks run at the same time, whenever a request comes to wait for one of
+/// them. Suspends.
 void Server::follow_client(Connection& connection) {
   for (Session* session = live_session(connection); session; session = live_session(connection)) {
     const Nanos timeout = std::chrono::seconds(options_.lag_timeout.count);
@@ -66,6 +66,7 @@ void Server::follow_client(Connection& connection) {
         "for {} s (network.lag-timeout)",
         client->uid(), connection.peer().text, options_.lag_timeout.count);
     connection.close(Error(Errno::notconn, name(), "the client does not answer"));
+    stall_watch_.wake_heal_daemons();
   }
 }
 

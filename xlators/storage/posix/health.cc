@@ -1,4 +1,4 @@
-// The health check, which takes a brick with a failed disk offline, and the probe for a stalled disk.
+// The health check, which takes a brick with a failed disk offline, and the probe for a stall.
 #include <fcntl.h>
 #include <signal.h>
 #include <time.h>
