@@ -32,11 +32,16 @@ Result<Fsyncdir::Reply> DirectoryFops::fop(Call& call, Fsyncdir& op) {
 
 /// Called when a copy missed a change. Heal will take the change from the MDS, unless a rebalance
 /// has meanwhile moved the MDS role, possibly to that copy. The application must then get an error.
-/// errors  notconn: the change may not last. Suspends; cost 1 round trip
+/// errors  notconn: the change may not last · noent, stale: the directory has been removed.
+///         Suspends; cost 1 round trip
 Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child mds,
                                       const Error& why) {
   const Result<LayoutPtr> seen = directories_.refresh_layout(call, inode);
-  if (seen && state_of(*inode).mds == mds) return Void{};
+  if (!seen && is_absent(seen.error().code)) return std::unexpected(seen.error());
+  // The change of the counter marks a decommissioned copy as the MDS again after it has lost that
+  // role, so its mark proves nothing about a copy that cannot be asked.
+  const bool may_have_moved = is_decommissioned_[mds] && !is_absent(why.code);
+  if (seen && state_of(*inode).mds == mds && !may_have_moved) return Void{};
   return raise(
       Errno::notconn,
       fmt::format("a copy of directory <gfid:{}> missed the change and may be the MDS now: {}",

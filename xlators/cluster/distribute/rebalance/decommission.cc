@@ -171,12 +171,14 @@ Result<Void> Rebalance::reassign_mds(const Loc& name, const InodePtr& inode) {
       TRY(const DirectoryView view, heal_.heal_locked(locked, name, inode->gfid(), lock.hashed[0]));
       const bool is_quiet = !view.attributes_differ && view.mds == mds && view.mds_value == 0;
       if (is_quiet && !is_decommissioned_[heir]) {
+        // An interruption must not leave two, of which clients would use either. Heal names a new
+        // MDS if there is none.
+        Removexattr remove{.loc = Loc::of(inode), .name_ = xattrs_.mds};
+        TRY_VOID(at(*mds, locked, remove));
         Setxattr assign{.loc = Loc::of(inode)};
         assign.dict.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
         assign.xdata.set_text(keys::internal_fop, "yes");
         TRY_VOID(at(heir, locked, assign));
-        Removexattr remove{.loc = Loc::of(inode), .name_ = xattrs_.mds};
-        TRY_VOID(at(*mds, locked, remove));
       }
     }
     TRY_VOID(directories_.refresh_layout(call, inode));
