@@ -240,7 +240,6 @@ class Healer final : public HealWork {
                                     const Inspection& directory, ChildSet sources);
   bool is_removed_by_most(const Inspection& copies, const Inspection& directory,
                           ChildSet having) const;
-  bool is_majority(ChildSet children) const;
   ChildSet with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
                              ChildSet authorities);
   std::optional<std::size_t> with_renamed_file(Call& call, const Inspection& found,
@@ -293,6 +292,8 @@ class Healer final : public HealWork {
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);
   Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
+  bool needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
+                          ChildSet authorities);
   bool may_heal_degraded(const Inspection& found, ChildSet right) const;
   bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
                         ChildSet right);

@@ -117,12 +117,6 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
   return removers;
 }
 
-/// Whether these are more than half of the children, or the half that every quorum needs.
-bool Healer::is_majority(ChildSet children) const {
-  const std::size_t twice = children.size() * 2;
-  return twice > group_.size() || (twice == group_.size() && group_.quorum().is_needed(children));
-}
-
 /// Whether a client has removed a name of a file on a majority, which `having` have missed. That
 /// majority can still have the file as an anonymous inode. Heal does not take a majority's last
 /// name for a minority's rename, but other implementations do. Such a rename shows in the mdata
@@ -140,7 +134,9 @@ bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& dire
     }
     if (blames_all) removers.add(child);
   }
-  if (is_renamed || !is_majority(removers)) return false;
+  const bool is_majority =
+      removers.size() * 2 > group_.size() || group_.quorum().is_needed(removers);
+  if (is_renamed || !is_majority) return false;
   reached("replicate heal: an anonymous inode does not bring a removed name back");
   return true;
 }
@@ -171,7 +167,7 @@ ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const In
     const InodePtr renamed = group_.inodes().intern(found.seen[child]->stat);
     if (renamed->is_dir()) return {};
     if (anonymous_.count_names(call, child, renamed).value_or(0) > 1) continue;
-    // remove_unless_last() keeps a majority's last name while the others have an anonymous inode.
+    // remove_unless_last() keeps the keepers' name while the others have an anonymous inode.
     if (!anonymous_.are_used()) return {};
     for (const std::size_t keeper : keepers)
       if (!anonymous_.has_name(call, keeper, renamed)) return {};

@@ -87,9 +87,9 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet present = directory.present, having = succeeded(found.answers);
   TRY_VOID(check_name_known(group_, found.answers, present));
   ChildSet authorities = direction->sources.empty() ? present : direction->sources;
-  const ChildSet changed = request.op == HealOp::none
-                               ? with_changed_file(call, found, directory, authorities)
-                               : ChildSet();
+  const bool is_automatic = request.op == HealOp::none;
+  const ChildSet changed =
+      is_automatic ? with_changed_file(call, found, directory, authorities) : ChildSet();
   const ChildSet most =
       changed.empty() ? carried_out_by_most(call, found, directory, authorities) : changed;
   if (!most.empty()) authorities = most;
@@ -107,12 +107,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
     rivals = with_unique_object(call, place, found, directory, authorities);
   authorities |= rivals;
   if (present != group_.all()) {
-    const ChildSet right = authorities & having;
-    if (!may_heal_degraded(found, right)) return Healed::incomplete;
-    const ChildSet losers = with_other_object(found.seen, found.with_gfid() - authorities, right);
-    if (has_lost_replica(call, found, directory, right) ||
-        find_renamed(call, found, losers, authorities) ||
-        (most.empty() && may_be_carried_out(call, place, found, directory, right)))
+    if (needs_all_children(call, found, directory, authorities) ||
+        (most.empty() && may_be_carried_out(call, place, found, directory, authorities & having)))
       return Healed::incomplete;
     TRY_VOID(record_name(call, place, directory));
   }
@@ -151,8 +147,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   const ChildSet keepers =
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
   if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
-  const ChildSet deciders =
-      request.op == HealOp::none && changed.empty() ? direction->sources : ChildSet();
+  const ChildSet deciders = is_automatic && changed.empty() ? direction->sources : ChildSet();
   const auto renamer = with_renamed_file(call, found, directory, deciders, keepers);
   return propagate_object(call, place, found, directory, renamer.value_or(*source), without_gfid);
 }
@@ -160,8 +155,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
 /// Removes the name on the children that have it. The two directories of an interrupted rename have
 /// sources of their own, which may each lack one of the names. The name thus stays if it is the
 /// last one of an object that no child has lost, unless a client has removed it on a majority.
-/// It also stays if it is a majority's last name for a file, because that majority's anonymous
-/// inodes would later pass for a client's removal.
+/// Another name of a file counts only if a quorum has one, or a child that loses this name: the
+/// heal of a minority's name may still remove or replace it.
 /// cost  as remove_name(); in a dirty directory 1 round trip more, or 3 and 3 for each child.
 ///       Suspends.
 /// errors  a child's
@@ -190,12 +185,14 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
   lock.domain += ":last-name";
   if (!lock_all(lock, all, false)) return Healed::incomplete;
   const Result<Healed> outcome = [&]() -> Result<Healed> {
-    const bool is_of_most =
-        !object->is_dir() && is_majority(having) && !group_.quorum().is_met(all - having);
-    for (const std::size_t child : is_of_most ? having : all - lacking) {
+    ChildSet named;
+    for (const std::size_t child : all - lacking) {
       TRY(const std::size_t names, anonymous_.count_names(call, child, object));
-      if (names > (having.contains(child) ? 1U : 0U)) return remove();
+      if (names > (having.contains(child) ? 1U : 0U)) named.add(child);
     }
+    if (!(named & having).empty() ||
+        (!named.empty() && (object->is_dir() || group_.quorum().is_met(named))))
+      return remove();
     reached("replicate heal: the last name of a file stays after a minority's rename");
     return propagate_object(call, place, found, directory, having.front(), {});
   }();
@@ -381,6 +378,17 @@ Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc&
         Errno::io, fmt::format("{}: the bricks have objects of different types", describe(place)));
   TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
   return Void{};
+}
+
+/// While children are down: whether the heal of the name could lose a file or its changelog.
+/// cost  that of has_lost_replica() and find_renamed(). Suspends.
+bool Healer::needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
+                                ChildSet authorities) {
+  const ChildSet right = authorities & succeeded(found.answers);
+  if (!may_heal_degraded(found, right)) return true;
+  const ChildSet losers = with_other_object(found.seen, found.with_gfid() - authorities, right);
+  return has_lost_replica(call, found, directory, right) ||
+         find_renamed(call, found, losers, authorities);
 }
 
 /// Whether the name can be healed while children are down. A name with different objects waits for

@@ -103,6 +103,39 @@ TEST_F(HealRenameTest, ABrickWhoseDirectoryIsBeingFilledCountsForARenameIntoIt) 
   }));
 }
 
+/// Brick 2 alone has renamed the file, and is the only source of the old directory. The heal of the
+/// new name heals the old name first, and then restores the replaced file.
+TEST_F(HealRenameTest, TheOldNameDoesNotYieldToANewNameThatOneBrickHas) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, "to", "replaced");
+    leave_one_good(group, client);
+    group.stop(1);
+    make_file(client, d, "from", "renamed");
+    this_fiber::sleep_for(3s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "rename" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(
+        client.send(Rename{.from = Loc::of(d, "from"), .to = Loc::of(client.root(), "to")}));
+    SimGroup::gate(*graph, 0).before = {};
+    this_fiber::sleep_for(3s);
+    // A heal while brick 0 was away has blamed it for the change in doubt.
+    const std::string path = group.path(2) + "/d", first = "trusted.afr." + SimGroup::child(0);
+    EXPECT_EQ(::setxattr(path.c_str(), first.c_str(), "\0\0\0\0\0\0\0\0\0\0\0\1", 12, 0), 0);
+    EXPECT_FALSE(std::filesystem::exists(path + "/from"));
+    group.start(1);
+    settle();
+    EXPECT_TRUE(client.lookup("to"));
+    heal_all(group);
+    EXPECT_EQ(client.content(d, "from").value_or(client.content("to").value_or("?")), "renamed");
+    graph->stop();
+  }));
+}
+
 /// Neither was answered: a mkdir reached one brick, and a rename to that name another one.
 TEST_F(HealRenameTest, TheDirectoryOfAFailedMkdirMakesNoSplitBrain) {
   REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
