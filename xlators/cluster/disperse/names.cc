@@ -163,7 +163,7 @@ Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call&
     return answers;
   }
   F rest = op;
-  // The first step has decided about the quota, and whether to yield to the holder of the file lock.
+  // The first step has checked the quota, and whether to yield to the holder of the file lock.
   rest.xdata.set_int(quota_keys::accepted, 1);
   file_lock::ignore_holder(rest.xdata);
   Answers<F> later = group.wind_all(last, call, rest);

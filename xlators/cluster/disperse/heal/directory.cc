@@ -30,7 +30,7 @@ ChildSet with_null_gfid(const Answers<Lookup>& answers) {
 }
 
 /// Those of `candidates` that have the object to which the name leads on the most bricks. Stale
-/// bricks count too: while the others were down, clients may have found a file there and changed it.
+/// bricks count too: while the others were down, clients may have changed a file that these have.
 ChildSet with_commonest_object(const Answers<Lookup>& answers, ChildSet candidates) {
   const auto object_on = [&](std::size_t child) { return identity_of((*answers[child])->stat); };
   ChildSet having;

@@ -50,8 +50,12 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
   lacking_ = outcome.lacking;
   granted_at_ = last_use = group_.lane().now();
   if (!group_.is_enough(locked_)) {
+    // The descriptor is not bad if it can be used once the bricks that are down have returned.
+    const bool awaits_brick =
+        outcome.error == Errno::badfd && group_.is_enough(locked_ | (group_.all() - group_.up()));
     cluster::undo_lock(group_, lock_, outcome);
     locked_ = {};
+    if (awaits_brick) return group_.raise(Errno::notconn);
     return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
   }
   const Result<Void> begun = look(dirty, std::move(outcome.counted));

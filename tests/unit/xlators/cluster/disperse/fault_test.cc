@@ -671,6 +671,27 @@ TEST_F(FaultTest, AHealedWriteIsNotTakenBackAfterADiskWasLost) {
 }
 
 /// Its directory stayed, with all that the root's xattrs say of names that are gone.
+/// The descriptor works again when the brick that is down returns, so EBADFD would mislead.
+TEST_F(FaultTest, ADescriptorThatOneBrickLacksIsNotBadWhileAnotherIsDown) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "text");
+    const Read read{.fd = open_file(client, "f"), .size = 100};
+    this_fiber::sleep_for(3s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view) { return Errno::badfd; };
+    group.stop(1);
+    this_fiber::sleep_for(1s);
+    const auto failed = client.send(read);
+    EXPECT_TRUE(!failed && failed.error() == Errno::notconn);
+    group.start(1);
+    settle();
+    EXPECT_TRUE(client.send(read));
+    graph->stop();
+  }));
+}
+
 TEST_F(FaultTest, ABrickThatWasEmptiedIsFilled) {
   for (std::size_t emptied = 0; emptied < 3; ++emptied)
     REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
