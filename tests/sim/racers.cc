@@ -142,7 +142,10 @@ Result<Void> Racers::update_counter(Session& session, OpenFile& file) {
   const Result<Void> written = status_of(session.send(update));
   const Result<Void> flushed = session.flush(file);
   value.is_acknowledged = written && flushed;
-  if (!value.is_acknowledged) reached("a change is in doubt");
+  if (!value.is_acknowledged) {
+    reached("a change is in doubt");
+    cluster_.interrupted_files.insert(file.gfid);
+  }
   return written ? flushed : written;
 }
 
