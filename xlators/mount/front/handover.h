@@ -32,8 +32,8 @@ Result<FdPtr> open_again(Graph& graph, const FdPtr& unopened);
 /// loss it has not reported.
 bool has_unwritten_changes(Graph& graph, const Gfid& file);
 
-/// Waits for the changes that `graph` has logged under write delegations, and moves their unreported
-/// errors to `sync_errors`. Suspends.
+/// Waits for the changes that `graph` has logged under write delegations, and moves their
+/// unreported errors to `sync_errors`. Suspends.
 void keep_failed_changes(Graph& graph, SyncErrors& sync_errors);
 
 /// Syncs what was written through `fd`, for the last time on its graph. Suspends.

@@ -178,7 +178,7 @@ Result<Void> ChangeLog::take_error(const Inode& object) {
   return outcome;
 }
 
-/// Only failures count as unwritten, because a mount that logs changes is not resumed after a crash.
+/// Only failures count as unwritten: a mount that logs changes is not resumed after a crash.
 Result<Ipc::Reply> ChangeLog::answer_query(const Ipc& op) {
   if (!op.xdata.contains(failed_changes::key))
     return unwritten::reply(!find_error(unwritten::file_in(op)));
