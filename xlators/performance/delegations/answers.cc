@@ -64,6 +64,7 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
   if (op.loc.is_named()) {
     const Gfid parent = op.loc.pargfid();
     if (!is_ordinary_name(op.loc)) return {};
+    directories_.wait_for_short_listing(parent);
     if (!cache_.complete_directory(parent)) {
       directories_.count_miss(parent);
       return {};
@@ -171,6 +172,8 @@ Answers::Answer<Open> Answers::answer(const Call& call, const Open& op) {
   if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max ||
       file->parent.is_null())
     return {};
+  // No lookup has been cacheable, so the file may have no good copy.
+  if (file->xattr_state == Object::Xattrs::unknown) return {};
   if ((op.flags & O_NOATIME) != 0 && call.uid != 0 && call.uid != file->stat.uid) return {};
   return Open::Reply{.fd = opens_.open_file(op.loc.inode, op.flags, call.pid, file->parent)};
 }

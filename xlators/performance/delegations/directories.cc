@@ -15,6 +15,7 @@ namespace {
 /// Bounds the time for which a change that bypasses the brick process stays hidden.
 constexpr Nanos delegation_age_max = std::chrono::minutes(10);
 constexpr Nanos pause_min = std::chrono::seconds(1), pause_max = std::chrono::minutes(1);
+constexpr std::uint32_t misses_min = 8;
 
 }  // namespace
 
@@ -61,9 +62,14 @@ void Directories::Pause::extend(Nanos now) {
 }
 
 void Directories::pause(const Gfid& gfid) {
+  history_of(gfid).read.extend(self_.lane().now());
+  forget_misses(gfid);
+}
+
+void Directories::forget_misses(const Gfid& gfid) {
   History& history = history_of(gfid);
-  history.read.extend(self_.lane().now());
   history.misses = 0;
+  history.has_tried_short_listing = false;
 }
 
 bool Directories::wants_write(const Gfid& gfid) const {
@@ -85,13 +91,45 @@ bool Directories::may_acquire(const Gfid& gfid) const {
   return history == histories_.end() || history->second.read.until <= self_.lane().now();
 }
 
+/// Returns whether the client has had many misses within a second. Every brick gets a request for a
+/// listing, so a larger volume needs more.
+bool Directories::count_miss_of_client() {
+  const Nanos now = self_.lane().now();
+  const std::size_t needed = std::max<std::size_t>(misses_min, leases_.brick_count());
+  const bool are_many =
+      miss_times_.size() == needed && miss_times_.front() > now - std::chrono::seconds(1);
+  miss_times_.push_back(now);
+  if (miss_times_.size() > needed) miss_times_.pop_front();
+  return are_many;
+}
+
 /// The size that is worth listing grows with the number of misses.
 void Directories::count_miss(const Gfid& gfid) {
-  constexpr std::uint32_t misses_min = 8, entries_per_miss = 32;
+  constexpr std::size_t entries_per_miss = 32, short_listing_entries = 64;
+  // A brick that does not answer must not hold up lookups that do not need it.
+  constexpr Nanos short_listing_wait = std::chrono::milliseconds(250);
   if (!may_acquire(gfid)) return;
-  const std::uint32_t misses = ++history_of(gfid).misses;
-  if (misses < misses_min || !std::has_single_bit(misses)) return;
-  nursery_.spawn([this, gfid, misses] { acquire(gfid, std::size_t{misses} * entries_per_miss); });
+  const bool misses_often = count_miss_of_client();
+  History& history = history_of(gfid);
+  const std::uint32_t misses = ++history.misses;
+  if (misses >= misses_min) {
+    if (std::has_single_bit(misses))
+      nursery_.spawn([this, gfid, misses] { acquire(gfid, misses * entries_per_miss); });
+  } else if (misses_often && !std::exchange(history.has_tried_short_listing, true)) {
+    short_listings_[gfid] = self_.lane().now() + short_listing_wait;
+    nursery_.spawn([this, gfid] {
+      acquire(gfid, short_listing_entries);
+      short_listings_.erase(gfid);
+      idle_.notify_all();
+    });
+  }
+}
+
+void Directories::wait_for_short_listing(const Gfid& gfid) {
+  const auto listing = short_listings_.find(gfid);
+  if (listing == short_listings_.end()) return;
+  const Nanos deadline = listing->second;
+  idle_.wait_until([&] { return !short_listings_.contains(gfid); }, deadline);
 }
 
 void Directories::acquire_ancestors(const Gfid& gfid) {
@@ -154,7 +192,7 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
       if (!is_limited) pause(gfid);
     } else if (directory = cache_.by_id(id); directory) {
       cache_.set_inspected(*directory);
-      history_of(gfid).misses = 0;
+      forget_misses(gfid);
     }
     set_idle(id);
     trim();

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <unordered_map>
@@ -41,8 +43,10 @@ class Directories {
   /// Lists a delegated directory again. Suspends.
   void list_again(const Gfid& gfid);
   /// A lookup in the directory had to go to the bricks. After several, acquires it in the
-  /// background.
+  /// background. While the client misses often, one is enough for a small directory.
   void count_miss(const Gfid& gfid);
+  /// Waits briefly if an earlier miss is acquiring the directory as a small one. Suspends then.
+  void wait_for_short_listing(const Gfid& gfid);
 
   /// A lookup on the bricks has found the directory in `parent`.
   void found_in(const Gfid& gfid, const Gfid& parent) { history_of(gfid).parent = parent; }
@@ -79,12 +83,15 @@ class Directories {
   };
   struct History {
     std::uint32_t misses = 0;
+    bool has_tried_short_listing = false;
     Pause read, write;
     Gfid parent;
   };
 
   History& history_of(const Gfid& gfid);
   void pause(const Gfid& gfid);
+  void forget_misses(const Gfid& gfid);
+  bool count_miss_of_client();
   bool wants_write(const Gfid& gfid) const;
   /// listed  if not null, the ACQUIRE may be attached to a listing, which is then stored here
   bool request(Id id, const Gfid& gfid, std::size_t limit, bool is_write,
@@ -107,6 +114,9 @@ class Directories {
   Leases leases_;
   Mode mode_ = Mode::off;
   std::unordered_map<Gfid, History, GfidHash> histories_;
+  std::deque<Nanos> miss_times_;  ///< The latest misses in any directory.
+  /// The short listings that are under way, and until when lookups wait for each.
+  std::map<Gfid, Nanos> short_listings_;
   std::set<Id> returning_;    ///< Dropped, but still needed on the bricks.
   std::set<Id> unconfirmed_;  ///< Logged directories that the bricks have not granted yet.
   Nanos last_mkdir_ = Nanos::min(), last_change_ = Nanos::min(), writing_until_ = Nanos::min();

@@ -46,6 +46,7 @@ class Leases {
   Nanos valid_until() const { return valid_until_; }
   /// Whether enough bricks are connected and, as far as is known, all of those support delegations.
   bool are_possible() const;
+  std::size_t brick_count() const { return bricks_.size(); }
   bool have_all_bricks() const { return std::ranges::all_of(bricks_, &Brick::is_up); }
 
   /// Sends the ACQUIRE to every brick, and returns true if all have granted it. It returns false

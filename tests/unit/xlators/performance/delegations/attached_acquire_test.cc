@@ -64,6 +64,37 @@ TEST_P(AttachedLayoutTest, OneRequestToEachBrickCachesADirectoryAndItsAttributes
   });
 }
 
+TEST_P(AttachedLayoutTest, AClientThatMissesOftenAcquiresASmallDirectoryWithItsFirstMiss) {
+  constexpr int directories = 16, files = 4;
+  const bool has_arbiter = std::string(GetParam()) == "arbiter";
+  volume.arbiter = has_arbiter ? 1 : 0;
+  const Nanos trip = 10ms;
+  network.faults.delay_min = network.faults.delay_max = trip / 2;
+  run(has_arbiter ? "replica3" : GetParam(), [&] {
+    App other = mount("other", "off");
+    for (int i = 0; i < directories; ++i) fill(other, fmt::format("d{}", i), files);
+    App holder = mount("holder");
+    std::vector<std::int64_t> waits;
+    for (int i = 0; i < directories; ++i) {
+      const InodePtr directory = holder.at(fmt::format("d{}", i)).inode;
+      const auto look_up_all = [&] {
+        for (int file = 0; file < files; ++file)
+          holder.send(Lookup{.loc = Loc::of(directory, fmt::format("f{}", file))});
+      };
+      waits.push_back(time_of(look_up_all) / trip);
+    }
+    EXPECT_EQ(waits.front(), files);
+    EXPECT_EQ(waits.back(), 1);
+    this_fiber::sleep_for(3s);
+    fill(other, "late", files);
+    this_fiber::sleep_for(3s);
+    const std::uint64_t grants = counter(holder, "grants");
+    holder.stat("late/f0");
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(counter(holder, "grants"), grants);
+  });
+}
+
 TEST_P(AttachedAcquireTest, AMkdirAcquiresItsDirectoryWithoutAFurtherRequest) {
   share("2x3", [&](App& holder, App& other) {
     const Requests requests = requests_of(holder, [&] {

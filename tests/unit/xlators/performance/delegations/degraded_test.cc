@@ -297,6 +297,7 @@ TEST_F(DegradedTest, AFileInSplitBrainIsNotCached) {
       ASSERT_TRUE(graph.find("v-delegations")->fop(call, blame));
     }
     EXPECT_TRUE(can_cache(reader));
+    reader.send(Stat{.loc = reader.at("d/f0")});
     const auto opened = reader.attempt(Open{.loc = reader.at("d/f0"), .flags = O_RDONLY});
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code, Errno::io);
