@@ -25,7 +25,7 @@ _TRACING = Path("/sys/kernel/tracing")
 
 
 @contextlib.contextmanager
-def _call_counter(node: Any) -> Iterator[Callable[[], int]]:
+def call_counter(node: Any) -> Iterator[Callable[[], int]]:
     """Yields a function that returns how many calls the node has sent on its new connections."""
     argv = [sys.executable, Path(__file__).with_name("count_calls.py")]
     with node.start(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
@@ -115,7 +115,7 @@ class Counts:
         tree = original_tree(options.inside, options.sizes.tree_entries)
         steps = _STEPS + [(step.name, tree.entries, step.is_cold, functools.partial(tree.run, step))
                           for step in tree_workloads.STEPS]
-        with _call_counter(contender.client) as calls:
+        with call_counter(contender.client) as calls:
             contender.remount()
             (contender.path / self.name).mkdir()
             for index, (_, operations, is_cold, work) in enumerate(steps):

@@ -6,7 +6,7 @@ import network_rows
 import programs
 import recovery
 import rows
-from costs import (checksums, clones, data_recovery, kubernetes, redundancy, response_times, restarts, sharing,
+from costs import (caching, checksums, clones, data_recovery, kubernetes, redundancy, response_times, restarts, sharing,
                    volume_check)
 
 TREE = network_rows.TreeCommands()
@@ -15,5 +15,5 @@ GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFi
           rows.LargeFile(), programs.SourceTree(), *recovery.GROUPS, *ONCE]
 # The groups of `tools/bench --costs`.
 COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes,
-                                  clones, volume_check)
+                                  clones, volume_check, caching)
          for experiment in topic.EXPERIMENTS]
