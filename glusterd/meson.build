@@ -83,6 +83,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'server/cli_server.cc', 'server/exclusion_notes.cc', 'server/listener.cc', 'server/provisioner_server.cc',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/details.cc',
   'console/listener.cc',
+  'health/ok_to_stop.cc', 'health/stop_verdict.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -86,6 +86,7 @@ std::span<const Command> global_commands();
 std::span<const Command> health_commands();
 std::span<const Command> peer_commands();
 std::span<const Command> peer_setting_commands();
+std::span<const Command> peer_stop_commands();
 std::span<const Command> snapshot_commands();
 std::span<const Command> snapshot_config_commands();
 std::span<const Command> system_commands();

@@ -90,6 +90,7 @@ WordTree::WordTree() {
                                                global_commands(),
                                                peer_commands(),
                                                peer_setting_commands(),
+                                               peer_stop_commands(),
                                                snapshot_commands(),
                                                snapshot_config_commands(),
                                                system_commands(),

@@ -1,8 +1,13 @@
 // Deduplicates the clients that the bricks of a volume report.
 #include "glusterd/commands/client_kinds.h"
 
+#include <fmt/format.h>
+
 #include <set>
 #include <string>
+#include <string_view>
+
+#include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
 
@@ -16,6 +21,15 @@ std::string process_of(const std::string& uid) {
 }
 
 }  // namespace
+
+std::string describe_client(const nlohmann::json& process) {
+  constexpr std::string_view pid = "-PID:", host = "-HOST:";
+  std::string place = process_of(text_in(process, "uid"));
+  if (const std::size_t at = place.find(host); at != std::string::npos && place.starts_with(pid))
+    place.replace(at, host.size(), " on ").replace(0, pid.size(), "pid ");
+  const std::string kind = text_in(process, "process");
+  return fmt::format("{} ({})", kind.empty() ? "client" : kind, place);
+}
 
 void count_clients(nlohmann::json& nodes) {
   std::set<std::string> seen;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <string>
 
 namespace ashlar::glusterd {
 
@@ -9,5 +10,8 @@ namespace ashlar::glusterd {
 /// list in its field "processes". Each client is counted once, at its first appearance, however
 /// many bricks it is connected to.
 void count_clients(nlohmann::json& nodes);
+
+/// Describes the process of an element of "processes", as in "fuse (pid 4711 on client1)".
+std::string describe_client(const nlohmann::json& process);
 
 }  // namespace ashlar::glusterd

@@ -2,25 +2,16 @@
 #include <fmt/format.h>
 #include <strings.h>
 
-#include <optional>
 #include <string>
 #include <utility>
 
+#include "glusterd/commands/named_node.h"
 #include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-
-Outcome<Gfid> named_node(Services& services, const Fields& fields) {
-  TRY(const std::string host, fields.text("hostname"));
-  if (host == "localhost" || offload([&] { return services.node.is_local(host); }))
-    return services.cluster.state().node;
-  if (const std::optional<Pool::Node> node = services.pool.find_host(host))
-    return node->contact.uuid;
-  return refuse(fmt::format("{} is not part of cluster; see 'gluster pool list'", host));
-}
 
 /// Refuses a name that the other nodes have only in another case, which is probably a mistake.
 Outcome<Void> check_label_case(const ClusterState& state, const Gfid& node, const std::string& key,

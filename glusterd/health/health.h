@@ -22,6 +22,7 @@ namespace ashlar::glusterd {
 std::span<const Operation> health_operations();
 std::span<const Operation> mute_operations();
 std::span<const Operation> doctor_operations();
+std::span<const Operation> stop_operations();
 
 class Health final : public Feature {
  public:
@@ -33,13 +34,15 @@ class Health final : public Feature {
   explicit Health(Services& services) : history(services), services_(services) {}
 
   OperationGroups operations() const override {
-    return {health_operations(), mute_operations(), doctor_operations()};
+    return {health_operations(), mute_operations(), doctor_operations(), stop_operations()};
   }
 
   /// Returns the report of docs/reference/health-report.md within three seconds. Suspends.
   nlohmann::json pool(Age age);
   /// Returns this node's part of it. Suspends.
   NodeReport node(Age age);
+  /// Returns the reply to `peer-ok-to-stop`. Suspends.
+  Outcome<nlohmann::json> ok_to_stop(const Gfid& node);
   /// Waits for the checks that still run. Suspends.
   void close() {
     history.close();

@@ -3,10 +3,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "core/connected_client.h"
 #include "glusterfsd/heap_use.h"
+#include "protocol/handshake_keys.h"
 
 namespace ashlar {
 namespace {
@@ -33,8 +35,12 @@ Json clients_json(const Graph& graph) {
 
 Json processes_json(const Graph& graph) {
   Json processes = Json::array();
-  for (const ConnectedClient& client : clients_of(graph))
-    processes.push_back({{"uid", client.uid}, {"process", client.process}});
+  for (const ConnectedClient& client : clients_of(graph)) {
+    const bool is_reopening = std::ranges::count(client.calls, handshake_keys::reopening_call,
+                                                 &ConnectedClient::PendingCall::fop) > 0;
+    processes.push_back(
+        {{"uid", client.uid}, {"process", client.process}, {"is_reopening", is_reopening}});
+  }
   return processes;
 }
 

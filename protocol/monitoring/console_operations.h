@@ -1,4 +1,4 @@
-// The operations of the CLI protocol for the console and for mutes. See
+// The operations of the CLI protocol for the console, for mutes and for stopping a node. See
 // docs/internals/cli-protocol.md.
 #pragma once
 
@@ -15,5 +15,6 @@ inline constexpr std::string_view console_remove_token = "console-remove-token";
 inline constexpr std::string_view health_history = "health-history";
 inline constexpr std::string_view health_mute = "health-mute";
 inline constexpr std::string_view health_unmute = "health-unmute";
+inline constexpr std::string_view peer_ok_to_stop = "peer-ok-to-stop";
 
 }  // namespace ashlar::cli_protocol::op

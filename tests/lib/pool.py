@@ -3,7 +3,7 @@
 import os
 import signal
 
-from lib.shell import wait_for_daemon
+from lib.shell import run, wait_for_daemon
 from lib.volume import Volume
 
 
@@ -33,6 +33,11 @@ def kill_host(node):
     for program in ("glusterd", "glusterfsd", "glusterfs"):
         for pid in node.pids(program):
             os.kill(pid, signal.SIGKILL)
+
+
+def set_link(node, is_up):
+    """Without its link a node is silent: what is sent to it vanishes, and no connection is reset."""
+    run(["ip", "link", "set", f"veth{node.index}", *(("master", "br0") if is_up else ("nomaster",))])
 
 
 class PoolVolume(Volume):

@@ -1,19 +1,16 @@
 """A pool of the previous release is upgraded node by node while clients of both releases work."""
 
 import os
-import time
 
 from lib import trees
 from lib.case import timeout
+from lib.ok_to_stop import obstacles
 from lib.pool import PoolVolume, connected, probe
 from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
 from upgrade.previous import previous_pool_version, previous_release, previous_version, try_newer_command
-
-# A client retries a lost connection only every few seconds; see docs/guide/installing.md.
-RECONNECT_S = 10
 
 
 def make_volumes(nodes):
@@ -66,7 +63,8 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
         upgrade(node, box.ours)
         wait_for("the pool", lambda: all(connected(one) == 2 for one in nodes), poll_s=0.5)
         serve([node], volumes)
-        time.sleep(RECONNECT_S)
+        following = nodes[(nodes.index(node) + 1) % len(nodes)]
+        assert obstacles(node, following, "wait", "3m") == {("no-redundancy", volume.name) for volume in others}
         for volume in redundant:
             wait_for(f"the heals of {volume.name}", lambda v=volume: healed(v), timeout_s=120, poll_s=1)
         # Nodes of both releases change the configuration, and agree on the result.

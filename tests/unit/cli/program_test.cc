@@ -176,6 +176,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
   const std::vector<std::string> peer = {"peer accept [<HOSTNAME>]",
                                          "peer label [<HOSTNAME> [rack=<NAME>] [zone=<NAME>]]",
                                          "peer maintenance <HOSTNAME> {on|off}",
+                                         "peer ok-to-stop <HOSTNAME> [wait <DURATION>]",
                                          "peer probe <HOSTNAME> token <TOKEN>",
                                          "peer replace <HOSTNAME> [token <TOKEN>]",
                                          "peer recover {<LOST-HOSTNAME> ... | forget}"};

@@ -11,6 +11,7 @@ glusterd_daemon_test = executable('glusterd_daemon_test',
   'disk_encryption_test.cc',
   'rebalance_test.cc', 'self_heal_test.cc', 'settings_test.cc',
   'events_test.cc', 'failure_domains_test.cc', 'spares_test.cc', 'process_supervisor_test.cc',
+  'stop_verdict_test.cc',
   cpp_args: '-Wframe-larger-than=65536',
   override_options: jumbo, dependencies: [glusterd_daemon_dep, places_dep, gtest_main_dep])
 test('glusterd daemon', glusterd_daemon_test, timeout: 120)

@@ -183,6 +183,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;
+  bool reports_reopening_ = false;  ///< See handshake_keys::reopens.
   std::string volume_id_;
   std::string boot_id_;  ///< Of the brick's host; empty if the brick sends none.
   bool is_fenced_ = false;

@@ -262,6 +262,8 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
   reopen_all(session_);
+  if (reports_reopening_)
+    connection.post_message(msg::programs::handshake, msg::set_lk_ver, msg::SetLkVerRequest{});
   return check_may_connect();
 }
 
@@ -280,6 +282,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
   dict.set_int(generation::accepts_notices, 1);
+  if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);
   // A client that does not wait for a reconnect never asks what became of a request.
   if (reconnect_wait() > Nanos(0)) dict.set_int(request_log::token, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
@@ -313,6 +316,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
+  reports_reopening_ = dict.get_int(handshake_keys::reopens) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;

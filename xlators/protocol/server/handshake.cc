@@ -52,6 +52,7 @@ void HandshakeProgram::serve(IncomingCall& call) {
     case msg::set_lk_ver: {
       const auto request = xdr::read<msg::SetLkVerRequest>(in);
       if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+      if (auto* session = call.connection().state<Session>()) session->is_reopening = false;
       return call.reply_message(msg::SetLkVerReply{.lk_ver = request->lk_ver});
     }
     default:
@@ -151,6 +152,8 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   answer.set_int(relay::is_known, 1);
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
+  session->is_reopening = dict.get_int(handshake_keys::reopens) == 1;
+  if (session->is_reopening) answer.set_int(handshake_keys::reopens, 1);
   describe_generation(answer);
   if (dict.get_int(request_log::token) == 1) offer_request_log(*session, answer);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);

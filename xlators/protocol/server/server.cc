@@ -5,6 +5,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/handshake_keys.h"
 
 namespace ashlar::server {
 namespace {
@@ -350,6 +351,7 @@ std::vector<ConnectedClient> Server::connected_clients() const {
       if (const FdPtr fd = session->fds.find(signed_number))
         client.fds.push_back({.number = signed_number, .pid = fd->pid(), .flags = fd->flags()});
     }
+    if (session->is_reopening) client.calls.push_back({.fop = handshake_keys::reopening_call});
     for (const CallInProgress* at = session->calls; at; at = at->next()) {
       const Call& call = at->call();
       client.calls.push_back(

@@ -73,6 +73,7 @@ struct Session final : Slot {
   std::string username, password;
   std::string process_name, version;
   std::int64_t op_version = 0;
+  bool is_reopening = false;  ///< See handshake_keys::reopens.
   bool is_trusted = false;
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.

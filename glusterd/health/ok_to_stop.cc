@@ -1,0 +1,185 @@
+// Serves `peer ok-to-stop`. It asks the nodes for their health reports, the bricks for their
+// clients, and surveys the heal state of the sets. See docs/internals/pool-commands.md.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "glusterd/commands/client_kinds.h"
+#include "glusterd/commands/forwarding.h"
+#include "glusterd/commands/named_node.h"
+#include "glusterd/health/health.h"
+#include "glusterd/health/stop_verdict.h"
+#include "glusterd/health/volume_health.h"
+#include "glusterd/state/json_text.h"
+#include "protocol/monitoring/console_operations.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+/// What has not answered within this time counts as down.
+constexpr Nanos stop_answer_wait = std::chrono::seconds(4);
+/// The survey of a set ends after this time, and the answer is then no.
+constexpr Nanos stop_survey_time = std::chrono::seconds(5);
+constexpr std::size_t sets_at_once = 16;
+
+/// Returns nothing if the query is late. It then goes on in `nursery`, so it must own what it uses.
+/// Suspends.
+template <class T>
+std::optional<T> unless_late(Nursery& nursery, std::function<T()> query) {
+  return Cached<T>().get(nursery, Nanos{0}, stop_answer_wait, std::move(query));
+}
+
+/// Collects the facts on the sets that have a brick on one node. All members suspend.
+class StopInquiry {
+ public:
+  StopInquiry(Services& services, Nursery& nursery, const std::vector<PoolMember>& members,
+              const Gfid& node)
+      : services_(services), nursery_(nursery), members_(members), node_(node) {}
+
+  void examine(std::vector<VolumeToCheck>& volumes) {
+    std::vector<std::function<void()>> steps;
+    for (VolumeToCheck& one : volumes) {
+      const std::vector<std::span<const Brick>> sets = brick_sets(one.volume);
+      for (std::size_t i = 0; i < sets.size(); ++i)
+        if (needs_facts(one.volume, sets[i], node_))
+          steps.emplace_back([this, &one, i, set = sets[i]] {
+            SetFacts facts = facts_of(one.volume, set);
+            one.sets[i] = std::move(facts);
+          });
+    }
+    std::size_t next = 0;
+    parallel(std::vector<int>(std::min(sets_at_once, steps.size())), [&](int) {
+      while (next < steps.size()) steps[next++]();
+      return Void{};
+    });
+  }
+
+ private:
+  // The clients come first. One that connects between the two steps may have written without the
+  // brick until then, and the survey must find those changes.
+  SetFacts facts_of(const Volume& volume, std::span<const Brick> set) {
+    SetFacts facts;
+    facts.clients = parallel(set, [&](const Brick& brick) { return clients_of(volume, brick); });
+    const Nanos until = services_.lane.now() + stop_survey_time;
+    facts.survey = survey_set(
+        volume, set, [&](const Brick& brick) { return brick.node == node_; },
+        [&](const Brick& brick, const Json& args) { return read_copy(volume, brick, args); },
+        [&](const SetSurvey& so_far) {
+          facts.is_survey_cut_short = services_.lane.now() > until;
+          return facts.is_survey_cut_short || !has_current_quorum(volume, facts, so_far);
+        });
+    if (std::ranges::count(facts.survey.copies, CopyState::unknown, &SurveyedCopy::state) > 0)
+      add_heal_info(volume, facts);
+    return facts;
+  }
+
+  /// A node that has been late once is not asked again, so that it delays the answer only once.
+  std::optional<Json> ask(const Brick& brick, std::function<Json()> query) {
+    if (late_nodes_.contains(brick.node)) return std::nullopt;
+    std::optional<Json> answer = unless_late(nursery_, std::move(query));
+    if (!answer) late_nodes_.insert(brick.node);
+    return answer;
+  }
+
+  std::optional<BrickClients> clients_of(const Volume& volume, const Brick& brick) {
+    if (find_brick_report(members_, volume, brick).state != "online") return std::nullopt;
+    const std::optional<Json> answer = ask(brick, [&bricks = services_.bricks, volume, brick] {
+      const Json question = {{"what", "client-list"}};
+      return bricks.ask(volume, {brick}, msg::brick_status, question).front().value_or(Json());
+    });
+    if (!answer || !answer->contains("processes")) return std::nullopt;
+    BrickClients clients;
+    for (const Json& session : list_in(*answer, "processes")) {
+      BrickClient& client = clients[describe_client(session)];
+      ++client.sessions;
+      client.reopening += flag_in(session, "is_reopening") ? 1 : 0;
+    }
+    return clients;
+  }
+
+  Json read_copy(const Volume& volume, const Brick& brick, const Json& args) {
+    const std::string state = find_brick_report(members_, volume, brick).state;
+    std::optional<Json> answer;
+    if (state != "unknown" && state != "hung")
+      answer = ask(brick, [&bricks = services_.bricks, brick, args] {
+        return bricks.read_copy(brick, args);
+      });
+    return std::move(answer).value_or(answer_with(CopyState::unreachable));
+  }
+
+  /// Nodes of earlier releases cannot be surveyed, but their bricks answer a self-heal daemon.
+  void add_heal_info(const Volume& volume, SetFacts& facts) {
+    const cli_protocol::Request request{.op = std::string(cli_protocol::op::volume_heal_info),
+                                        .args = {{"volname", volume.name},
+                                                 {"words", Json::array({"info", "summary"})},
+                                                 {"list", "none"}},
+                                        .command = ""};
+    const auto run = [&services = services_, request]() -> Json {
+      if (const auto reply = forward(services, request)) return reply->data;
+      const Handler handler = services.find_operation(request.op)->handler;
+      return handler(services, Fields(request.args)).value_or(Json());
+    };
+    const std::optional<Json> info =
+        heal_infos_[volume.name].get(nursery_, Nanos{0}, stop_answer_wait, run);
+    const std::vector<Json> rows = list_in(info.value_or(Json()), "bricks");
+    for (SurveyedCopy& copy : facts.survey.copies) {
+      const auto row = std::ranges::find(rows, brick_name(copy.brick),
+                                         [](const Json& one) { return text_in(one, "name"); });
+      if (row != rows.end() && row->contains("counts"))
+        facts.has_heal_info_entries |= !object_in(*row, "counts").empty();
+      else if (copy.state == CopyState::unknown)
+        copy.state = CopyState::unreachable;
+    }
+  }
+
+  Services& services_;
+  Nursery& nursery_;
+  const std::vector<PoolMember>& members_;
+  const Gfid node_;
+  std::set<Gfid> late_nodes_;
+  std::map<std::string, Cached<Json>> heal_infos_;  // by volume
+};
+
+Outcome<Json> serve_ok_to_stop(Services& services, const Fields& fields) {
+  TRY(const Gfid node, named_node(services, fields));
+  return services.feature<Health>().ok_to_stop(node);
+}
+
+}  // namespace
+
+// A cached report could be from a node that has failed since, so each node is asked again.
+Outcome<Json> Health::ok_to_stop(const Gfid& node) {
+  std::vector<PoolMember> members = parallel(all_nodes(services_), [&](const Pool::Node& member) {
+    std::optional<Result<NodeReport>> report;
+    if (member.is_connected)
+      report = unless_late<Result<NodeReport>>(nursery_,
+                                               [this, member] { return ask(member, Age::recent); });
+    return PoolMember{member.contact.uuid, member.name(),
+                      std::move(report).value_or(fail(Errno::notconn, "glusterd"))};
+  });
+  if (std::ranges::count(members, node, &PoolMember::uuid) == 0)
+    return refuse("the node has just left the pool; see 'gluster pool list'");
+  std::ranges::sort(members, {}, &PoolMember::name);
+  std::vector<VolumeToCheck> volumes;
+  for (const auto& [name, record] : services_.cluster.state().volumes)
+    if (record.volume.status == VolumeStatus::started) volumes.push_back({record.volume});
+  StopInquiry(services_, nursery_, members, node).examine(volumes);
+  return stop_verdict(node, members, volumes,
+                      find_value(services_.cluster.state().options, "cluster.server-quorum-ratio"));
+}
+
+std::span<const Operation> stop_operations() {
+  static constexpr Operation operations[] = {
+      {cli_protocol::op::peer_ok_to_stop, serve_ok_to_stop, Access::inspect, false},
+  };
+  return operations;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,52 @@
+// Decides whether a node can be stopped, without any I/O. See docs/guide/rebooting.md.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "glusterd/heal/set_survey.h"
+#include "glusterd/health/pool_report.h"
+
+namespace ashlar::glusterd {
+
+/// A process that is connected to a brick. It has one session for each of its graphs.
+struct BrickClient {
+  std::size_t sessions = 0;
+  std::size_t reopening = 0;  ///< The sessions that are still reopening their files.
+};
+/// By a description of the process, which is the same on all bricks.
+using BrickClients = std::map<std::string, BrickClient>;
+
+/// The state of a set that has a brick on the node that is to stop.
+struct SetFacts {
+  /// By brick. An element is empty unless the brick is online and has answered.
+  std::vector<std::optional<BrickClients>> clients = {};
+  /// The copies on that node are leaving. The state of a copy on a node of an older release is
+  /// `unknown` if `heal info` has examined it instead.
+  SetSurvey survey = {};
+  bool is_survey_cut_short = false;
+  bool has_heal_info_entries = false;  ///< These do not show which copy is stale.
+};
+
+struct VolumeToCheck {
+  Volume volume;                              ///< It is started.
+  std::map<std::size_t, SetFacts> sets = {};  ///< By number; those for which needs_facts() holds.
+};
+
+/// Whether the set has a brick on the node, and could do without that node if all went well.
+bool needs_facts(const Volume& volume, std::span<const Brick> set, const Gfid& node);
+/// Whether the bricks that stay, and are not known to be offline or stale, form a quorum.
+bool has_current_quorum(const Volume& volume, const SetFacts& facts, const SetSurvey& survey);
+
+/// Returns the reply to `peer-ok-to-stop`. `members` are all nodes, and include `node`.
+/// quorum_ratio  the option cluster.server-quorum-ratio, or null
+nlohmann::json stop_verdict(const Gfid& node, const std::vector<PoolMember>& members,
+                            const std::vector<VolumeToCheck>& volumes,
+                            const std::string* quorum_ratio);
+
+}  // namespace ashlar::glusterd
