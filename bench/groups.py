@@ -7,7 +7,7 @@ import programs
 import recovery
 import rows
 from costs import (checksums, clones, data_recovery, kubernetes, many_clients, redundancy, response_times, restarts,
-                   sharing, volume_check)
+                   rolling_reboot, sharing, volume_check)
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
@@ -15,5 +15,5 @@ GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFi
           rows.LargeFile(), programs.SourceTree(), *recovery.GROUPS, *ONCE]
 # The groups of `tools/bench --costs`.
 COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes,
-                                  clones, volume_check, many_clients)
+                                  clones, volume_check, many_clients, rolling_reboot)
          for experiment in topic.EXPERIMENTS]
