@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import subprocess
 import threading
 import time
 from argparse import Namespace
@@ -11,6 +12,7 @@ from typing import Any
 
 from costs.experiment import Experiment, Values, experiment, seconds_of, sized
 from lib import lagging, network
+from lib.shell import wait_for
 from rows import Row
 
 _BLOCK = b"x" * 4096
@@ -81,17 +83,19 @@ def _failing_brick(form: str, fault: str) -> Experiment:
     return failing_brick
 
 
-@experiment("failing client", Row("write to the file that it was writing", "s", at_most=8))
+@experiment("failing client", Row("write to the file that it was writing", "s", at_least=4, at_most=8))
 def vanished_client(box: Any, options: Namespace) -> Values:
+    """A shorter time would show that the client had no lock."""
     site = _site(box, options, "2x3")
     holder = network.remote_node(box, 0)
-    mount = holder.mount(site.nodes[0], "vol")
-    with open(mount / "file", "wb", buffering=0) as file:
-        file.write(_BLOCK)
-        os.fsync(file.fileno())
-        with lagging.cut_off(holder):
-            yield seconds_of(lagging.write_synced, site.mount / "file", _BLOCK)
-        site.volume.wait_for_bricks(mount, 6)
+    path = holder.mount(site.nodes[0], "vol") / "file"
+    with subprocess.Popen(["dd", "if=/dev/zero", f"of={path}", "bs=512", "oflag=dsync", "status=none"]) as writer:
+        try:
+            wait_for("the first writes", lambda: path.exists() and path.stat().st_size > 10_000)
+            with lagging.cut_off(holder):
+                yield seconds_of(lagging.write_synced, site.mount / "file", _BLOCK)
+        finally:
+            writer.kill()
 
 
 def _slow_disk(form: str) -> Experiment:
