@@ -119,6 +119,7 @@ void Cluster::audit_cached_name(const Xlator& cache, const Gfid& directory) {
                    tap.holder_name(), directory.text().substr(0, 8), group);
   }
   if (shape().is_sharded) reached("the cache of a sharded volume answers");
+  if (keeps_brick_unverified) reached("a cache answers while a brick is unverified");
   if (unprotected.empty()) return;
   reached("a cache answers while a brick is away");
   if (are_clients_apart) reached("a cache answers while the clients reach different bricks");

@@ -116,6 +116,7 @@ class Cluster {
   /// Is called when a brick has carried out an UNLINK or a RENAME. It must not suspend.
   std::function<void(const NameChange&)> after_removal;
   bool are_clients_apart = false;  ///< Each client misses another brick of each group.
+  bool keeps_brick_unverified = false;
   bool are_renames_split = false;  ///< See Faults::split_renames().
   /// A process has lost its locks, and pauses before it copies this directory to a brick.
   std::optional<Gfid> paused_directory;

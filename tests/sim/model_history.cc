@@ -49,6 +49,8 @@ class ModelHistory {
     if (shape_.has_delegations() && !shape_.has_disk_faults() && draw(6) == 0) outlast_leases();
     if (shape_.has_delegations() && !shape_.has_disk_faults() && shape_.replica > 2 && draw(3) == 0)
       work_apart();
+    if (shape_.has_delegations() && shape_.has_disk_faults() && shape_.replica > 2 && draw(2) == 0)
+      work_unverified();
     VolumeChecker checker(cluster_);
     if (shape_.has_check) {
       if (!cluster_.may_be_behind) checker.check_in_calm([this] { work(few_bursts); });
@@ -148,6 +150,33 @@ class ModelHistory {
     // The daemon has lost no connection, so it would heal only after its timeout.
     for (const std::size_t brick : cluster_.volume().bricks())
       cluster_.network.cut(Cluster::link(*cluster_.daemon(), brick));
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+  }
+
+  /// One brick of each group loses power, and stays unverified because the daemon cannot reach it.
+  void work_unverified() {
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::size_t member = draw(shape_.replica);
+    std::vector<std::size_t> bricks;
+    for (const std::size_t group : cluster_.volume().groups())
+      bricks.push_back(group * shape_.replica + member);
+    for (const std::size_t brick : bricks) cluster_.file_system(brick).expect_power_loss(0);
+    work(1);
+    trace_.add(Trace::fault, "* bricks {} lose power and stay unverified", fmt::join(bricks, ", "));
+    for (const std::size_t brick : bricks) {
+      cluster_.part(Cluster::link(*cluster_.daemon(), brick), false);
+      cluster_.cut_power(brick);
+      cluster_.start_brick(brick);
+    }
+    this_fiber::sleep_for(5s);  // the clients connect again
+    cluster_.keeps_brick_unverified = cluster_.is_unverified(bricks.front());
+    work(few_bursts + 1);
+    cluster_.keeps_brick_unverified = false;
+    trace_.add(Trace::fault, "* the daemon reaches all bricks again");
+    for (const std::size_t brick : bricks)
+      cluster_.reunite(Cluster::link(*cluster_.daemon(), brick));
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 
