@@ -165,13 +165,14 @@ Outcome<Void> await_running_bricks(Services& services, const HealQuery& query) {
   const Nanos until = services.lane.now() + std::chrono::milliseconds(4500);
   for (;;) {
     TRY(const std::vector<Json> facts, per_brick(services, query, HealOp::count));
+    // A silent server has used up the time, and asking its glusterd would take as long again.
+    if (services.lane.now() >= until) return Void{};
     bool is_waiting = false;
     for (std::size_t i = 0; i < facts.size() && !is_waiting; ++i) {
       is_waiting = text_in(facts[i], "status") == "Brick is not connected" &&
                    services.bricks.is_online(query.volume.name, query.volume.bricks[i]);
     }
-    if (!is_waiting || services.lane.now() >= until ||
-        this_fiber::sleep_for(std::chrono::milliseconds(200)) == Wake::canceled)
+    if (!is_waiting || this_fiber::sleep_for(std::chrono::milliseconds(200)) == Wake::canceled)
       return Void{};
   }
 }
