@@ -34,7 +34,7 @@ inline constexpr KeyName heal_due{"ashlar.lag.heal-due"};
 /// brick that has stopped reading a connection sends notices to show that it is alive.
 inline constexpr std::uint32_t notice_procedure = 101;
 /// In a notice and in the refusal of a SETVOLUME, with the value 1: the brick's disk is stalled.
-inline constexpr KeyName stalled{"ashlar.lag.stalled"};
+inline constexpr KeyName is_stalled{"ashlar.lag.stalled"};
 /// In a notice, with the value 1: a brick may be failing, so the client is to check all its bricks.
 /// In check_ipc it asks the brick to send such a notice to its clients.
 inline constexpr KeyName alert{"ashlar.lag.alert"};

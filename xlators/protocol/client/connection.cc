@@ -310,7 +310,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   const Dict& dict = reply.dict.dict;
   const std::string text(dict.get_text("ERROR").value_or("no reason given"));
   if (reply.op_ret < 0) {
-    if (dict.contains(lag::stalled)) report_lag(lag::State::away);
+    if (dict.contains(lag::is_stalled)) report_lag(lag::State::away);
     const auto code = static_cast<Errno>(reply.op_errno);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }

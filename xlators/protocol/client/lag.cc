@@ -57,7 +57,7 @@ void ProtocolClient::handle_lag_notice(const Dict& notice) {
     report.xdata.set_int(lag::heal_due, 1);
     notify_parents(report);
   }
-  lag_.is_stalled = notice.contains(lag::stalled);
+  lag_.is_stalled = notice.contains(lag::is_stalled);
   if (!lag_.is_stalled || std::exchange(lag_.reports_stall, true)) return;
   nursery_.spawn([this] {
     while (lag_.is_stalled && !this_fiber::stopping()) {

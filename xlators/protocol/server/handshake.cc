@@ -66,7 +66,7 @@ msg::SetvolumeReply Server::set_volume(Connection& connection, const Dict& dict)
   if (Result<Void> greeted = greet(connection, dict, answer); !greeted) {
     const Error& error = greeted.error();
     // The stall has been logged, and every client retries until it ends.
-    if (!answer.contains(lag::stalled))
+    if (!answer.contains(lag::is_stalled))
       log_.warning("client {} from {} is not accepted: {}", text(dict, "process-uuid"),
                    connection.peer().text, describe(error));
     reply.op_ret = -1;
@@ -133,7 +133,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     return raise(Errno::acces, "Authentication failed");
   }
   if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
-    answer.set_int(lag::stalled, 1);
+    answer.set_int(lag::is_stalled, 1);
     return raise(Errno::again, "the brick's disk is stalled");
   }
   session->identity = identity_of(session->client->uid());

@@ -103,7 +103,7 @@ void StallWatch::send_notice(Connection& connection, std::optional<KeyName> requ
   const auto* session = connection.state<Session>();
   if (!session || session->is_lost || !session->accepts_lag_notices) return;
   msg::SetvolumeRequest notice;
-  if (is_stalled_) notice.dict.dict.set_int(lag::stalled, 1);
+  if (is_stalled_) notice.dict.dict.set_int(lag::is_stalled, 1);
   if (request) notice.dict.dict.set_int(*request, 1);
   connection.post_message(msg::programs::callback, lag::notice_procedure, notice);
 }
