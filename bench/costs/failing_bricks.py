@@ -129,6 +129,7 @@ def staying_bricks(box: Any, options: Namespace) -> Values:
     yield site.mount.log().count("disconnected from")
 
 
-EXPERIMENTS = [_failing_brick("replica3", "silent"), _failing_brick("replica3", "frozen"), _failing_brick("2x3", "hung"),
-               _failing_brick("disperse6", "silent"), _failing_brick("disperse6", "frozen"), vanished_client,
+EXPERIMENTS = [_failing_brick("replica3", "silent"), _failing_brick("replica3", "frozen"),
+               _failing_brick("2x3", "hung"), _failing_brick("disperse6", "silent"),
+               _failing_brick("disperse6", "frozen"), vanished_client,
                _slow_disk("replica3"), _slow_disk("disperse"), staying_bricks]

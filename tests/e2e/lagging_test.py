@@ -13,7 +13,7 @@ from lib.shell import wait_for
 
 
 def left_bricks(node):
-    return [one["text"] for one in health(node)[1]["problems"] if one["code"] == "brick-lagging"]
+    return "".join(one["text"] for one in health(node)[1]["problems"] if one["code"] == "brick-lagging")
 
 
 @for_kinds("replica3-silent-xfs", "2x3-frozen-ext4", "disperse6-hung-xfs", "arbiter-hung-ext4")
@@ -28,13 +28,14 @@ def programs_continue_and_heal_follows(box, kind):
             held.write(b"during")
             os.fsync(held.fileno())
             wait_for("the client's log", lambda: lagging.LEFT_BEHIND in site.mount.log())
-            wait_for("the health report", lambda: any(site.client.address in text for text in left_bricks(first)), poll_s=1)
+            wait_for("the health report", lambda: site.client.address in left_bricks(first), poll_s=1)
             lagging.write_synced(site.client.mount(first, "vol") / "from-a-new-mount", b"new")
             assert not worker.has_failed(), worker.finish()
         site.wait_for_return()
         held.write(b", after")
         worker.finish()
-        wait_for("both events", lambda: {"BRICK_LAGGING", "BRICK_REJOINED"} <= {post.body["event"] for post in receiver.posts})
+        for event in ("BRICK_LAGGING", "BRICK_REJOINED"):
+            wait_for(event, lambda event=event: any(post.body["event"] == event for post in receiver.posts))
     site.volume.wait_until_healed()
     wait_for("the end of the warning", lambda: not left_bricks(first), timeout_s=60, poll_s=1)
     assert (site.mount / "held").read_bytes() == b"during, after"
@@ -50,7 +51,8 @@ def test_a_library_client_continues_without_a_suspended_brick(box):
     with GfapiClient(volume.node, volume.node, volume.name) as client:
         assert client.ask("open", "f") == "ok"
         with lagging.suspended(volume.brick_pid(0)):
-            assert [client.ask(*words) for words in (("write", "f", "data"), ("fsync", "f"), ("close", "f"))] == ["ok"] * 3
+            for request in ("write f data", "fsync f", "close f"):
+                assert client.ask(request) == "ok"
 
 
 @timeout(120)

@@ -29,15 +29,15 @@ class IpcSendersTest : public PairTest {
   Names admitted(std::int32_t pid) {
     Names names;
     for (const ipc_requests::Row& row : ipc_requests::table) {
-      if (row.number == unsynced::query_ipc || row.number == lost_writes::known_crash_ipc) continue;
+      if (answered_by_client.contains(row.number)) continue;
       arrived.clear();
       const Result<Ipc::Reply> reply = send(Ipc{.op = row.number}, {.pid = pid});
       if (reply)
         names.insert(row.name);
       else
         EXPECT_EQ(reply.error().code, Errno::perm) << row.name;
-      // The server itself answers a seal.
-      EXPECT_EQ(arrived.contains(row.number), reply && row.number != seal::set_ipc) << row.name;
+      EXPECT_EQ(arrived.contains(row.number), reply && !answered_by_server.contains(row.number))
+          << row.name;
     }
     return names;
   }
@@ -47,9 +47,12 @@ class IpcSendersTest : public PairTest {
     return first;
   }
 
-  const Names of_any_client = {"clone support",     "renew lease",    "probe receiver",
-                               "begin replication", "save progress",  "query lost writes",
-                               "make loss final",   "set stray aside"};
+  const std::set<std::uint32_t> answered_by_client = {
+      unsynced::query_ipc, lost_writes::known_crash_ipc, lag::leave_ipc, lag::return_ipc};
+  const std::set<std::uint32_t> answered_by_server = {seal::set_ipc, lag::check_ipc};
+  const Names of_any_client = {"check brick",       "clone support",     "renew lease",
+                               "probe receiver",    "begin replication", "save progress",
+                               "query lost writes", "make loss final",   "set stray aside"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored"});
   std::set<std::uint32_t> arrived;

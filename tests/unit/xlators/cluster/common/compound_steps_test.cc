@@ -216,6 +216,8 @@ TEST_P(CompoundStepsTest, ABrickThatMissesTheWriteOrItsSetattrIsHealed) {
       if (misses_write) fail_on(one, 1, "", Errno::notconn);
       SimGroup::gate(one.graph(), 1).on_xdata = compound_keys::take_setattr;
       ASSERT_TRUE(one.send(Flush{.fd = fd}));
+      // The brick has missed the unlock too, and releases the lock only with the connection.
+      if (misses_write) group.network.cut(SimGroup::host(1));
       two.expect_extracted(two.root(), "f");
       group.network.cut(SimGroup::host(1));
       this_fiber::sleep_for(3s);
