@@ -3,6 +3,7 @@
 import os
 import time
 from argparse import Namespace
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -55,6 +56,33 @@ def second_read(box: Any, options: Namespace) -> Values:
             before = calls()
             _read_all(reader / "files", contents)
             yield calls() - before
+
+
+@experiment("caching, files of 110 KB read again by four threads on 2 x 3",
+            Row("all bricks up", "round trips", at_most=0.3), Row("one brick down", "round trips", at_most=0.3))
+def data_set(box: Any, options: Namespace) -> Values:
+    """The round trips for each file that one thread reads."""
+    threads = 4
+    volume, writer = _two_sets(box)
+    client, content = network.CountingClient(box), os.urandom(110_000)
+    names = [f"class{number % 8}/file{number}" for number in range(sized(options, 320, smoke=80))]
+    for name in names:
+        (writer / name).parent.mkdir(exist_ok=True)
+        (writer / name).write_bytes(content)
+    mount = client.mount(volume)
+
+    def read_all() -> None:
+        with ThreadPoolExecutor(threads) as pool:
+            assert all(pool.map(lambda name: (mount / name).read_bytes() == content, names))
+
+    for bricks in (_BRICKS, _BRICKS - 1):
+        if bricks < _BRICKS:
+            volume.kill_brick()
+        volume.wait_for_bricks(mount, bricks)
+        time.sleep(_SETTLE_S)
+        read_all()
+        time.sleep(_SETTLE_S)
+        yield client.round_trips(read_all) * threads / len(names)
 
 
 def _write_sources(top: Path, count: int) -> None:
@@ -129,4 +157,4 @@ def git(box: Any, options: Namespace) -> Values:
         mount.unmount()
 
 
-EXPERIMENTS = [second_read, compiler, git]
+EXPERIMENTS = [second_read, data_set, compiler, git]
