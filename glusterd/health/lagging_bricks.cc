@@ -47,6 +47,7 @@ void judge_lagging_bricks(const Volume& volume, const std::vector<PoolMember>& m
                           std::int64_t now_s, std::vector<Problem>& problems) {
   if (volume.status != VolumeStatus::started) return;
   for (const Brick& brick : volume.bricks) {
+    if (find_brick_report(members, volume, brick).state == "offline") continue;
     std::vector<std::string> clients;
     std::string reason;
     for (const auto& [client, event] : latest_lag_events(volume, brick, members)) {

@@ -91,7 +91,7 @@ class StopInquiry {
   std::optional<BrickClients> clients_of(const Volume& volume, const Brick& brick) {
     if (find_brick_report(members_, volume, brick).state != "online") return std::nullopt;
     const std::optional<Json> answer = ask(brick, [&bricks = services_.bricks, volume, brick] {
-      const Json question = {{"what", "client-list"}};
+      const Json question = {{"what", "client-list"}, {"check", true}};
       return bricks.ask(volume, {brick}, msg::brick_status, question).front().value_or(Json());
     });
     if (!answer || !answer->contains("processes")) return std::nullopt;
@@ -100,6 +100,7 @@ class StopInquiry {
       BrickClient& client = clients[describe_client(session)];
       ++client.sessions;
       client.reopening += flag_in(session, "is_reopening") ? 1 : 0;
+      client.is_silent |= flag_in(session, "is_silent");
     }
     return clients;
   }

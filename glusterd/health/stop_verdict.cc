@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "core/name_text.h"
@@ -235,14 +236,20 @@ void StopJudge::judge_clients(std::span<const Brick> set, const SetFacts& facts,
   constexpr std::size_t named_max = 10;
   if (!forms_quorum(*volume_, set.front(), counts)) return;
   std::map<std::string, std::size_t> sessions;
+  // A process that answers no brick is suspended or gone, which says nothing about its links.
+  std::set<std::string> answering;
   for (const std::optional<BrickClients>& clients : facts.clients)
-    for (const auto& [name, client] : clients.value_or(BrickClients()))
+    for (const auto& [name, client] : clients.value_or(BrickClients())) {
       sessions[name] = std::max(sessions[name], client.sessions);
+      if (!client.is_silent) answering.insert(name);
+    }
   std::map<std::size_t, std::vector<std::string>> absent, reopening;  // by brick
   for (const auto& process : sessions) {
     const auto on = [&](std::size_t i) {
       const auto found = facts.clients[i]->find(process.first);
-      return found == facts.clients[i]->end() ? BrickClient() : found->second;
+      if (found == facts.clients[i]->end()) return BrickClient();
+      return found->second.is_silent && answering.contains(process.first) ? BrickClient()
+                                                                          : found->second;
     };
     const auto is_ready = [&](std::size_t i) {
       return counts(i) && on(i).sessions - on(i).reopening == process.second;

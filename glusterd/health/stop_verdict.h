@@ -18,6 +18,7 @@ namespace ashlar::glusterd {
 struct BrickClient {
   std::size_t sessions = 0;
   std::size_t reopening = 0;  ///< The sessions that are still reopening their files.
+  bool is_silent = false;     ///< It has not answered the brick's ping.
 };
 /// By a description of the process, which is the same on all bricks.
 using BrickClients = std::map<std::string, BrickClient>;

@@ -87,6 +87,11 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
          return ipc_as_json(brick_xlator(graph), {.op = journal::status_ipc});
        }},
       {msg::brick_status, "qos", brick_qos_counters},
+      {msg::brick_status, "client-list",
+       [](Graph& graph, const Json& question) {
+         return question.contains("check") ? checked_client_list(graph)
+                                           : brick_status(graph, "client-list");
+       }},
       {msg::brick_status, "",
        [](Graph& graph, const Json& question) { return brick_status(graph, question.at("what")); }},
       {msg::xlator_info, "monitor",

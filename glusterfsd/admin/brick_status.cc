@@ -8,6 +8,7 @@
 
 #include "core/connected_client.h"
 #include "glusterfsd/heap_use.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar {
@@ -98,6 +99,17 @@ Json calls_json(const Graph& graph) {
 }
 
 }  // namespace
+
+Result<Json> checked_client_list(Graph& graph) {
+  Call call{.pid = pids::translator};
+  Ipc check{.op = lag::check_ipc};
+  TRY(const Ipc::Reply reply, graph.top().fop(call, check));
+  const std::string_view silent = reply.xdata.get_text(lag::silent_clients).value_or("");
+  Json processes = processes_json(graph);
+  for (Json& process : processes)
+    process["is_silent"] = silent.contains(process["uid"].get<std::string>() + "\n");
+  return Json{{"processes", processes}};
+}
 
 Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "clients") return Json{{"clients", clients_json(graph)}};

@@ -13,4 +13,9 @@ namespace ashlar {
 /// errors  opnotsupp: `what` is unknown
 Result<nlohmann::json> brick_status(Graph& graph, const std::string& what);
 
+/// Returns the status `client-list`, in which `is_silent` marks the clients that do not answer.
+/// Suspends.
+/// errors  timedout: the disk is stalled
+Result<nlohmann::json> checked_client_list(Graph& graph);
+
 }  // namespace ashlar

@@ -28,6 +28,15 @@ inline constexpr KeyName answers_pings{"ashlar.lag.answers-pings"};
 /// parent as the xdata of a CacheInvalidation.
 inline constexpr KeyName heal_due{"ashlar.lag.heal-due"};
 
+// --- Ending the session on a brick that a client can no longer reach ------------------------------
+
+/// In the handshake's request: a random number, which the client reveals to others only after it
+/// has closed the connection. In check_ipc it asks the brick to end the session with that number.
+inline constexpr KeyName session{"ashlar.lag.session"};
+/// In check_ipc and in a notice, together with `session`: the name of the protocol/client that has
+/// closed that session. The brick passes both to its clients, which may still reach that brick.
+inline constexpr KeyName left_brick{"ashlar.lag.left-brick"};
+
 // --- From a brick to its clients -----------------------------------------------------------------
 
 /// The callback that carries a notice. Its argument is a dictionary, like that of SETVOLUME. A
@@ -46,6 +55,9 @@ inline constexpr std::uint32_t check_ipc = 0x414c4701;
 /// In check_ipc, with any value: asks for some entries of the heal index. The reply has their gfids
 /// as text under this key, and recovery_keys::unverified_since if the brick is unverified.
 inline constexpr KeyName pending{"ashlar.lag.pending"};
+/// In the reply to a check_ipc from the brick's own process: the uids of the clients that have not
+/// answered a ping within a second, each followed by a newline.
+inline constexpr KeyName silent_clients{"ashlar.lag.silent-clients"};
 
 /// From protocol/server to storage/posix, which replies when its disk has completed a write.
 inline constexpr std::uint32_t probe_disk_ipc = 0x414c4702;

@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 
 from lib.case import timeout
 from lib.disks import LoopDisk
+from lib.lagging import frozen, link_cut
 from lib.ok_to_stop import obstacles, verdict, wait_until_ok
 from lib.pool import PoolVolume, kill_host, make_pool, set_link
 from lib.s3 import Gateway
@@ -140,6 +141,23 @@ def test_each_client_must_have_reconnected_and_reopened_its_files(box):
     restarted = Volume(second, volume.name, volume.bricks[1])
     assert "posixlk.posixlk[0](ACTIVE)" in restarted.statedump(restarted.brick_pid())
     holder.communicate()
+
+
+@timeout(300)
+def test_a_cut_link_and_a_hung_disk_are_noticed_on_an_idle_volume(box):
+    first, _, third = nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes, "replica", "3", kind="ext4")
+    user = box.node(glusterd=False)
+    mount = user.mount(first, volume.name)
+    wait_until_ok(first, first)
+    with link_cut(user, third):
+        assert obstacles(first, first) == {("client-not-connected", "vol")}
+        assert f"pid {mount.client_pid()} on " in verdict(first, first)["obstacle"][0]["text"]
+        wait_until_ok(first, third)
+    wait_until_ok(first, first)
+    with frozen(volume.bricks[2].parent):
+        assert str(volume.bricks[2]) in verdict(first, first)["obstacle"][0]["text"]
+    wait_until_ok(first, first)
 
 
 @timeout(300)

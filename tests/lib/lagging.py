@@ -49,6 +49,20 @@ def cut_off(node):
 
 
 @contextlib.contextmanager
+def link_cut(one, other):
+    """Drops the packets between two nodes, both of which still reach all others."""
+    def set_rules(action):
+        for node, peer in ((one, other), (other, one)):
+            node.run(["iptables-legacy", action, "INPUT", "-s", peer.address, "-j", "DROP"])
+
+    set_rules("-A")
+    try:
+        yield
+    finally:
+        set_rules("-D")
+
+
+@contextlib.contextmanager
 def suspended(pid):
     os.kill(pid, signal.SIGSTOP)
     try:

@@ -381,6 +381,21 @@ TEST(VanishedClient, LosesItsLocksUnlessItHasAPosixLock) {
       });
 }
 
+TEST(VanishedClient, OthersEndItsSessionOnABrickThatItHasLeft) {
+  for (const SetType& type : {replica3, disperse3})
+    on_site(type, [](LagSite& site) {
+      Graph &holder = site.connect("a"), &other = site.connect("b");
+      const FdPtr held = site.create(holder, "f"), locked = site.create(holder, "g");
+      const FdPtr fd = site.open(other, "f");
+      ASSERT_TRUE(SimClient(holder, 1).lock(locked, Flock::write));
+      ASSERT_TRUE(SimClient(holder, 1).write(held, 0, "x"));
+      site.silence(0, "a");
+      EXPECT_LT(site.time_write(other, fd), 8s);
+      EXPECT_TRUE(site.is_connected(other, 0));
+      EXPECT_FALSE(SimClient(other, 2).lock(site.open(other, "g"), Flock::write));
+    });
+}
+
 TEST(VanishedClient, AClientThatAnswersKeepsALockForWhichOthersWait) {
   on_site(replica3, [](LagSite& site) {
     Graph &holder = site.connect("a"), &other = site.connect("b");

@@ -153,6 +153,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void report_lag(lag::State state);
   void check_all_bricks(bool alerts_others);
   void check_brick(bool alerts_others);
+  std::vector<ProtocolClient*> all_bricks() const;
+  void send_check(Dict xdata);
+  void announce_departure();
   /// These answer lag::leave_ipc and lag::return_ipc.
   Result<Ipc::Reply> leave_brick();
   Result<Ipc::Reply> return_to_brick();
@@ -204,6 +207,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
     bool is_needed = false;    ///< See lag::return_ipc.
     bool reports_stall = false, is_checking = false;  ///< A fiber does so.
     Nanos check_after{0};
+    std::int64_t session = 0;         ///< See lag::session.
     Nanos absence{0}, away_until{0};  ///< After the brick was last left behind.
   };
   Lag lag_;

@@ -32,7 +32,11 @@ void ProtocolClient::offer_lag_keys(Dict& request) {
   const bool is_patient = ping_timeout == 0 || ping_timeout > default_ping_timeout_s;
   if (!is_patient || raw_options_.contains(lag::timeout_option))
     request.set_int(lag::answers_pings, 1);
-  if (is_redundant_) request.set_int(lag::notices, 1);
+  if (is_redundant_) {
+    request.set_int(lag::notices, 1);
+    lag_.session = static_cast<std::int64_t>(lane().random() >> 1);
+    request.set_int(lag::session, lag_.session);
+  }
   if (is_redundant_ && reported_down_) request.set_int(lag::heal_due, 1);
   if (lag_timeout() > Nanos(0) && !lag_.is_needed) request.set_int(lag::may_refuse, 1);
 }
@@ -52,6 +56,12 @@ void ProtocolClient::watch_for_lag(Connection& connection) {
 
 void ProtocolClient::handle_lag_notice(const Dict& notice) {
   if (notice.contains(lag::alert)) check_all_bricks(false);
+  if (const auto left = notice.get_text(lag::left_brick)) {
+    Dict request;
+    request.set_int(lag::session, notice.get_int(lag::session).value_or(0));
+    for (ProtocolClient* brick : all_bricks())
+      if (brick->name() == *left) brick->send_check(request);
+  }
   if (notice.contains(lag::heal_due)) {
     CacheInvalidation report;
     report.xdata.set_int(lag::heal_due, 1);
@@ -79,10 +89,36 @@ void ProtocolClient::report_lag(lag::State state) {
 /// that a call does not wait for one after the other. With `alerts_others`, the bricks' other
 /// clients do the same: one that began to wait later would meanwhile hold its locks.
 void ProtocolClient::check_all_bricks(bool alerts_others) {
+  for (ProtocolClient* brick : all_bricks()) brick->check_brick(alerts_others);
+}
+
+std::vector<ProtocolClient*> ProtocolClient::all_bricks() const {
+  std::vector<ProtocolClient*> bricks;
   for (const std::unique_ptr<Xlator>& xlator : graph().xlators())
-    if (xlator->type() == type())
-      // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
-      static_cast<ProtocolClient&>(*xlator).check_brick(alerts_others);
+    // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
+    if (xlator->type() == type()) bricks.push_back(static_cast<ProtocolClient*>(xlator.get()));
+  return bricks;
+}
+
+/// Does nothing without a connection, and does not wait for the reply.
+void ProtocolClient::send_check(Dict xdata) {
+  if (!rpc_ || !rpc_->connection() || !lag_.has_notices || is_stopping_) return;
+  nursery_.spawn([this, check = Ipc{.op = lag::check_ipc, .xdata = std::move(xdata)}]() mutable {
+    Call call;
+    if (const auto checked = every(call, check); !checked)
+      log_.debug("the check of the brick has failed: {}", describe(checked.error()));
+  });
+}
+
+/// A silent brick does not learn that the connection is closed, and would keep this client's locks.
+/// If only the link has failed, other clients can tell it.
+void ProtocolClient::announce_departure() {
+  Dict request;
+  request.set_text(lag::left_brick, name());
+  request.set_int(lag::session, lag_.session);
+  for (ProtocolClient* brick : all_bricks())
+    if (brick != this && std::ranges::equal(brick->parents(), parents()))
+      brick->send_check(request);
 }
 
 void ProtocolClient::check_brick(bool alerts_others) {
@@ -106,7 +142,12 @@ Result<Ipc::Reply> ProtocolClient::leave_brick() {
   if (!connection || lag_timeout() == Nanos(0)) return raise(Errno::again);
   if (!lag_.is_stalled && connection->silence() < lag_timeout()) return raise(Errno::again);
   const char* cause = lag_.is_stalled ? "its disk is stalled" : "it does not answer";
-  reached(lag_.is_stalled ? "a client leaves a stalled brick" : "a client leaves a silent brick");
+  if (lag_.is_stalled) {
+    reached("a client leaves a stalled brick");
+  } else {
+    reached("a client leaves a silent brick");
+    announce_departure();
+  }
   const Nanos now = lane().now();
   const bool is_repeated = lag_.absence > Nanos(0) && now - lag_.away_until < lag_memory;
   lag_.absence = is_repeated ? std::min(2 * lag_.absence, absence_max) : first_absence;

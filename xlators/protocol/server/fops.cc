@@ -198,7 +198,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (request && !may_send(session, call, request->sender))
       return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
     if (op.op == seal::set_ipc) return server.seal().set(server.lane());
-    if (op.op == lag::check_ipc) return server.stall_watch().check(call, op);
+    if (op.op == lag::check_ipc) return server.serve_check(call, op);
   }
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))

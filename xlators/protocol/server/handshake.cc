@@ -127,6 +127,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
   session->accepts_lag_notices = dict.get_int(lag::notices) == 1;
+  session->lag_number = dict.get_int(lag::session);
   session->answers_pings = dict.get_int(lag::answers_pings) == 1;
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);

@@ -73,6 +73,8 @@ class Server final : public Xlator, public ClientSource {
   using Xlator::fop;
   /// Answers qos::counters. The requests of clients do not pass here.
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
+  /// Answers lag::check_ipc with lag::silent_clients.
+  Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
 
   const Options& options() const { return options_; }
   /// Where it listens; for tests with port 0.
@@ -88,6 +90,8 @@ class Server final : public Xlator, public ClientSource {
   void ended(Connection& connection);
   /// Makes sure that the brick notices if this client vanishes.
   void watch_client(Connection& connection, Session& session);
+  /// Serves a client's lag::check_ipc. Suspends.
+  Result<Ipc::Reply> serve_check(Call& call, Ipc& op);
   StallWatch& stall_watch() { return stall_watch_; }
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }
@@ -115,6 +119,7 @@ class Server final : public Xlator, public ClientSource {
   void follow_generation(const std::string& before);
   void record_contention(const Client* holder);
   void follow_client(Connection& connection);
+  void end_closed_session(std::int64_t number);
   void check_sessions_again();
   void refuse_plain_connections();
   template <class M>

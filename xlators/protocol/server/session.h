@@ -83,6 +83,7 @@ struct Session final : Slot {
   bool is_watched = false;            ///< Server::follow_client() runs.
   bool is_contended = false;          ///< Other clients may be waiting for its locks.
   bool is_lost = false;
+  std::optional<std::int64_t> lag_number;  ///< See lag::session.
   std::uint64_t requests = 0;
   std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.

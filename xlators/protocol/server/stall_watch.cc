@@ -17,6 +17,12 @@ constexpr Nanos check_wait_max = std::chrono::seconds(lag::default_timeout_s);
 /// If no request of a full connection ends for this long, the client's timeouts apply.
 constexpr Nanos reassurance_max = std::chrono::seconds(40);
 
+Dict with_flag(KeyName key) {
+  Dict dict;
+  dict.set_int(key, 1);
+  return dict;
+}
+
 }  // namespace
 
 StallWatch::Request::Request(StallWatch& watch) : watch_(watch), round_(watch.round_) {
@@ -75,18 +81,17 @@ void StallWatch::set_stalled(bool is_stalled) {
   if (is_stalled)
     log_.warning(
         "the disk has completed no write for {} s (network.lag-timeout), so clients continue "
-        "without "
-        "this brick if they can; see dmesg, and whether the file system is frozen",
+        "without this brick if they can; see dmesg, and whether the file system is frozen",
         timeout_ / std::chrono::seconds(1));
   else
     log_.info("the brick no longer counts as stalled");
-  rpc_->for_each([&](Connection& connection) { send_notice(connection); });
+  notify_all();
 }
 
 void StallWatch::alert_clients() {
   if (server_.lane().now() < alert_after_ || !rpc_) return;
   alert_after_ = server_.lane().now() + alert_interval;
-  rpc_->for_each([&](Connection& connection) { send_notice(connection, lag::alert); });
+  notify_all(with_flag(lag::alert));
 }
 
 void StallWatch::wake_heal_daemons() {
@@ -95,16 +100,27 @@ void StallWatch::wake_heal_daemons() {
     const Wake wake = this_fiber::sleep_for(heal_delay);
     is_waking_ = false;
     if (wake == Wake::canceled || !rpc_) return;
-    rpc_->for_each([&](Connection& connection) { send_notice(connection, lag::heal_due); });
+    notify_all(with_flag(lag::heal_due));
   });
 }
 
-void StallWatch::send_notice(Connection& connection, std::optional<KeyName> request) const {
+void StallWatch::announce_departure(std::string_view brick, std::int64_t session) const {
+  Dict content;
+  content.set_text(lag::left_brick, brick);
+  content.set_int(lag::session, session);
+  notify_all(content);
+}
+
+void StallWatch::notify_all(const Dict& content) const {
+  if (rpc_) rpc_->for_each([&](Connection& connection) { send_notice(connection, content); });
+}
+
+void StallWatch::send_notice(Connection& connection, const Dict& content) const {
   const auto* session = connection.state<Session>();
   if (!session || session->is_lost || !session->accepts_lag_notices) return;
   msg::SetvolumeRequest notice;
+  notice.dict.dict = content;
   if (is_stalled_) notice.dict.dict.set_int(lag::is_stalled, 1);
-  if (request) notice.dict.dict.set_int(*request, 1);
   connection.post_message(msg::programs::callback, lag::notice_procedure, notice);
 }
 

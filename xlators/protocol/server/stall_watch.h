@@ -43,6 +43,8 @@ class StallWatch {
   }
   /// Sends lag::heal_due a moment later, when the brick has flagged what a lost session has left.
   void wake_heal_daemons();
+  /// Sends lag::left_brick and lag::session to all clients.
+  void announce_departure(std::string_view brick, std::int64_t session) const;
   /// Serves lag::check_ipc. Suspends. errors  timedout: the disk has completed no write
   Result<Ipc::Reply> check(Call& call, Ipc& op);
 
@@ -52,7 +54,8 @@ class StallWatch {
   void judge_probe();
   void set_stalled(bool is_stalled);
   void alert_clients();
-  void send_notice(Connection& connection, std::optional<KeyName> request = {}) const;
+  void send_notice(Connection& connection, const Dict& content = {}) const;
+  void notify_all(const Dict& content = {}) const;
   void reassure_unread_clients();
 
   Xlator& server_;

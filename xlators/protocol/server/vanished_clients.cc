@@ -1,4 +1,4 @@
-// Disconnects a client that does not answer while others wait for its locks
+// Finds the clients that no longer answer, and disconnects those that would block others
 // (docs/internals/lagging-bricks.md).
 #include "core/reached.h"
 #include "xlators/protocol/server/server.h"
@@ -9,6 +9,8 @@ namespace {
 constexpr Nanos quiet_time = std::chrono::milliseconds(500);
 /// Enough to read an answer that has arrived together with another client's request.
 constexpr Nanos reading_time = std::chrono::milliseconds(20);
+
+constexpr Nanos answer_time = std::chrono::seconds(1);
 
 /// Returns null once the connection is lost.
 Session* live_session(const Connection& connection) {
@@ -62,12 +64,62 @@ void Server::follow_client(Connection& connection) {
     reached("a brick disconnects a silent client");
     log_.warning(
         "disconnecting client {} from {}, because others wait for its locks and it has not "
-        "answered "
-        "for {} s (network.lag-timeout)",
+        "answered for {} s (network.lag-timeout)",
         client->uid(), connection.peer().text, options_.lag_timeout.count);
     connection.close(Error(Errno::notconn, name(), "the client does not answer"));
     stall_watch_.wake_heal_daemons();
   }
+}
+
+Result<Ipc::Reply> Server::serve_check(Call& call, Ipc& op) {
+  const std::optional<std::int64_t> number = op.xdata.get_int(lag::session);
+  if (!number) return stall_watch_.check(call, op);
+  if (const auto brick = op.xdata.get_text(lag::left_brick))
+    stall_watch_.announce_departure(*brick, *number);
+  else
+    end_closed_session(*number);
+  return Ipc::Reply{};
+}
+
+void Server::end_closed_session(std::int64_t number) {
+  ConnectionPtr closed;
+  if (rpc_)
+    rpc_->for_each([&](Connection& connection) {
+      const Session* session = live_session(connection);
+      if (session && session->lag_number == number) closed = ConnectionPtr(&connection);
+    });
+  if (!closed) return;
+  reached("a brick learns from another client that a session is closed");
+  log_.warning(
+      "disconnecting client {} from {}, because it cannot reach this brick and has left it",
+      closed->state<Session>()->client->uid(), closed->peer().text);
+  closed->close(Error(Errno::notconn, name(), "the client has closed the connection"));
+  stall_watch_.wake_heal_daemons();
+}
+
+Result<Ipc::Reply> Server::fop(Call& call, Ipc& op) {
+  if (op.op != lag::check_ipc) return next(call, op);
+  std::vector<ConnectionPtr> awaited;
+  if (rpc_)
+    rpc_->for_each([&](Connection& connection) {
+      const Session* session = live_session(connection);
+      if (session && session->accepts_lag_notices) awaited.emplace_back(&connection);
+    });
+  const Nanos began = lane().now();
+  for (const ConnectionPtr& connection : awaited) connection->ping();
+  TRY(Ipc::Reply reply, stall_watch_.check(call, op));
+  do {
+    if (this_fiber::sleep_for(reading_time) == Wake::canceled) return raise(Errno::canceled);
+    std::erase_if(awaited, [&](const ConnectionPtr& connection) {
+      return !live_session(*connection) || connection->last_heard() >= began ||
+             connection->is_full();
+    });
+  } while (!awaited.empty() && lane().now() - began < answer_time);
+  std::string uids;
+  for (const ConnectionPtr& connection : awaited)
+    uids += connection->state<Session>()->client->uid() + "\n";
+  reply.xdata.set_text(lag::silent_clients, uids);
+  return reply;
 }
 
 }  // namespace ashlar::server
