@@ -263,18 +263,46 @@ Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
 
 // --- Size and allocation ------------------------------------------------------------------------
 
-/// cost  1 round trip
+/// A file that shrinks may come to end in a hole, or in unsynced data. The piece of its new last
+/// byte is therefore truncated and synced first, so that no failure leaves the file shorter than
+/// was asked. Suspends; cost 1 round trip to size 0, else 2, or 4 if several pieces may shrink
+template <class F>
+Result<Answers<F>> Stripe::truncate_pieces(Call& call, const F& op, const FdPtr& fd,
+                                           FileState& state) {
+  const auto truncate = [&](std::size_t child) {
+    F piece = op;
+    piece.offset = state.layout.piece_size(child, op.offset);
+    return group_.wind(child, call, std::move(piece));
+  };
+  if (op.offset == 0) return group_.template ask_all<F>(group_.all(), truncate);
+  Call own = as_root(call);
+  Fstat ask{.fd = fd};
+  TRY(const Fstat::Reply now, fop(own, ask));
+  const std::uint64_t chunk = state.layout.chunk_size;
+  const std::uint64_t end_of_chunk = (op.offset + chunk - 1) / chunk * chunk;
+  if (now.stat.size <= end_of_chunk) return group_.template ask_all<F>(group_.all(), truncate);
+  const std::size_t last = state.layout.child_of(op.offset - 1);
+  TRY(PrePostReply first, truncate(last));
+  if (const auto synced = group_.wind(last, own, Fsync{.fd = fd}); !synced) {
+    if (cluster::is_disk_error(synced.error().code)) state.sync_error = synced.error();
+    return std::unexpected(synced.error());
+  }
+  Answers<F> answers = group_.template ask_all<F>(group_.all() - ChildSet::of(last), truncate);
+  answers[last].emplace(std::move(first));
+  return answers;
+}
+
+/// cost  that of truncate_pieces()
 template <class F>
 Result<PrePostReply> Stripe::truncate_file(Call& call, F& op, const InodePtr& inode) {
   TRY(FileState* const state, state_of(call, inode));
   if (!state) return group_.wind(0, call, op);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX)) return raise(Errno::inval);
-  const Answers<F> answers = group_.template ask_all<F>(group_.all(), [&](std::size_t child) {
-    F piece = op;
-    piece.offset = state->layout.piece_size(child, op.offset);
-    return group_.wind(child, call, std::move(piece));
-  });
+  FdPtr fd = Fd::anonymous(inode, O_RDWR);
+  if constexpr (FdFop<F>) fd = op.fd;
+  Result<Answers<F>> sent = truncate_pieces(call, op, fd, *state);
   state->are_pieces_synced = false;
+  TRY(const Answers<F> answers, std::move(sent));
   if (const ChildSet lost = failed(answers); !lost.empty())
     return std::unexpected(answers[lost.front()]->error());
   std::vector<const Iatt*> before, after;
@@ -287,8 +315,6 @@ Result<PrePostReply> Stripe::truncate_file(Call& call, F& op, const InodePtr& in
   std::vector<std::uint32_t> modes;
   modes.reserve(after.size());
   for (const Iatt* piece : after) modes.push_back(piece->mode);
-  FdPtr fd = Fd::anonymous(inode, O_RDWR);
-  if constexpr (FdFop<F>) fd = op.fd;
   TRY(reply.poststat.mode, mode_after(call, fd, *state, modes));
   return reply;
 }

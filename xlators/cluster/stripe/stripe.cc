@@ -354,7 +354,12 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   } else {
     if constexpr (std::same_as<F, Ipc>) {
       if (clones::is_query(op)) return clones::answer(clones::Support::none);
-      if (lost_writes::is_query(op)) return cluster::report_lost_writes(group_, call, op, false);
+      if (lost_writes::is_query(op)) {
+        const InodePtr file = inodes().find(lost_writes::file_in(op));
+        FileState* const known = file ? file->slots().get<FileState>(index()) : nullptr;
+        const bool has_error = known && std::exchange(known->sync_error, std::nullopt);
+        return cluster::report_lost_writes(group_, call, op, has_error);
+      }
     }
     FileState* state = nullptr;
     bool is_on_all = true;
@@ -369,6 +374,9 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       return group_.wind_all(group_.all(), call, op);
     };
     TRY(Answers<F> answers, to_all());
+    if (std::same_as<F, Fsync> && state)
+      if (auto earlier = std::exchange(state->sync_error, std::nullopt))
+        return std::unexpected(*std::move(earlier));
     if (!*answers[0]) return std::move(*answers[0]);
     for (const std::size_t child : failed(answers)) {
       const Errno code = answers[child]->error().code;

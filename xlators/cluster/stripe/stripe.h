@@ -97,6 +97,9 @@ class Stripe final : public EveryFopXlator<Stripe> {
     bool may_be_new = false;
     /// The name and the length of every piece are known to be durable.
     bool are_pieces_synced = false;
+    /// The error of the sync in a truncation. The bricks report it only once, so the next fsync
+    /// repeats it.
+    std::optional<Error> sync_error;
     RecentWrites recent_writes;
     /// The POSIX locks that this client was granted, and those that await_last_holder has covered.
     std::uint64_t grants = 0, awaited_grants = 0;
@@ -194,6 +197,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
                                 std::uint64_t offset);
   Result<Void> sync_pieces_once(const Call& call, const Write& op, FileState& state);
   Result<Write::Reply> append(const Call& call, const Write& op, FileState& state);
+  template <class F>
+  Result<Answers<F>> truncate_pieces(Call& call, const F& op, const FdPtr& fd, FileState& state);
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const InodePtr& inode);
   template <class F>

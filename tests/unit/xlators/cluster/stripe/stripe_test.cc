@@ -634,6 +634,46 @@ TEST_F(StripeDisks, AnFsyncFailsWithAnyPiece) {
     });
 }
 
+/// The file is to end in a hole, so the piece of its new last byte has to grow.
+TEST_F(StripeDisks, AnInterruptedTruncationLeavesAtLeastTheNewSize) {
+  for (const bool coalesces : {true, false})
+    for (const bool has_fd : {true, false})
+      with_volume([&] {
+        SimClient one = client(coalesces);
+        const FdPtr fd = create(one, "f");
+        ASSERT_TRUE(one.write(fd, 2 * chunk, pattern(chunk)));
+        const auto truncate = [&] {
+          return has_fd ? one.send(Ftruncate{.fd = fd, .offset = 2 * chunk})
+                        : one.send(Truncate{.loc = Loc::of(fd->inode()), .offset = 2 * chunk});
+        };
+        const std::string_view fop = has_fd ? "ftruncate" : "truncate";
+        script.fails = [&](const auto& request) {
+          return request.brick == 1 && request.fop == fop;
+        };
+        EXPECT_FALSE(truncate());
+        script.fails = {};
+        EXPECT_GE(read(one, fd).size(), 2 * chunk);
+        script.log.clear();
+        EXPECT_TRUE(truncate());
+        EXPECT_LT(script.find(1, "fsync", script.find(1, fop)), script.find(2, fop));
+        EXPECT_EQ(read(one, fd).size(), 2 * chunk);
+      });
+}
+
+TEST_F(StripeDisks, TheNextFsyncReportsTheFailedSyncOfATruncation) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    ASSERT_TRUE(one.write(fd, 0, pattern(3 * chunk)));
+    script.fails = [](const auto& request) { return request.fop == "fsync"; };
+    EXPECT_TRUE(one.send(Ftruncate{.fd = fd, .offset = 4 * chunk})) << "growth needs no sync";
+    EXPECT_FALSE(one.send(Ftruncate{.fd = fd, .offset = chunk}));
+    script.fails = {};
+    EXPECT_FALSE(one.send(Fsync{.fd = fd}));
+    EXPECT_TRUE(one.send(Fsync{.fd = fd}));
+  });
+}
+
 TEST_F(StripeDisks, TheFirstSynchronousWriteSyncsTheNameToo) {
   with_volume([&] {
     SimClient one = client();
