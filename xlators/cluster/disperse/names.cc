@@ -9,6 +9,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/common/change_outcome.h"
+#include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/disperse/disperse.h"
@@ -109,6 +110,29 @@ Result<F> checked_request(Group& group, Call& call, ChildSet members, bool is_cl
       if (!replaced.is_unanimous()) op.xdata.erase(replace_condition::key);
     }
   return op;
+}
+
+/// After an interrupted change, the members may differ on the name to be renamed. A rename that
+/// cannot move the same object on a quorum would fail, but would still destroy fragments of the file
+/// that it replaces.
+/// cost  0, or 1 round trip while the source's directory awaits heal. Suspends.
+/// errors  io: the name waits for heal · the bricks'
+Result<Void> check_source(Group& group, Call& call, const std::list<LockRef>& locks,
+                          ChildSet members, const Loc& source) {
+  const auto is_in_doubt = [&](const LockRef& held) {
+    return held->inode() == source.parent && held->has_doubt();
+  };
+  if (std::ranges::none_of(locks, is_in_doubt)) return Void{};
+  const Answers<Lookup> found =
+      group.wind_all(members, call, Lookup{.loc = Loc::of(source.parent, source.name)});
+  const ChildSet having = succeeded(found);
+  const auto object_on = [&](std::size_t child) { return identity_of((*found[child])->stat); };
+  if (having.empty() || group.is_quorum(most_alike(having, object_on))) return Void{};
+  if (!group.is_quorum(having | without_object(found))) return group.raise(Errno::notconn);
+  return group.raise(Errno::io,
+                     fmt::format("{}: the bricks differ on this name; start the bricks that are "
+                                 "down, and let self-heal run",
+                                 describe(source)));
 }
 
 /// The attributes of the created or renamed object in a reply; null if the fop returns none.
@@ -246,7 +270,8 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
 
 /// A CREATE includes the lock and the pre-op for the file's first write.
 /// cost  1 round trip under held locks; 1 more each for the first change while a brick is down, for
-///       a removal while heals are pending, and for the attributes of an existing file. Suspends.
+///       a removal while heals are pending, for the source of a rename then, and for the attributes
+///       of an existing file. Suspends.
 template <EntryWriteOrPut F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op))
@@ -271,6 +296,8 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
+  if constexpr (std::same_as<F, Rename>)
+    TRY_VOID(check_source(group_, call, locks, members(), op.from));
   TRY(F request, checked_request(group_, call, members(), is_clean(), op));
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();

@@ -335,6 +335,35 @@ TEST_F(FaultTest, ARenameThatOneOfTwoBricksHasDoneLosesNoFile) {
     }
 }
 
+/// After the first rename, "f" is missing on one brick, and "g" leads to a different file on each.
+/// A further rename of either name cannot reach a quorum, but would destroy fragments of "h".
+TEST_F(FaultTest, ARenameOfANameOnWhichTheBricksDifferReplacesNothing) {
+  for (const char* source : {"f", "g"})
+    for (const bool is_lock_kept : {true, false})
+      REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+        SCOPED_TRACE(fmt::format("{}, lock kept: {}", source, is_lock_kept));
+        auto graph = group.start_client();
+        GroupClient client(*graph, 1);
+        this_fiber::sleep_for(1s);
+        group.stop(1);
+        for (const char* name : {"f", "g", "h"}) make_file(client, name, name);
+        this_fiber::sleep_for(3s);
+        const Rename second{.from = named(client, source), .to = named(client, "h")};
+        SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+          return fop == "rename" ? Errno::notconn : Errno::ok;
+        };
+        EXPECT_FALSE(client.send(Rename{.from = named(client, "f"), .to = named(client, "g")}));
+        SimGroup::gate(*graph, 0).before = {};
+        if (!is_lock_kept) this_fiber::sleep_for(3s);
+        EXPECT_FALSE(client.send(second));
+        group.start(1);
+        GroupTest::settle();
+        heal_all(group);
+        EXPECT_EQ(outcome_of(client.content("h")), "h");
+        graph->stop();
+      }));
+}
+
 TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
   for (std::size_t away = 0; away < 3; ++away)
     for (const std::size_t reached : {(away + 1) % 3, (away + 2) % 3})
