@@ -112,19 +112,26 @@ Result<F> checked_request(Group& group, Call& call, ChildSet members, bool is_cl
   return op;
 }
 
+/// The bricks that are members of all the locks.
+ChildSet members_of(const Group& group, const std::list<LockRef>& locks) {
+  ChildSet all = group.all();
+  for (const LockRef& held : locks) all &= held->members();
+  return all;
+}
+
 /// After an interrupted change, the members may differ on the name to be renamed. A rename that
-/// cannot move the same object on a quorum would fail, but would still destroy fragments of the file
-/// that it replaces.
+/// cannot move the same object on a quorum would fail, but would still destroy fragments of the
+/// file that it replaces.
 /// cost  0, or 1 round trip while the source's directory awaits heal. Suspends.
 /// errors  io: the name waits for heal · the bricks'
 Result<Void> check_source(Group& group, Call& call, const std::list<LockRef>& locks,
-                          ChildSet members, const Loc& source) {
+                          const Loc& source) {
   const auto is_in_doubt = [&](const LockRef& held) {
     return held->inode() == source.parent && held->has_doubt();
   };
   if (std::ranges::none_of(locks, is_in_doubt)) return Void{};
-  const Answers<Lookup> found =
-      group.wind_all(members, call, Lookup{.loc = Loc::of(source.parent, source.name)});
+  const Answers<Lookup> found = group.wind_all(members_of(group, locks), call,
+                                               Lookup{.loc = Loc::of(source.parent, source.name)});
   const ChildSet having = succeeded(found);
   const auto object_on = [&](std::size_t child) { return identity_of((*found[child])->stat); };
   if (having.empty() || group.is_quorum(most_alike(having, object_on))) return Void{};
@@ -285,19 +292,14 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
     locks_.record_names(*locks.emplace_back(locks_, std::move(acquired)), one.names);
     turns.emplace_back(good_bricks_.state(*one.directory).names, Extent::of_names(one.names));
   }
-  const auto members = [&] {
-    ChildSet all = group_.all();
-    for (const LockRef& held : locks) all &= held->members();
-    return all;
-  };
+  const auto members = [&] { return members_of(group_, locks); };
   const auto for_changed = [&](auto work) -> Result<Void> {
     auto one = directories.begin();
     for (const LockRef& held : locks)
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
-  if constexpr (std::same_as<F, Rename>)
-    TRY_VOID(check_source(group_, call, locks, members(), op.from));
+  if constexpr (std::same_as<F, Rename>) TRY_VOID(check_source(group_, call, locks, op.from));
   TRY(F request, checked_request(group_, call, members(), is_clean(), op));
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
