@@ -119,6 +119,31 @@ ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::s
   return right ? set_times(group, call, look.loc, *right, on) : ChildSet();
 }
 
+Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,
+                                      const Iatt& stat) {
+  if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
+  Lookup look{.loc = Loc::of(group.inodes().intern(stat))};
+  look.xdata.set_int(keys::mdata, 1);
+  const auto others = group.wind_all(group.up() - ChildSet::of(child), call, look);
+  for (const std::size_t other : succeeded(others))
+    if ((*others[other])->stat.ctime > stat.ctime)
+      TRY_VOID(advance_ctime(group, call, child, **others[other]));
+  return Void{};
+}
+
+Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
+                           const Lookup::Reply& right) {
+  if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own
+  const Setattr op{.loc = Loc::of(group.inodes().intern(right.stat)),
+                   .stbuf = right.stat,
+                   .valid = setattr_valid::ctime};
+  const Result<Setattr::Reply> set = group.wind(child, call, op);
+  // The name that was removed may have been the last one by then.
+  if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
+    return std::unexpected(set.error());
+  return Void{};
+}
+
 Dict request_lost_by_writes() {
   Dict xdata;
   for (const KeyName key : {keys::mdata, keys::capability}) xdata.set_int(key, 1);

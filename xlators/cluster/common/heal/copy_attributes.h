@@ -25,6 +25,16 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
 /// cost  3 round trips. Suspends.
 ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
                     ChildSet on);
+/// A link, unlink or rename changes the ctime of its object, but marks only the directory for heal.
+/// So the heal of the name brings that time. The lookup of `right` must have asked for keys::mdata.
+/// cost  1 round trip. Suspends.
+/// errors  the child's
+Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
+                           const Lookup::Reply& right);
+/// As advance_ctime(), for a file that has just lost a name on the child.
+/// cost  0, or 2 round trips if the file has other names. Suspends.
+Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,
+                                      const Iatt& stat);
 /// The xdata of a lookup for restore_after_writes().
 Dict request_lost_by_writes();
 /// As finish_data(), but uses the reply of an earlier lookup.

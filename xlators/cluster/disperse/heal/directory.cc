@@ -249,6 +249,7 @@ bool Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
 Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
   Lookup look{.loc = place};
   look.xdata.set_int(ashlar::keys::gfidless_lookup, 1);
+  look.xdata.set_int(ashlar::keys::mdata, 1);
   EcXattrs::request(look.xdata);
   const Answers<Lookup> answers = group_.wind_all(held.locked(), call, look);
   ChildSet having = succeeded(answers);
@@ -303,8 +304,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     }
   }
   if (!is_kept) {
-    for (const std::size_t child : having)
-      TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
+    for (const std::size_t child : having) TRY_VOID(remove_name(call, child, place, stat(child)));
     return (having | gfidless).empty() ? Healed::clean : Healed::healed;
   }
   return propagate_name(call, held, place, answers, same.front());
@@ -326,7 +326,7 @@ Result<Healed> Healer::propagate_name(Call& call, const HeldLock& held, const Lo
     for (const std::size_t child : some) sinks.push_back(child);
   Healed outcome = Healed::clean;
   for (const std::size_t child : sinks) {
-    if (having.contains(child)) TRY_VOID(anonymous_.remove(call, child, place, stat(child)));
+    if (having.contains(child)) TRY_VOID(remove_name(call, child, place, stat(child)));
     TRY(const bool has_room, drop_other_type(call, child, stat(source)));
     if (has_room)
       TRY_VOID(make(call, child, place, source, **answers[source], with_object,
@@ -334,6 +334,13 @@ Result<Healed> Healer::propagate_name(Call& call, const HeldLock& held, const Lo
     outcome = worse(outcome, has_room ? Healed::healed : Healed::incomplete);
   }
   return outcome;
+}
+
+/// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends.
+Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place,
+                                 const Iatt& stat) {
+  TRY_VOID(anonymous_.remove(call, child, place, stat));
+  return advance_ctime_of_removed(group_, call, child, stat);
 }
 
 /// A symbolic link, device or pipe shares its gfid with its linkto file, and one may have replaced
@@ -393,10 +400,10 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   // An unlinked file that clients hold open is intact, so link it again. GlusterFS's bricks refuse.
   if (found && !is_there && !is_linkto(stat) &&
       group_.wind(child, call, Link{.from = known, .to = place}))
-    return Void{};
+    return advance_ctime(group_, call, child, right);
   if (is_there) {
     TRY(const bool is_moved, anonymous_.restore(call, child, object, place));
-    if (is_moved) return Void{};
+    if (is_moved) return advance_ctime(group_, call, child, right);
   }
   const bool has_content = stat.is_regular() || stat.is_dir();
   // A directory that cannot be located is recreated too.
@@ -426,6 +433,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
   } else if (is_there) {
     TRY_VOID(group_.wind(child, call, Link{.from = known, .to = place}));
+    TRY_VOID(advance_ctime(group_, call, child, right));
   } else {
     TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     TRY_VOID(group_.wind(

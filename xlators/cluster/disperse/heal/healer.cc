@@ -173,7 +173,7 @@ Result<std::string> Healer::describe_state(const Call& caller, const InodePtr& i
     if (found.is_busy) found.alike = keeping_up(before, found);
   }
   if (found.having.empty()) return std::unexpected(group_.relevant_error(found.answers));
-  // A brick that has missed a rename or a link keeps an older ctime after the heal of the name. No
+  // A brick keeps an older ctime if the heal of a name is interrupted before it sets that time. No
   // index lists such an object, so a caller would wait in vain for the daemon.
   if (!inode->is_root())
     found.differs_in_access = found.having != most_alike(found.having, [&](std::size_t child) {

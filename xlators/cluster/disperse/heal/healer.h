@@ -122,6 +122,7 @@ class Healer final : public HealWork {
                        const Lookup::Reply& directory);
   Result<Healed> propagate_name(Call& call, const HeldLock& held, const Loc& place,
                                 const Answers<Lookup>& answers, std::size_t source);
+  Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   Result<bool> drop_other_type(Call& call, std::size_t child, const Iatt& right);
   Result<Void> remove_without_gfid(Call& call, std::size_t child, const Loc& place,
                                    const Iatt& stat);

@@ -306,8 +306,6 @@ class Healer final : public HealWork {
   Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
                         const Inspection& found, ChildSet having);
   Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  Result<Void> advance_ctime_of_removed(Call& call, std::size_t child, const Iatt& stat);
-  Result<Void> advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right);
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Iatt& stat, bool is_there, Dict xdata);

@@ -255,7 +255,7 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
       const Iatt& old = found.seen[child]->stat;
       if (in_one_step.contains(child) && !old.is_dir() && !stat.is_dir() && !old.gfid.is_null()) {
         TRY_VOID(anonymous_.replace(call, child, place, old, stat.gfid, make_at));
-        TRY_VOID(advance_ctime_of_removed(call, child, old));
+        TRY_VOID(advance_ctime_of_removed(group_, call, child, old));
         continue;
       }
       TRY_VOID(remove_name(call, child, place, old));
@@ -534,7 +534,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   const bool is_there = there.has_value();
   if (is_there && (stat.is_dir() ? anonymous_.are_used() : anonymous_.can_replace())) {
     TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
-    if (is_moved) return advance_ctime(call, child, **found.answers[source]);
+    if (is_moved) return advance_ctime(group_, call, child, **found.answers[source]);
   }
   // A new object is empty. So is a new directory, even if the brick has its gfid under another
   // name.
@@ -546,7 +546,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   }
   replicas_.forget(*inode);
   TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
-  return is_there ? advance_ctime(call, child, **found.answers[source]) : Void{};
+  return is_there ? advance_ctime(group_, call, child, **found.answers[source]) : Void{};
 }
 
 /// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends.
@@ -557,36 +557,7 @@ Result<Void> Healer::remove_name(Call& call, std::size_t child, const Loc& place
   if (group_.up() != group_.all() && anonymous_.are_used() && !stat.is_dir() && stat.nlink == 1 &&
       !stat.gfid.is_null())
     reached("replicate heal: a removed file stays as an anonymous inode while a brick is down");
-  return advance_ctime_of_removed(call, child, stat);
-}
-
-/// For a file that has just lost one of several names on the child. Suspends.
-/// errors  the child's
-Result<Void> Healer::advance_ctime_of_removed(Call& call, std::size_t child, const Iatt& stat) {
-  if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
-  Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
-  look.xdata.set_int(keys::mdata, 1);
-  const auto others = group_.wind_all(group_.up() - ChildSet::of(child), call, look);
-  for (const std::size_t other : succeeded(others))
-    if ((*others[other])->stat.ctime > stat.ctime)
-      TRY_VOID(advance_ctime(call, child, **others[other]));
-  return Void{};
-}
-
-/// A link, unlink or rename changes the ctime of its object, but blames only the directory. So the
-/// heal of the name brings that time.
-/// cost  1 round trip. Suspends.
-/// errors  the child's
-Result<Void> Healer::advance_ctime(Call& call, std::size_t child, const Lookup::Reply& right) {
-  if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own
-  const Setattr op{.loc = Loc::of(group_.inodes().intern(right.stat)),
-                   .stbuf = right.stat,
-                   .valid = setattr_valid::ctime};
-  const Result<Setattr::Reply> set = group_.wind(child, call, op);
-  // The name that was removed may have been the last one by then.
-  if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
-    return std::unexpected(set.error());
-  return Void{};
+  return advance_ctime_of_removed(group_, call, child, stat);
 }
 
 /// The changelog with which heal creates a replica. The replica blames itself from the start, so

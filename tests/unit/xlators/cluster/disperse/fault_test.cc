@@ -364,6 +364,40 @@ TEST_F(FaultTest, ARenameOfANameOnWhichTheBricksDifferReplacesNothing) {
       }));
 }
 
+/// A listing takes its attributes from one brick, so each brick must have the right ctime.
+TEST_F(FaultTest, TheHealOfANameBringsTheCtimeOfItsFile) {
+  const SimGroup::Plan plan{.bricks = 3, .redundancy = 1, .has_times = true};
+  REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const auto link = [&](const std::string& from, const std::string& to) {
+      return client.send(Link{.from = named(client, from), .to = named(client, to)}).has_value();
+    };
+    for (const char* name : {"old", "linked", "unlinked"}) make_file(client, name, name);
+    EXPECT_TRUE(link("unlinked", "gone"));
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    EXPECT_TRUE(client.send(Rename{.from = named(client, "old"), .to = named(client, "renamed")}));
+    EXPECT_TRUE(link("linked", "second"));
+    EXPECT_TRUE(client.send(Unlink{.loc = named(client, "gone")}));
+    this_fiber::sleep_for(3s);
+    group.start(2);
+    GroupTest::settle();
+    heal_all(group);
+    for (const char* name : {"renamed", "linked", "unlinked"}) {
+      const auto ctime_on = [&](std::size_t brick) {
+        Call call;
+        Lookup look{.loc = Loc::of(client.root(), name)};
+        Xlator& child = SimGroup::gate(*graph, brick);
+        return child.fop(call, look).value().stat.ctime;
+      };
+      EXPECT_EQ(ctime_on(2), ctime_on(0)) << name;
+    }
+    graph->stop();
+  }));
+}
+
 TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
   for (std::size_t away = 0; away < 3; ++away)
     for (const std::size_t reached : {(away + 1) % 3, (away + 2) % 3})
