@@ -475,6 +475,46 @@ TEST_P(ReconnectTest, LeavesNothingOnTheBrickWhileItIsAway) {
   });
 }
 
+/// The brick grants the lock later, when no caller is left to release it.
+template <class F>
+void give_up_on_a_lock(SimBrick& brick, const std::function<F(InodePtr, bool)>& request) {
+  auto graph = brick.start_client();
+  this_fiber::sleep_for(1s);
+  const auto send = [&](std::uint64_t owner, bool is_unlock) {
+    Call call{.lk_owner = LkOwner::from_number(owner)};
+    call.deadline = graph->lane().now() + 2s;
+    F op = request(graph->inodes().root(), is_unlock);
+    const auto reply = graph->top().fop(call, op);
+    return reply ? Errno::ok : reply.error().code;
+  };
+  EXPECT_EQ(send(1, false), Errno::ok);
+  EXPECT_EQ(send(2, false), Errno::timedout);
+  EXPECT_EQ(send(1, true), Errno::ok);
+  this_fiber::sleep_for(1s);
+  EXPECT_EQ(brick.locks(), 0U);
+  EXPECT_EQ(send(3, false), Errno::ok);
+  EXPECT_EQ(send(4, false), Errno::timedout) << "the graph stops while this request waits";
+  graph->stop();
+}
+
+TEST(LockDeadline, ALockThatIsGrantedTooLateIsReleased) {
+  const std::uint64_t story = ReconnectTest::simulate(1, [](SimBrick& brick, SimNetwork&) {
+    give_up_on_a_lock<Inodelk>(brick, [](const InodePtr& root, bool is_unlock) {
+      return Inodelk{.loc = Loc::of(root),
+                     .volume = "test",
+                     .cmd = is_unlock ? LockCmd::setlk : LockCmd::setlkw,
+                     .flock = {.type = is_unlock ? Flock::unlock : Flock::write}};
+    });
+    give_up_on_a_lock<Entrylk>(brick, [](const InodePtr& root, bool is_unlock) {
+      return Entrylk{.loc = Loc::of(root),
+                     .volume = "test",
+                     .basename = "name",
+                     .cmd = is_unlock ? EntrylkCmd::unlock : EntrylkCmd::lock};
+    });
+  });
+  if (story == 0) GTEST_SKIP() << "needs root and a file system with xattrs";
+}
+
 TEST(ReconnectReplay, TellsTheSameStoryTwice) {
   std::set<std::uint64_t> stories;
   for (const std::uint64_t seed : {1, 2, 3, 4, 5}) {

@@ -70,6 +70,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   template <class F>
   Result<typename F::Reply> deliver(Call& call, F& op, bool& is_in_doubt);
   template <class F>
+  Result<typename F::Reply> lock_until_deadline(const Call& call, const F& op);
+  template <class F>
   Result<typename F::Reply> exchange(const ConnectionPtr& connection, Call& call, F& op);
   template <class F>
   Result<Void> finish(const ConnectionPtr& connection, Call& call, F& op, typename F::Reply& reply,

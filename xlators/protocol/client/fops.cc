@@ -42,6 +42,24 @@ Payload payload_of(const F& op) {
 template <class F>
 constexpr bool changes_data = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
+template <class F>
+concept InternalLock = AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>;
+
+/// The request that undoes `op`. Empty if `op` acquires no lock.
+template <InternalLock F>
+std::optional<F> unlock_of(F op) {
+  if constexpr (AnyOf<F, Inodelk, Finodelk>) {
+    if (op.cmd == LockCmd::getlk || op.flock.type == Flock::unlock) return std::nullopt;
+    op.cmd = LockCmd::setlk;
+    op.flock.type = Flock::unlock;
+  } else {
+    if (op.cmd == EntrylkCmd::unlock) return std::nullopt;
+    op.cmd = EntrylkCmd::unlock;
+  }
+  op.xdata = {};
+  return op;
+}
+
 constexpr Flock whole_file_unlock{.type = Flock::unlock};
 
 /// The range in which the request releases its owner's POSIX locks, if it does.
@@ -147,6 +165,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
     if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
+  if constexpr (InternalLock<F>)
+    if (call.deadline != never && unlock_of(op)) return lock_until_deadline(call, op);
   bool is_in_doubt = false;
   if constexpr (std::same_as<F, Write>) {
     Result<Write::Reply> reply = deliver(call, op, is_in_doubt);
@@ -154,6 +174,34 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   } else {
     return deliver(call, op, is_in_doubt);
   }
+}
+
+/// The brick does not know the caller's deadline, and may grant the lock after it. A fiber of its
+/// own therefore awaits the reply, and releases the lock if the caller has given up.
+template <class F>
+Result<typename F::Reply> ProtocolClient::lock_until_deadline(const Call& call, const F& op) {
+  struct Attempt {
+    std::optional<Result<typename F::Reply>> outcome;
+    bool is_abandoned = false;
+    WaitQueue answered;
+  };
+  TRY_VOID(usable(call));
+  const auto attempt = std::make_shared<Attempt>();
+  nursery_.spawn([this, attempt, own = Call(call), request = F(op)]() mutable {
+    own.deadline = never;
+    std::optional<F> unlock = unlock_of(request);
+    bool is_in_doubt = false;
+    attempt->outcome.emplace(deliver(own, request, is_in_doubt));
+    attempt->answered.wake_all();
+    if (!attempt->is_abandoned || !*attempt->outcome || !unlock) return;
+    if (const auto released = deliver(own, *unlock, is_in_doubt); !released)
+      log_.info("cannot release a lock in {} that was granted too late: {}", request.volume,
+                describe(released.error()));
+  });
+  const Wake wake = attempt->answered.wait(call.deadline);
+  if (attempt->outcome) return *std::move(attempt->outcome);
+  attempt->is_abandoned = true;
+  return raise(wake == Wake::canceled ? Errno::canceled : Errno::timedout);
 }
 
 template <class F>
