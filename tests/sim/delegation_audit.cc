@@ -22,7 +22,11 @@ void DelegationLedger::restarted() {
 void DelegationLedger::renewing(const Call& call, const Dict& request) {
   Holder& holder = holder_of(call);
   if (const auto name = request.get_text(holder_name_key)) holder.name = *name;
-  if (request.contains(delegation::last_key)) holder.grants.clear();
+  if (request.contains(delegation::last_key)) {
+    holder.grants.clear();
+    // The reply to a listing that is still under way may report a grant, which has no lease.
+    holder.lease_end = Nanos(0);
+  }
   for (const delegation::Id id : delegation::ids_in(request)) {
     holder.grants.erase(id);
     holder.returned.insert(id);
