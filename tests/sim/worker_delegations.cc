@@ -2,6 +2,14 @@
 #include "tests/sim/worker.h"
 
 namespace ashlar::sim {
+namespace {
+
+std::string compared_attributes(const Iatt& stat) {
+  return fmt::format("mtime {}.{:09}, ctime {}.{:09}, {} links and mode {:o}", stat.mtime.sec,
+                     stat.mtime.nsec, stat.ctime.sec, stat.ctime.nsec, stat.nlink, stat.mode);
+}
+
+}  // namespace
 
 /// A listing acquires a directory. Other workers change the root meanwhile.
 void Worker::acquire_directories() {
@@ -40,11 +48,11 @@ void Worker::compare_with_bricks() {
     Lookup uncached{.loc = place->loc};
     uncached.xdata.set_int(DictKey("sim.uncached"), 1);
     const auto real = session_->send(uncached);
-    const Iatt& seen = *place->stat;
-    if (real && (seen.mtime != real->stat.mtime || seen.ctime != real->stat.ctime ||
-                 seen.nlink != real->stat.nlink || seen.mode != real->stat.mode))
-      cluster_.trace().wrong("{} has cached times, links or a mode of {} that the bricks lack",
-                             user_, path);
+    if (!real) continue;
+    const std::string cached = compared_attributes(*place->stat);
+    if (const std::string stored = compared_attributes(real->stat); cached != stored)
+      cluster_.trace().wrong("{} has cached {} for {}, but the bricks have {}", user_, cached, path,
+                             stored);
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "protocol/permissions.h"
 #include "protocol/quota/client_keys.h"
+#include "protocol/slow_clock.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -59,10 +60,12 @@ bool LocalChanges::is_writable(const Gfid& directory) {
 
 // --- Names --------------------------------------------------------------------------------------
 
-/// With an mtime in the future, the directory's times would depend on the order of the replay.
+/// With an mtime in the future, the directory's times would depend on the order of the replay. After
+/// a stamp from a slow clock, its ctime would depend on which of its copies get the change.
 Directory* LocalChanges::parent_for(const Call& call, const Loc& loc) {
   const Object* parent = cache_.stable_object(loc.pargfid());
   if (!parent || !is_writable(loc.pargfid()) || parent->stat.mtime > parent->stat.ctime ||
+      is_from_slow_clock(call.time, parent->stat.ctime) ||
       !permits(call, *parent, acl::write | acl::execute))
     return nullptr;
   return cache_.directory(loc.pargfid());
@@ -218,6 +221,7 @@ LocalChanges::Answer<Write> LocalChanges::apply(const Call& call, const Write& o
   Record* record = log_.open_record(gfid);
   Object* file = cache_.stable_object(gfid);
   if (!record || !file || !is_writable(file->parent)) return {};
+  if (is_from_slow_clock(call.time, file->stat.ctime)) return {};
   std::string& data = record->data;
   const std::uint64_t offset = op.fd->flags() & O_APPEND ? data.size() : op.offset;
   if (offset > data.size() || offset + op.data.size() > file_bytes_max) return {};

@@ -5,6 +5,7 @@
 
 #include "core/call.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/slow_clock.h"
 
 namespace ashlar::posix {
 namespace {
@@ -32,13 +33,6 @@ Result<Mdata> first_mdata(const Node& node, std::uint32_t flags, const FileTime&
   return Mdata{.ctime = flags & time_flags::ctime ? time : backend.ctime,
                .mtime = backend.mtime,
                .atime = flags & time_flags::atime ? time : backend.atime};
-}
-
-/// Whether the stamp is too old for a request that another one has overtaken. The client's clock
-/// has then been set back, or is slower than that of the previous writer.
-bool is_from_slow_clock(const FileTime& time, const FileTime& ctime) {
-  constexpr std::int64_t overtaken_max_s = 2;
-  return time.sec + overtaken_max_s < ctime.sec;
 }
 
 FileTime next_nanosecond(const FileTime& time) {

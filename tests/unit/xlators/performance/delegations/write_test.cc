@@ -103,6 +103,30 @@ TEST_F(WriteDelegationTest, AnotherClientSeesWhatTheWriterHasSeen) {
   });
 }
 
+TEST_F(WriteDelegationTest, AWriteAdvancesTheCtimeAfterTheClockWasSetBack) {
+  share("replica3", [&](App& writer, App& other) {
+    const FdPtr fd = writer.send(Create{.loc = in_d("f"), .flags = O_RDWR, .mode = 0644}).fd;
+    const FileTime before = writer.send(Fstat{.fd = fd}).stat.ctime;
+    lane.shift_clock(-1h);
+    writer.write(fd, "new");
+    const FileTime seen = writer.send(Fstat{.fd = fd}).stat.ctime;
+    EXPECT_GT(seen, before);
+    EXPECT_EQ(seen, other.stat("d/f").ctime);
+  });
+}
+
+TEST_F(WriteDelegationTest, ANewNameAdvancesTheCtimeOfItsDirectoryAfterTheClockWasSetBack) {
+  share("replica3", [&](App& writer, App& other) {
+    const Stat stat{.loc = Loc::of(directory)};
+    const FileTime before = writer.send(stat).stat.ctime;
+    lane.shift_clock(-1h);
+    writer.send(Symlink{.loc = in_d("link"), .linkname = "0"});
+    const FileTime seen = writer.send(stat).stat.ctime;
+    EXPECT_GT(seen, before);
+    EXPECT_EQ(seen, other.stat("d").ctime);
+  });
+}
+
 TEST_F(WriteDelegationTest, ARecallWaitsForTheWholeLog) {
   share("1", [&](App& writer, App& other) {
     constexpr std::size_t files = 800;
