@@ -75,6 +75,8 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
     if (op.offset == 0 && op.xdata.contains(delegation::id_key)) return acquire_and_list(call, op);
   if (op.offset == 0) return begin_listing(call, op);
   if (!may_list()) return group_.raise(Errno::notconn);
+  // The attributes of later entries must not rely on what was known when the listing began.
+  if (std::same_as<F, Readdirp> && !op.fd->is_anonymous()) recheck_listings(call, op.fd->inode());
   if (!open || open->listed.empty()) {
     // The listing began through another descriptor. Its offset means nothing to the other children.
     const std::optional<std::size_t> origin = child_of_offset(group_, op.offset);

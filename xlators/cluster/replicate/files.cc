@@ -157,16 +157,19 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
                               std::vector<DirEntry>& entries, bool are_settled) {
   std::erase_if(entries,
                 [&](const DirEntry& entry) { return is_hidden(directory, entry.name, call); });
-  const bool all_clean =
-      (are_settled || clean_ == group_.all()) && !group_.options().consistent_metadata;
+  const bool none_blamed = are_settled || clean_ == group_.all();
+  const auto is_good_here = [&](const InodeState* state) {
+    if (!state || !replicas_.is_known(*state))
+      return none_blamed && !group_.options().consistent_metadata;
+    // Another client may have blamed the replica since it was assessed.
+    const bool is_current =
+        none_blamed || state->known_until != never || lane().now() - state->checked_at < clean_for;
+    return is_current && (state->readable.data & state->readable.metadata).contains(child);
+  };
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;
     const InodePtr inode = inodes().find(entry.stat.gfid);
-    const InodeState* state = inode ? replicas_.find_state(*inode) : nullptr;
-    const bool is_known = state && replicas_.is_known(*state);
-    const bool is_good =
-        is_known ? state->readable.data.contains(child) && state->readable.metadata.contains(child)
-                 : all_clean;
+    const bool is_good = is_good_here(inode ? replicas_.find_state(*inode) : nullptr);
     if (!is_good || entry.dict.contains(lost_writes::loss_key)) entry.stat = {};
   }
 }

@@ -47,6 +47,8 @@ void Replicate::recheck_blame(const Call& call, const InodePtr& inode) {
         reached("replicate: a reader finds another client's blame");
         replicas_.forget(*inode);
       }
+      // The caller may continue before all children have answered.
+      if (reply->xdata.get_int(keys::link_count).value_or(0) != 0) clean_.remove(child);
       progress->answered.add(child);
       progress->changed.notify_all();
       return reply;

@@ -1166,5 +1166,66 @@ TEST_F(IncompleteReplicaTest, HealMakesTheReplicasOfALargeDirtyFileEqual) {
       });
 }
 
+class OutdatedListingTest : public IncompleteReplicaTest {
+ public:
+  static constexpr int file_count = 20;
+
+  /// The client lists the first brick, and has assessed all files.
+  void with_files(const std::function<void(GroupClient&, Readdirp)>& body) {
+    with({.options = {{"read-subvolume-index", "0"}}}, [&](GroupClient& client) {
+      std::vector<FdPtr> files;
+      for (int i = 0; i < file_count; ++i) make_file(client, fmt::format("f{}", i), "x");
+      settle();
+      for (int i = 0; i < file_count; ++i)
+        files.push_back(open_file(client, fmt::format("f{}", i)));
+      const auto opened = client.send(Opendir{.loc = Loc::of(client.root())});
+      ASSERT_TRUE(opened);
+      body(client, {.fd = opened->fd, .size = 1024});
+    });
+  }
+  void change_modes_without_first_brick() const {
+    in_other_client([](GroupClient& other) {
+      SimGroup::gate(other.graph(), 0).before = [](std::string_view) { return Errno::notconn; };
+      for (int i = 0; i < file_count; ++i) {
+        const auto found = other.lookup(fmt::format("f{}", i));
+        ASSERT_TRUE(found);
+        ASSERT_TRUE(other.send(Setattr{.loc = Loc::of(other.inode(found->stat)),
+                                       .stbuf = {.mode = 0700},
+                                       .valid = setattr_valid::mode}));
+      }
+    });
+  }
+  /// Returns the number of files in the rest of the listing.
+  static int expect_no_old_mode(GroupClient& client, Readdirp op) {
+    int files = 0;
+    for (auto page = client.send(op); page && !page->entries.empty(); page = client.send(op)) {
+      op.offset = page->entries.back().d_off;
+      for (const DirEntry& entry : page->entries) {
+        if (!entry.name.starts_with("f")) continue;
+        ++files;
+        EXPECT_TRUE(!entry.stat.is_valid() || (entry.stat.mode & 07777) == 0700) << entry.name;
+      }
+    }
+    return files;
+  }
+};
+
+TEST_F(OutdatedListingTest, AnOldAssessmentDoesNotVouchForListedAttributes) {
+  with_files([&](GroupClient& client, const Readdirp& op) {
+    change_modes_without_first_brick();
+    EXPECT_EQ(expect_no_old_mode(client, op), file_count);
+  });
+}
+
+TEST_F(OutdatedListingTest, AListingThatContinuesAfterAPauseNoticesNewBlame) {
+  with_files([&](GroupClient& client, Readdirp op) {
+    const auto first = client.send(op);
+    ASSERT_TRUE(first && !first->entries.empty());
+    op.offset = first->entries.back().d_off;
+    change_modes_without_first_brick();
+    EXPECT_GT(expect_no_old_mode(client, op), 0);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar
