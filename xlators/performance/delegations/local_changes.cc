@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/fops/slow_clock.h"
 #include "protocol/permissions.h"
 #include "protocol/quota/client_keys.h"
-#include "protocol/slow_clock.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -60,8 +60,8 @@ bool LocalChanges::is_writable(const Gfid& directory) {
 
 // --- Names --------------------------------------------------------------------------------------
 
-/// With an mtime in the future, the directory's times would depend on the order of the replay. After
-/// a stamp from a slow clock, its ctime would depend on which of its copies get the change.
+/// With an mtime in the future, the directory's times would depend on the order of the replay.
+/// With a stamp from a slow clock, its ctime would depend on which of its copies get the change.
 Directory* LocalChanges::parent_for(const Call& call, const Loc& loc) {
   const Object* parent = cache_.stable_object(loc.pargfid());
   if (!parent || !is_writable(loc.pargfid()) || parent->stat.mtime > parent->stat.ctime ||

@@ -5,7 +5,7 @@
 
 #include "core/call.h"
 #include "protocol/encoding/big_endian.h"
-#include "protocol/slow_clock.h"
+#include "protocol/fops/slow_clock.h"
 
 namespace ashlar::posix {
 namespace {
