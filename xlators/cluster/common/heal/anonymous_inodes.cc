@@ -184,14 +184,21 @@ Result<Void> AnonymousInodes::keep_during(ChildSet children, const InodePtr& fil
 
 /// Moves the directory to the hidden directory. Returns false if it must be removed instead,
 /// because another directory on the child has its gfid.
-/// cost  3 round trips. Suspends.
+/// cost  6 round trips. Suspends.
 /// errors  the children's
 Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, const Loc& place,
                                              const Iatt& stat) {
   // Even if the other children removed the directory, they may only have moved its contents.
   const InodePtr directory = group_.inodes().intern(stat);
   if (!is_located_at(call, child, directory, place).value_or(false)) return false;
-  const Result<Void> moved = set_aside(call, child, place, stat.gfid);
+  // move_directory() renames whatever has the name at which it has found the directory. The lock
+  // keeps the caller from giving that name to another object in between.
+  const auto move_aside = [&]() -> Result<Void> {
+    TRY(const auto here, unless_gone(group_.wind(child, call, Lookup{.loc = place})));
+    if (!here) return Void{};  // the heal of its new name has moved it
+    return set_aside(call, child, place, stat.gfid);
+  };
+  const Result<Void> moved = with_names_lock(call, ChildSet::of(child), directory, move_aside);
   if (moved) return true;
   // An earlier directory with the same gfid is already there, and is not empty.
   if (moved.error() == Errno::notempty || moved.error() == Errno::exist) return false;

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <filesystem>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "tests/unit/xlators/cluster/common/group_test.h"
 
@@ -54,6 +56,45 @@ TEST_F(AnonymousInodesTest, NoClientFindsThemByNameOrByGfid) {
         EXPECT_FALSE(client->lookup(home, "aside"));
       }
       graph->stop();
+    }));
+}
+
+/// The heal of the new name finds the directory under its old name, and renames it. The heal of the
+/// old name must not put a file there in between.
+TEST_F(AnonymousInodesTest, ADirectoryIsNotSetAsideWhileAnotherHealerMovesIt) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+      SCOPED_TRACE(group.is_dispersed() ? "dispersed" : "replicated");
+      auto first_graph = group.start_client(), second_graph = group.start_client();
+      settle();
+      GroupClient first(*first_graph, 1), second(*second_graph, 2);
+      const auto parent = first.mkdir(first.root(), "parent");
+      ASSERT_TRUE(parent && first.mkdir(first.root(), "old"));
+      const InodePtr directory = first.inode(parent->stat);
+      settle();
+      group.stop(2);
+      ASSERT_TRUE(first.send(
+          Rename{.from = Loc::of(first.root(), "old"), .to = Loc::of(directory, "new")}));
+      make_file(first, "old", "");
+      settle();
+      group.start(2);
+      settle();
+      bool has_raced = false;
+      Nursery beside;
+      SimGroup::gate(*first_graph, 2).before = [&](std::string_view fop) {
+        if (fop != "rename" || std::exchange(has_raced, true)) return Errno::ok;
+        beside.spawn([&] { EXPECT_TRUE(second.lookup("old")); });
+        this_fiber::sleep_for(std::chrono::seconds(1));
+        return Errno::ok;
+      };
+      EXPECT_TRUE(first.lookup(directory, "new"));
+      settle();
+      beside.join();
+      EXPECT_TRUE(has_raced);
+      EXPECT_TRUE(std::filesystem::is_directory(group.path(2) + "/parent/new"));
+      EXPECT_TRUE(std::filesystem::is_regular_file(group.path(2) + "/old"));
+      first_graph->stop();
+      second_graph->stop();
     }));
 }
 
