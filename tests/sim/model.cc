@@ -103,6 +103,15 @@ Step make(std::string path, Gfid gfid, Object object) {
   };
 }
 
+Step make_in(Gfid directory, std::string path, Gfid gfid, Object object) {
+  return [=](State& state) {
+    for (const auto& [location, named] : state.names)
+      if (named == directory)
+        return make(location + path.substr(parent_of(path).size()), gfid, object)(state);
+    return make(path, gfid, object)(state);
+  };
+}
+
 Step unlink(std::string path) {
   return [=](State& state) {
     if (const Errno code = look(state, path); code != Errno::ok) return code;

@@ -49,6 +49,9 @@ using Step = std::function<Errno(State&)>;
 
 namespace steps {
 Step make(std::string path, Gfid gfid, Object object);
+/// As make(), for a request that names its directory by gfid. In a state in which a rename in doubt
+/// has moved that directory, the new entry is there too.
+Step make_in(Gfid directory, std::string path, Gfid gfid, Object object);
 Step unlink(std::string path);
 Step rmdir(std::string path);
 Step rename(std::string from, std::string to);

@@ -273,12 +273,14 @@ std::optional<Session::Place> Worker::find_there(const std::string& path, const 
 void Worker::make(const std::string& path, bool is_dir) {
   const Gfid gfid = new_gfid(random_);
   const std::uint32_t mode = is_dir ? 0755 : 0644;
-  const Step step = steps::make(path, gfid, {.is_dir = is_dir, .mode = mode});
+  const Object object{.is_dir = is_dir, .mode = mode};
+  Step step = steps::make(path, gfid, object);
   const std::string what =
       fmt::format("{} {} {}", is_dir ? "mkdir" : "create", path, gfid.text().substr(0, 8));
   const auto place = find(path, step, what);
   if (!place) return;
   if (place->stat) return refused(step, Errno::exist, what);
+  step = steps::make_in(place->loc.pargfid(), path, gfid, object);
   if (is_dir) {
     note(session_->make(place->loc, gfid, Mkdir{.mode = mode}), step, what);
     return;
@@ -293,12 +295,14 @@ void Worker::make_special() {
   const std::string path = free_path();
   const Gfid gfid = new_gfid(random_);
   const bool is_link = draw(2) == 0;
-  const Step step = steps::make(path, gfid, {.is_link = is_link, .mode = is_link ? 0777u : 0600u});
+  const Object object{.is_link = is_link, .mode = is_link ? 0777u : 0600u};
+  Step step = steps::make(path, gfid, object);
   const std::string what =
       fmt::format("{} {} {}", is_link ? "symlink" : "mknod", path, gfid.text().substr(0, 8));
   const auto place = find(path, step, what);
   if (!place) return;
   if (place->stat) return refused(step, Errno::exist, what);
+  step = steps::make_in(place->loc.pargfid(), path, gfid, object);
   if (is_link)
     note(session_->make(place->loc, gfid, Symlink{.linkname = "somewhere"}), step, what);
   else
