@@ -171,6 +171,15 @@ Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call&
   return answers;
 }
 
+/// Whether a quorum has found the change impossible, and the other targets have not answered. Heal
+/// undoes the change on those if they have carried it out.
+template <class A>
+bool is_impossible(const Group& group, const A& answers, ChildSet targets, Errno code) {
+  if (code != Errno::notempty && code != Errno::exist && code != Errno::noent) return false;
+  const ChildSet refusing = refused_as(answers, code);
+  return group.is_quorum(refusing) && refused_as(answers, Errno::notconn) == targets - refusing;
+}
+
 }  // namespace
 
 template <EntryWriteOrPut F>
@@ -297,7 +306,8 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       held.leave_in_doubt(ChangeType::entry);
       return Void{};
     });
-    if (error == Errno::notconn) return std::unexpected(error);
+    if (error == Errno::notconn || is_impossible(group_, answers, targets, error.code))
+      return std::unexpected(error);
     return raise(Errno::io, "the bricks disagree: " + describe_answers(group_, answers));
   }
   TRY_VOID(for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); }));

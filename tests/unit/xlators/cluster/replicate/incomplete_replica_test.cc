@@ -1166,6 +1166,22 @@ TEST_F(IncompleteReplicaTest, HealMakesTheReplicasOfALargeDirtyFileEqual) {
       });
 }
 
+TEST_F(IncompleteReplicaTest, AQuorumsRefusalStandsIfAnotherBrickDoesNotAnswer) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    with(plan, [&](GroupClient& client) {
+      const auto made = client.mkdir(client.root(), "d");
+      ASSERT_TRUE(made);
+      make_file(client, client.inode(made->stat), "f", "x");
+      settle();
+      SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+        return fop == "rmdir" ? Errno::notconn : Errno::ok;
+      };
+      const auto removed = client.send(Rmdir{.loc = Loc::of(client.root(), "d")});
+      ASSERT_FALSE(removed);
+      EXPECT_EQ(removed.error().code, Errno::notempty) << describe(removed.error());
+    });
+}
+
 class OutdatedListingTest : public IncompleteReplicaTest {
  public:
   static constexpr int file_count = 20;
