@@ -106,7 +106,7 @@ void StallWatch::wake_heal_daemons() {
 
 void StallWatch::announce_departure(std::string_view brick, std::int64_t session) const {
   Dict content;
-  content.set_text(lag::left_brick, brick);
+  content.set_text(lag::left_brick, std::string(brick));
   content.set_int(lag::session, session);
   notify_all(content);
 }
