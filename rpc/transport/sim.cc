@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstring>
 #include <deque>
+#include <utility>
 
 #include "core/check.h"
 #include "core/sync.h"
@@ -18,6 +19,9 @@ std::vector<std::pair<Lane*, SimNetwork*>>& networks() {
   static thread_local std::vector<std::pair<Lane*, SimNetwork*>> all;
   return all;
 }
+
+/// A server notices a closed connection in a black hole after this time, as TCP's timeout would.
+constexpr Nanos black_hole_timeout = std::chrono::seconds(40);
 
 /// Bytes under way in one direction.
 struct Pipe {
@@ -39,6 +43,8 @@ struct SimLink {
   Pipe to_client;
   bool broken = false;
   bool swallows = false;
+  bool is_close_swallowed = false;  ///< The client has closed it, and the server does not know.
+  Nanos times_out{0};               ///< Valid while `swallows`.
 
   bool goes_to(std::string_view host) const {
     return std::string_view(name).starts_with(host) &&
@@ -46,6 +52,9 @@ struct SimLink {
   }
   void shut() {
     broken = true;
+    wake();
+  }
+  void wake() {
     for (Pipe* pipe : {&to_server, &to_client}) {
       pipe->readable.notify_all();
       pipe->writable.notify_all();
@@ -60,18 +69,20 @@ class SimTransport final : public Transport, private TransferIo {
                std::uint16_t port)
       : network_(network),
         link_(std::move(link)),
+        is_server_(is_server),
         in_(is_server ? link_->to_server : link_->to_client),
         out_(is_server ? link_->to_client : link_->to_server) {
     peer_ = {.host = "127.0.0.1", .port = port, .text = fmt::format("sim:{}", link_->name)};
   }
-  ~SimTransport() override { link_->shut(); }
+  ~SimTransport() override { shut_down(); }
 
   Result<std::size_t> receive(std::span<const iovec> into) override {
     for (;;) {
       if (this_fiber::stopping()) return fail(Errno::canceled, "sim");
-      if (link_->broken) return 0;
+      if (link_->is_close_swallowed && network_.lane_.now() >= link_->times_out) link_->shut();
+      if (is_closed()) return 0;
       if (in_.pieces.empty()) {
-        in_.readable.wait();
+        in_.readable.wait(link_->is_close_swallowed ? link_->times_out : never);
       } else if (const Nanos arrives = in_.pieces.front().arrives; arrives > network_.lane_.now()) {
         in_.readable.wait(arrives);
       } else {
@@ -84,7 +95,7 @@ class SimTransport final : public Transport, private TransferIo {
     Lane& lane = network_.lane_;
     const SimNetwork::Faults& faults = network_.faults;
     if (faults.cut_one_in && network_.draw(faults.cut_one_in) == 0) link_->shut();
-    if (link_->broken) return fail(Errno::connreset, "sim");
+    if (is_closed()) return fail(Errno::connreset, "sim");
     const std::size_t room = faults.window_bytes - std::min(faults.window_bytes, out_.size);
     std::string bytes;
     for (const iovec& piece : pieces) {
@@ -105,17 +116,22 @@ class SimTransport final : public Transport, private TransferIo {
 
   Wake wait_sendable() override {
     return out_.writable.wait_until(
-        [&] { return link_->broken || out_.size < network_.faults.window_bytes; });
+        [&] { return is_closed() || out_.size < network_.faults.window_bytes; });
   }
 
-  void shut_down() override { link_->shut(); }
+  void shut_down() override {
+    if (is_server_ || !link_->swallows) return link_->shut();
+    link_->is_close_swallowed = true;
+    link_->wake();
+  }
   TransferIo* transfer_io() override { return this; }
 
  private:
+  bool is_closed() const { return link_->broken || (!is_server_ && link_->is_close_swallowed); }
   std::size_t receivable_bytes() const override {
     std::size_t bytes = 0;
     for (const Pipe::Piece& piece : in_.pieces) {
-      if (link_->broken || piece.arrives > network_.lane_.now()) break;
+      if (is_closed() || piece.arrives > network_.lane_.now()) break;
       bytes += piece.bytes.size();
     }
     return bytes;
@@ -144,6 +160,7 @@ class SimTransport final : public Transport, private TransferIo {
 
   SimNetwork& network_;
   std::shared_ptr<SimLink> link_;
+  const bool is_server_;
   Pipe& in_;
   Pipe& out_;
 };
@@ -221,8 +238,13 @@ void SimNetwork::refuse(const std::string& name, bool refuses) {
 }
 
 void SimNetwork::black_hole(std::string_view name, bool swallows) {
-  for (const auto& weak : links_)
-    if (const auto link = weak.lock(); link && link->goes_to(name)) link->swallows = swallows;
+  for (const auto& weak : links_) {
+    const auto link = weak.lock();
+    if (!link || !link->goes_to(name)) continue;
+    if (!std::exchange(link->swallows, swallows))
+      link->times_out = lane_.now() + black_hole_timeout;
+    if (!swallows && link->is_close_swallowed) link->shut();
+  }
 }
 
 std::size_t SimNetwork::connections(std::string_view name) const {
