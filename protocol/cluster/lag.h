@@ -28,7 +28,7 @@ inline constexpr KeyName answers_pings{"ashlar.lag.answers-pings"};
 /// parent as the xdata of a CacheInvalidation.
 inline constexpr KeyName heal_due{"ashlar.lag.heal-due"};
 
-// --- Ending the session on a brick that a client can no longer reach ------------------------------
+// --- Ending the session on a brick that a client can no longer reach -----------------------------
 
 /// In the handshake's request: a random number, which the client reveals to others only after it
 /// has closed the connection. In check_ipc it asks the brick to end the session with that number.
