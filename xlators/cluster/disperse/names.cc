@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
 #include "protocol/caller_flags.h"
 #include "protocol/entry_keys.h"
@@ -149,6 +150,41 @@ ChildSet with_unfilled_directory(const std::list<LockRef>& locks) {
   return found;
 }
 
+/// After an interrupted rename, some members have the file under its old name and the others under
+/// the new one, where too few fragments of the replaced file are left. Heal can then keep the new
+/// name only with the fragments under the old one, so a client must not remove or replace that.
+/// cost  0; 1 round trip while the directory awaits heal, and 2 if the members differ. Suspends.
+/// errors  io: the name waits for heal · a brick's
+template <AnyOf<Unlink, Rename> F>
+Result<Void> check_removal(Group& group, Call& call, const std::list<LockRef>& locks,
+                           ChildSet members, const F& op) {
+  const Lookup look = cluster::lookup_of_removed(op);
+  const auto is_in_doubt = [&](const LockRef& held) {
+    return held->inode() == look.loc.parent && held->has_doubt();
+  };
+  if (std::ranges::none_of(locks, is_in_doubt)) return Void{};
+  const Answers<Lookup> found = group.wind_all(members, call, look);
+  const ChildSet having = succeeded(found);
+  if (group.is_quorum(having) || group.is_quorum(without_object(found))) return Void{};
+  std::set<Gfid> checked;
+  for (const std::size_t holder : having) {
+    const Iatt& file = (*found[holder])->stat;
+    if (file.is_dir() || file.nlink > 1 || file.gfid.is_null()) continue;
+    if (!checked.insert(file.gfid).second) continue;
+    const Answers<Lookup> elsewhere =
+        group.wind_all(members - having, call, Lookup{.loc = Loc::of(group.inodes().intern(file))});
+    for (const std::size_t child : succeeded(elsewhere))
+      if ((*elsewhere[child])->stat.nlink > 0)
+        return group.raise(Errno::io,
+                           fmt::format("{}: the bricks have this file under different names; start "
+                                       "the bricks that are down, and let self-heal run",
+                                       describe(look.loc)));
+    if (const ChildSet unknown = failed(elsewhere) - without_object(elsewhere); !unknown.empty())
+      return std::unexpected(elsewhere[unknown.front()]->error());
+  }
+  return Void{};
+}
+
 /// Heal removes no name because an unfilled directory lacks it. A removal that reached only such
 /// bricks could thus leave a name whose file has too few fragments, so they get it last.
 /// cost  1 round trip; 2 with unfilled bricks. Suspends.
@@ -281,6 +317,8 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
     return Void{};
   };
   TRY(F request, checked_request(group_, call, members(), is_clean(), op));
+  if constexpr (AnyOf<F, Unlink, Rename>)
+    TRY_VOID(check_removal(group_, call, locks, members(), op));
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
   for (const LockRef& held : locks) held->exclude(held->members() - agreed);

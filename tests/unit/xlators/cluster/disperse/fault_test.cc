@@ -343,6 +343,63 @@ TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
       }));
 }
 
+/// The rename of "f" to "g" reaches only brick 2, while brick 1 is down. The old "g" then has one
+/// fragment left, so "g" is lost if brick 0 gives up the fragment that it still has under "f".
+void remove_the_source_of_an_interrupted_rename(SimGroup& group, bool is_rename,
+                                                bool is_lock_kept) {
+  SCOPED_TRACE(fmt::format("{}, lock kept: {}", is_rename ? "rename" : "unlink", is_lock_kept));
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  group.stop(1);
+  for (const char* name : {"f", "g", "h"}) make_file(client, name, name);
+  this_fiber::sleep_for(3s);
+  const Loc f = named(client, "f"), h = named(client, "h");
+  SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+    return fop == "rename" ? Errno::notconn : Errno::ok;
+  };
+  EXPECT_FALSE(client.send(Rename{.from = f, .to = named(client, "g")}));
+  SimGroup::gate(*graph, 0).before = {};
+  if (!is_lock_kept) this_fiber::sleep_for(3s);
+  EXPECT_FALSE(is_rename ? client.send(Rename{.from = h, .to = f}).has_value()
+                         : client.send(Unlink{.loc = f}).has_value());
+  group.start(1);
+  GroupTest::settle();
+  heal_all(group);
+  EXPECT_EQ(outcome_of(client.content("g")), "f");
+  EXPECT_EQ(outcome_of(client.content("h")), "h");
+  graph->stop();
+}
+
+TEST_F(FaultTest, TheSourceOfAnInterruptedRenameIsNotRemovedBeforeHeal) {
+  for (const bool is_rename : {false, true})
+    for (const bool is_lock_kept : {true, false})
+      REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+        remove_the_source_of_an_interrupted_rename(group, is_rename, is_lock_kept);
+      }));
+}
+
+TEST_F(FaultTest, ARepeatedUnlinkCompletesAnInterruptedOne) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    group.stop(1);
+    make_file(client, "f", "data");
+    this_fiber::sleep_for(3s);
+    const Unlink unlink{.loc = named(client, "f")};
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "unlink" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(client.send(unlink));
+    SimGroup::gate(*graph, 0).before = {};
+    EXPECT_EQ(::access((group.path(0) + "/f").c_str(), F_OK), 0);
+    EXPECT_FALSE(client.send(unlink)) << "only one brick still has the name";
+    EXPECT_NE(::access((group.path(0) + "/f").c_str(), F_OK), 0);
+    graph->stop();
+  }));
+}
+
 /// Brick 1 has missed all changes of the root, so heal takes its disk for a new one. The file "g"
 /// has only two fragments, and the request that removes it does not reach the brick `lost`.
 void interrupt_removal_beside_a_new_disk(SimGroup& group, bool is_rename, std::size_t lost) {
