@@ -39,6 +39,7 @@ class DiskFaults final : public EveryFopXlator<DiskFaults> {
     std::vector<Request> log;
     std::function<bool(const Request&)> fails;  ///< With `error`.
     Errno error = Errno::io;
+    Dict error_xdata;
     /// Reads return the bytes before this offset without an error, and fail from there on.
     std::uint64_t bad_sector = UINT64_MAX;
   };
@@ -52,7 +53,11 @@ class DiskFaults final : public EveryFopXlator<DiskFaults> {
     if constexpr (AnyOf<F, Setattr, Fsetattr>)
       if (op.valid & setattr_valid::mode) request.mode = op.stbuf.mode & 07777;
     if constexpr (std::same_as<F, Fsync>) request.is_datasync = op.datasync;
-    if (current->fails && current->fails(request)) return raise(current->error, "injected");
+    if (current->fails && current->fails(request)) {
+      auto failure = raise(current->error, "injected");
+      failure.error().xdata = current->error_xdata;
+      return failure;
+    }
     Result<typename F::Reply> reply = next(call, op);
     if (!reply) return reply;
     if constexpr (std::same_as<F, Read>) {

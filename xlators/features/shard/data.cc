@@ -127,12 +127,16 @@ Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64
 Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std::uint64_t block,
                                          const SizeKeeper::Hold* held) {
   const FileState& state = *file.state;
-  TRY_VOID(sizes_.refresh(call, file));
-  if (block > std::max(state.reach, last_block(state.stat.size, file.block_size()))) {
-    const auto reach = [&](const SizeKeeper::Hold&) { return sizes_.reach(call, file, block); };
-    TRY_VOID(held != nullptr ? reach(*held) : sizes_.with_lock(call, file, reach));
-  }
-  TRY_VOID(sync_size(call, file));
+  const auto record_durably = [&]() -> Result<Void> {
+    TRY_VOID(sizes_.refresh(call, file));
+    if (block > std::max(state.reach, last_block(state.stat.size, file.block_size()))) {
+      const auto reach = [&](const SizeKeeper::Hold&) { return sizes_.reach(call, file, block); };
+      TRY_VOID(held != nullptr ? reach(*held) : sizes_.with_lock(call, file, reach));
+    }
+    return sync_size(call, file);
+  };
+  const Result<Void> recorded = record_durably();
+  TRY_VOID(defer_earlier_loss(file, recorded) ? record_durably() : recorded);
   return state.stat.mode;
 }
 

@@ -175,6 +175,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Ipc::Reply report_unsynced(const Ipc& op) const;
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
                           bool is_data_only);
+  static bool defer_earlier_loss(const File& file, const Result<Void>& synced);
   Result<Void> sync_size(const Call& call, const File& file);
   Result<Void> sync_written(const Call& call, const File& file, bool is_data_only);
   Result<Void> sync_unknown(const Call& call, const File& file);

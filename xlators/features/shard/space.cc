@@ -39,7 +39,15 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
       store_.send(call, file.gfid(), first, truncation, {}, &shard));
   if (!reply) return gained;
   file.state->record_unsynced(shard, first);
-  if (reply->poststat.size < reply->prestat.size) TRY_VOID(sync_block(call, file, shard, false));
+  if (reply->poststat.size < reply->prestat.size) {
+    Result<Void> synced = sync_block(call, file, shard, false);
+    if (defer_earlier_loss(file, synced)) {
+      TRY(const std::optional<PrePostReply> again,
+          store_.send(call, file.gfid(), first, truncation, {}, &shard));
+      synced = again ? sync_block(call, file, shard, false) : Void{};
+    }
+    TRY_VOID(synced);
+  }
   return gained + blocks_gained(reply->prestat, reply->poststat, false);
 }
 

@@ -8,6 +8,7 @@
 #include <shared_mutex>
 
 #include "protocol/cluster/unsynced_changes.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -43,6 +44,15 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   if (code != Errno::notconn && code != Errno::canceled && !is_gone(code))
     file.state->record_loss(code, synced.error().detail);
   return std::unexpected(synced.error());
+}
+
+/// For a sync that only orders the steps of a write or truncation. If it has reported the loss of
+/// earlier changes, keeps that report for the application's next fsync and returns true. The caller
+/// must then repeat its step, which may be among the lost changes.
+bool Shard::defer_earlier_loss(const File& file, const Result<Void>& synced) {
+  if (synced || !synced.error().xdata.contains(recovery_keys::earlier_loss)) return false;
+  file.state->unreported_loss = synced.error();
+  return true;
 }
 
 /// Makes the size and the reach durable. Suspends; cost 0 if they are, else 1 round trip
@@ -143,6 +153,8 @@ Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   if (!op.fd->is_anonymous())
     losses_before =
         std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);
+  if (auto loss = std::exchange(state.unreported_loss, std::nullopt))
+    return std::unexpected(*std::move(loss));
   if (losses_before != state.losses) return raise(state.last_loss, state.last_loss_cause);
   TRY_VOID(written);
   TRY_VOID(unknown);

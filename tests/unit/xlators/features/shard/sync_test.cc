@@ -1,4 +1,5 @@
 // What fsync covers, the order of syncs against power loss, and disks that fail.
+#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "tests/unit/xlators/features/shard/sharded_volume.h"
 
@@ -31,6 +32,14 @@ class ShardSync : public ShardTest {
         is_durable = request.fop != "fxattrop" &&
                      (is_durable || (request.fop == "fsync" && !request.is_datasync));
     return is_durable;
+  }
+  /// The next sync of the object reports that its brick has lost earlier changes.
+  void report_earlier_loss(const Gfid& gfid) {
+    script.log.clear();
+    script.error_xdata.set_int(recovery_keys::earlier_loss, 1);
+    script.fails = [gfid, is_due = true](const Request& request) mutable {
+      return request.fop == "fsync" && request.gfid == gfid && std::exchange(is_due, false);
+    };
   }
 
   DiskFaults::Script script;
@@ -160,6 +169,35 @@ TEST_F(ShardSync, AShardIsMadeOnlyWhenWhatLeadsToItIsDurable) {
     write(one, fd, block, "x");
     for (const std::size_t brick : {std::size_t{0}, std::size_t{1}})
       EXPECT_LT(script.find(brick, "fsyncdir", script.find(brick, "mkdir")), script.log.size());
+  });
+}
+
+TEST_F(ShardSync, AWriteThatBeginsAShardLeavesAnEarlierLossToTheNextFsync) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    report_earlier_loss(fd->gfid());
+    EXPECT_TRUE(one.write(fd, block, "x"));
+    EXPECT_LT(when("fsync", fd->gfid()), when("write", gfid_of_shard(fd, 1)));
+    const FdPtr later = open(one, "f");
+    EXPECT_FALSE(one.send(Fsync{.fd = later}));
+    EXPECT_TRUE(one.send(Fsync{.fd = later}));
+  });
+}
+
+TEST_F(ShardSync, ATruncationLeavesAnEarlierLossToTheNextFsync) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    const Gfid shard = gfid_of_shard(fd, 1);
+    report_earlier_loss(shard);
+    EXPECT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
+    const std::size_t repeated = when("ftruncate", shard, when("ftruncate", shard) + 1);
+    EXPECT_LT(when("fsync", shard, repeated), when("fxattrop", fd->gfid()));
+    const FdPtr later = open(one, "f");
+    EXPECT_FALSE(one.send(Fsync{.fd = later}));
+    EXPECT_TRUE(one.send(Fsync{.fd = later}));
   });
 }
 
