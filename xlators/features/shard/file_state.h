@@ -119,7 +119,7 @@ struct FileState {
   std::uint64_t losses = 0;
   Errno last_loss = Errno::ok;
   std::string last_loss_cause;
-  /// An earlier loss that a write or truncation has learned of. The next fsync on any fd reports it.
+  /// An earlier loss that a write or truncation has found. The next fsync on any fd reports it.
   std::optional<Error> unreported_loss;
   Mutex syncing;
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
