@@ -187,7 +187,11 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
       log_.warning(
           "{}: cannot remove the linkto file of a failed {}: {}; the next lookup removes it",
           describe(op.loc), F::name, describe(undone.error()));
-  if (made) TRY_VOID(linkto_.confirm_name(call, op.loc, lock));
+  if (!made) return made;
+  // Without O_EXCL, the brick has opened the file of a client that took the name meanwhile.
+  if (lock.locks.is_lost() && made->stat.gfid != file.gfid) return raise(Errno::exist);
+  TRY_VOID(linkto_.confirm_name(call, op.loc, lock,
+                                {LinktoRepair::NewName::Origin::create, target, file.gfid}));
   return made;
 }
 

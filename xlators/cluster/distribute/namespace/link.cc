@@ -90,7 +90,9 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
       log_.warning(
           "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",
           describe(to), describe(undone.error()));
-  if (linked) TRY_VOID(linkto_.confirm_name(call, to, lock));
+  if (linked)
+    TRY_VOID(linkto_.confirm_name(call, to, lock,
+                                  {LinktoRepair::NewName::Origin::link, cached, file.stat.gfid}));
   return linked;
 }
 

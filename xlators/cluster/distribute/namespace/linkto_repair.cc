@@ -12,7 +12,9 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/cluster/file_lock.h"
 #include "protocol/inode_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -352,12 +354,55 @@ Result<Void> LinktoRepair::remove_final_linkto(Call& call, const Loc& loc, Child
   return Void{};
 }
 
-Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock) {
+Result<Void> LinktoRepair::confirm_name(Call& call, const Loc& loc, NamespaceLock& lock,
+                                        const NewName& made) {
   if (!lock.locks.is_lost()) return Void{};
   lock.locks.release();
   TRY_VOID(directories_.refresh_layout(call, loc.parent));
-  TRY_VOID(repair(call, Loc::of(loc.parent, loc.name), {}));
-  return Void{};
+  const Loc named = Loc::of(loc.parent, loc.name);
+  const auto withdraw = [&] { return withdraw_if_hidden(call, named, made); };
+  // This comes first, because a repair would remove a hidden link without reporting it.
+  TRY_VOID(restart_if_locks_lost(withdraw));
+  const Result<Place> place = repair(call, named, {});
+  if (place && place->exists() && place->stat.gfid == made.gfid) return Void{};
+  // A create takes no lock, so it can take the name until the repair has made the linkto file.
+  TRY_VOID(restart_if_locks_lost(withdraw));
+  return raise(
+      Errno::notconn,
+      fmt::format("{}: the lock on the name was lost, and the outcome is unknown: {}",
+                  describe(loc),
+                  place ? "another client has changed the name" : describe(place.error())));
+}
+
+/// Undoes a create or link whose name leads to another object. The last name of a file stays,
+/// unless the caller has created the file and it is still empty.
+/// errors  exist: the name was removed · those of subvolumes
+/// Suspends; cost 3 round trips, 5 if it removes the name
+Result<Void> LinktoRepair::withdraw_if_hidden(Call& call, const Loc& loc, const NewName& made) {
+  if (made.origin == NewName::Origin::rename) return Void{};
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
+  const Child hashed = lock.hashed[0];
+  const Answers<Lookup> answers = ask_all(lock.call, loc, with_own_keys({}));
+  TRY_VOID(check_no_rename(lock.call, loc, answers));
+  const Result<Lookup::Reply>& own = answers[made.child];
+  if (!own || is_linkto(own) || own->stat.gfid != made.gfid) return Void{};
+  const bool is_blank =
+      made.origin == NewName::Origin::create && (!own->stat.is_regular() || own->stat.size == 0);
+  if ((!is_blank && own->stat.nlink < 2) || phase_of(own->stat) == Phase::migrating) return Void{};
+  if (!answers[hashed] || !answers[hashed]->stat.is_dir()) {
+    TRY(const Place place, evaluator_.evaluate(loc, hashed, answers));
+    if (!std::ranges::count(place.hidden, made.child)) return Void{};
+  }
+  Call root = as_root(lock.call);
+  // The request is not marked as internal, so that a journal which has the name records its end.
+  Unlink op{.loc = loc};
+  op.xdata.set_gfid(replace_condition::key, made.gfid);
+  file_lock::ignore_holder(op.xdata);
+  TRY_VOID(at(made.child, root, op));
+  TRY_VOID(durability_.sync_directory(root, loc.parent, made.child));
+  log_.info("{}: another client took the name while its lock was lost; removed the new name on {}",
+            describe(loc), child_name(made.child));
+  return raise(Errno::exist);
 }
 
 }  // namespace ashlar::distribute

@@ -13,6 +13,14 @@ class LinktoRepair : NameComponent {
  public:
   using NameComponent::NameComponent;
 
+  /// A name that an operation has just given to a file on one subvolume.
+  struct NewName {
+    enum class Origin : std::uint8_t { create, link, rename };
+    Origin origin;
+    Child child;
+    Gfid gfid;
+  };
+
   /// Locks the name, repairs it, and returns what it leads to. Suspends; cost 3 round trips and
   /// those of the repair
   Result<Place> repair(Call& call, const Loc& loc, const Dict& xdata);
@@ -54,11 +62,12 @@ class LinktoRepair : NameComponent {
   /// replace.
   /// errors  io: the name may come back for that reason. Suspends; cost 1 round trip
   Result<Void> remove_final_linkto(Call& call, const Loc& loc, Child hashed);
-  /// Called after creating a name off its hashed subvolume. If the lock was lost meanwhile, a
-  /// rebalance may have written a layout under which the name has no linkto file, so the name is
-  /// repaired.
-  /// Suspends; cost 0, or that of repair
-  Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock);
+  /// Checks that a name which was made under `lock` leads to the caller's file. If the lock was
+  /// lost meanwhile, the name may lack its linkto file, or another client may have taken it.
+  /// errors  exist: another object has the name, and the caller's create or link is undone ·
+  ///         notconn: the name does not lead to the file, and the outcome is unknown
+  /// Suspends; cost 0, or that of two repairs
+  Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock, const NewName& made);
   /// Turns a linkto file that is the last copy of its file back into the file. `answers` are those
   /// of all subvolumes for a locked name. Returns true if the name leads to a file again.
   /// errors  those of a subvolume that may have the file; the copy must then be kept
@@ -74,6 +83,7 @@ class LinktoRepair : NameComponent {
   Result<bool> has_all_names(Call& call, const InodePtr& directory);
 
  private:
+  Result<Void> withdraw_if_hidden(Call& call, const Loc& loc, const NewName& made);
   Result<Place> lock_and_repair(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                             bool is_repeated, bool& is_migrating);

@@ -339,7 +339,10 @@ Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, Na
   TRY(Rename::Reply reply, std::move(carried));
   attempt.is_committed = true;
   TRY_VOID(clean_up(steps, job, attempt));
-  if (!job.needs_record()) TRY_VOID(linkto_.confirm_name(call, job.new_name, lock));
+  if (!job.needs_record())
+    TRY_VOID(
+        linkto_.confirm_name(call, job.new_name, lock,
+                             {LinktoRepair::NewName::Origin::rename, job.source, from.stat.gfid}));
   reply.stat = from.stat;
   hide_migration(reply.stat);
   for (Iatt* parent :

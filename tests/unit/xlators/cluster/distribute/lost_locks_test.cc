@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "protocol/georep.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -34,6 +35,32 @@ class LostLocks : public GatedVolumeTest {
     EXPECT_TRUE(user.mkdir(name));
     std::filesystem::remove(on_brick(1, name));
     return name;
+  }
+  /// A request for a new object that goes to brick 1, behind a linkto file.
+  template <class F>
+  F on_second_brick(PathClient& user, const std::string& name) {
+    F op{.loc = Loc::of(user.root(), name)};
+    op.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+    op.xdata.set_gfid(georep::keys::future_parent, Gfid::root());
+    op.xdata.set_bytes(georep::keys::future_name, name_on(1, "", "future"));
+    return op;
+  }
+  Result<Create::Reply> create_on_second_brick(PathClient& user, const std::string& name,
+                                               std::int32_t flags = O_EXCL) {
+    auto op = on_second_brick<Create>(user, name);
+    op.flags = O_RDWR | O_CREAT | flags;
+    op.mode = 0644;
+    return user.send(op);
+  }
+  /// Renames a new file on brick 0 to the name, which removes a stale linkto file.
+  void take_name(PathClient& other, const std::string& name) {
+    const std::string first = name_on(0, "", "first");
+    EXPECT_TRUE(other.make_file(first, "other"));
+    EXPECT_TRUE(other.rename(first, name));
+  }
+  template <class Reply>
+  static Errno outcome_of(const Result<Reply>& reply) {
+    return reply ? Errno::ok : reply.error().code;
   }
 
   bool has_lost = false;
@@ -101,6 +128,64 @@ TEST_F(LostLocks, ARenameStartsAgainBeforeItsCommitPoint) {
     EXPECT_TRUE(user.rename(from, to));
     EXPECT_TRUE(has_lost);
     EXPECT_EQ(other.content(to), "second");
+  });
+}
+
+TEST_F(LostLocks, ANewNameIsWithdrawnIfAnotherClientHasTakenIt) {
+  for (const std::string_view fop : {"create", "symlink", "link"})
+    with(2, [&] {
+      SCOPED_TRACE(fop);
+      PathClient other = client(), user = gated_client();
+      const std::string name = name_on(0, "", "name"), file = name_on(1, "", "file");
+      ASSERT_TRUE(user.make_file(file, "own"));
+      auto symlink = on_second_brick<Symlink>(user, name);
+      symlink.linkname = "target";
+      gate(1).before = lose_at(fop, 1, [&] { take_name(other, name); });
+      const Errno outcome = fop == "create" ? outcome_of(create_on_second_brick(user, name))
+                            : fop == "link" ? outcome_of(user.link(file, name))
+                                            : outcome_of(user.send(symlink));
+      EXPECT_TRUE(has_lost);
+      EXPECT_EQ(outcome, Errno::exist);
+      EXPECT_FALSE(is_on(1, name));
+      EXPECT_EQ(user.content(name), "other");
+      EXPECT_EQ(user.content(file), "own");
+    });
+}
+
+TEST_F(LostLocks, ACreateThatIsNotExclusiveOpensTheFileThatHasTakenItsName) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = name_on(0, "", "name");
+    gate(1).before = lose_at("create", 1, [&] { take_name(other, name); });
+    const auto opened = create_on_second_brick(user, name, 0);
+    ASSERT_TRUE(has_lost && opened);
+    EXPECT_EQ(user.read(opened->fd, 0, 100), "other");
+    EXPECT_FALSE(is_on(1, name));
+  });
+}
+
+TEST_F(LostLocks, ACreateSucceedsIfItHasLostOnlyItsLinktoFile) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = name_on(0, "", "name");
+    gate(1).before = lose_at("create", 1, [&] { EXPECT_FALSE(other.stat(name)); });
+    EXPECT_TRUE(create_on_second_brick(user, name));
+    EXPECT_TRUE(has_lost && is_linkto_on(0, name) && is_data_on(1, name));
+  });
+}
+
+TEST_F(LostLocks, AHiddenLinkStaysIfItIsTheLastNameOfItsFile) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = name_on(0, "", "name"), file = name_on(1, "", "file");
+    ASSERT_TRUE(user.make_file(file, "own"));
+    gate(1).before = lose_at("link", 1, [&] { take_name(other, name); });
+    gate(1).after = [&](std::string_view fop) {
+      EXPECT_TRUE(fop != "link" || other.unlink(file));
+      return Errno::ok;
+    };
+    EXPECT_EQ(outcome_of(user.link(file, name)), Errno::notconn);
+    EXPECT_TRUE(has_lost && is_data_on(1, name));
   });
 }
 
