@@ -135,7 +135,10 @@ Result<Void> NameLookup::resolve_renames(Call& call, const Loc& loc, std::option
         answers, [&](const auto& answer) { return rename_at(answer).has_value(); });
     if (with_record == answers.end()) break;
     const RenameRecord record = *rename_at(*with_record);
-    if (Result<Void> resolved = context_.resolve_rename(call, record); !resolved) {
+    Result<Void> resolved = context_.resolve_rename(call, record);
+    // A resolution that fails may have taken some of its steps.
+    answers = ask_all(call, loc, with_own_keys(xdata));
+    if (!resolved) {
       // Other errors last, as in a snapshot. The name is then looked up as if it had no record.
       if (is_transient(resolved.error().code) &&
           evaluator_.depends_on(record, loc, hashed, answers)) {
@@ -146,7 +149,6 @@ Result<Void> NameLookup::resolve_renames(Call& call, const Loc& loc, std::option
                  describe(resolved.error()));
       break;
     }
-    answers = ask_all(call, loc, with_own_keys(xdata));
   }
   return Void{};
 }

@@ -357,6 +357,22 @@ TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
   });
 }
 
+TEST_F(InterruptedRename, ALookupShowsWhatAFailedResolutionHasChanged) {
+  with(2, [&] {
+    PathClient other = client();
+    const std::string from = file_on(other, 0, 0, "x"), to = new_name(1);
+    ASSERT_TRUE(rename_and_die(from, to,
+                               [](std::size_t, std::string_view fop) { return fop == "unlink"; }));
+    PathClient user = gated_client();
+    gate(0).before = [](std::string_view fop) {
+      return fop == "removexattr" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_EQ(user.stat(to).value_or(Iatt{}).nlink, 1U);
+    EXPECT_FALSE(is_on_any_brick(from));
+    EXPECT_EQ(records_under(to), 1U);
+  });
+}
+
 TEST_F(InterruptedRename, ARenameGoesOnWithoutItsRecordIfTheBrickHasNoRoomForIt) {
   with(2, [&] {
     PathClient user = gated_client();
