@@ -29,7 +29,7 @@ bool NameLookup::must_look_everywhere(const Layout& parent) const {
 }
 
 /// Reads the linkto file on the hashed subvolume and looks up the data where it points. The result
-/// is inconsistent if the two do not match.
+/// is inconsistent if the two do not match, or if the file is migrating.
 /// Suspends; cost 2 round trips
 Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata) {
   Place inconsistent{.hashed = hashed, .is_consistent = false};
@@ -60,7 +60,7 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
     return std::unexpected(found.error());
   }
   if (found->stat.gfid != link->stat.gfid || found->stat.is_dir() ||
-      phase_of(found->stat) == Phase::linkto || rename_at(found))
+      phase_of(found->stat) != Phase::normal || rename_at(found))
     return inconsistent;
   return Place{.hashed = hashed,
                .cached = *target,

@@ -17,6 +17,17 @@
 #include <algorithm>
 
 namespace ashlar::distribute {
+namespace {
+
+/// Whether `child` has the complete target of a migration while the name still leads to the source.
+/// No client uses that target, so only a repair ends the migration if its migrator has died.
+bool is_unused_target(const ReplyEvaluator& evaluator, const Answers<Lookup>& answers,
+                      const Place& place, Child child) {
+  return child != place.cached && evaluator.source_of(answers, child) == place.cached &&
+         answers[child]->stat.gfid == place.stat.gfid;
+}
+
+}  // namespace
 
 /// The subvolume with the file that replaces, or was to replace, the one on `child`.
 std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
@@ -177,7 +188,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
       !directories.empty() || !hashed_knows || place.cached == hashed || place.has_linkto;
   for (const Child child : files)
     if (hashed_knows &&
-        (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child)))
+        (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child) ||
+         is_unused_target(*this, answers, place, child)))
       place.is_consistent = false;
   for (const Child child : all_)
     if (is_abandoned(answers, child) || (hashed_knows && is_of_earlier_file(answers[child], place)))

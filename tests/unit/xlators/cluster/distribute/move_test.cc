@@ -95,6 +95,27 @@ TEST_F(FileMove, WhoEndsADeadMoveTakesTheAccessControlListAlong) {
   });
 }
 
+/// A copy migrates its destination away from the hashed subvolume, and no rebalance follows it.
+TEST_F(FileMove, ALookupEndsADeadMoveWhoseTargetNoNameLeadsTo) {
+  for (const std::size_t home : {0U, 2U})
+    with(3, [&] {
+      SCOPED_TRACE(testing::Message() << "it hashes to " << home);
+      PathClient user = client();
+      File file = make(user, "");
+      const std::string name = name_on(home, "", "name");
+      ASSERT_TRUE(user.rename(std::exchange(file.name, name), name));
+      Call call;
+      Mknod target{.loc = Loc::of(user.root(), name), .mode = S_IFREG | S_ISVTX};
+      target.xdata.set_gfid(keys::gfid_req, file.gfid);
+      ASSERT_TRUE(graph_of_last_client().find("vol-client-1")->fop(call, target));
+      mark(file.source, file, "s 0640", "vol-client-1");
+      mark(file.target, file, "t 0640 0", "vol-client-0");
+      ASSERT_TRUE(client().stat(name));
+      EXPECT_TRUE(is_data_on(file.target, name) && is_linkto_on(home, name));
+      check(file, name, client());
+    });
+}
+
 TEST_F(FileMove, TakesAccessControlListsAlong) {
   with(2, [&] {
     PathClient user = client(), other = client();
