@@ -29,7 +29,7 @@ bool NameLookup::must_look_everywhere(const Layout& parent) const {
 }
 
 /// Reads the linkto file on the hashed subvolume and looks up the data where it points. The result
-/// is inconsistent if the two do not match.
+/// is inconsistent if the two do not match, or if the file is migrating.
 /// Suspends; cost 2 round trips
 Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata) {
   Place inconsistent{.hashed = hashed, .is_consistent = false};
@@ -60,7 +60,7 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
     return std::unexpected(found.error());
   }
   if (found->stat.gfid != link->stat.gfid || found->stat.is_dir() ||
-      phase_of(found->stat) == Phase::linkto || rename_at(found))
+      phase_of(found->stat) != Phase::normal || rename_at(found))
     return inconsistent;
   return Place{.hashed = hashed,
                .cached = *target,
@@ -135,7 +135,10 @@ Result<Void> NameLookup::resolve_renames(Call& call, const Loc& loc, std::option
         answers, [&](const auto& answer) { return rename_at(answer).has_value(); });
     if (with_record == answers.end()) break;
     const RenameRecord record = *rename_at(*with_record);
-    if (Result<Void> resolved = context_.resolve_rename(call, record); !resolved) {
+    Result<Void> resolved = context_.resolve_rename(call, record);
+    // A resolution that fails may have taken some of its steps.
+    answers = ask_all(call, loc, with_own_keys(xdata));
+    if (!resolved) {
       // Other errors last, as in a snapshot. The name is then looked up as if it had no record.
       if (is_transient(resolved.error().code) &&
           evaluator_.depends_on(record, loc, hashed, answers)) {
@@ -146,7 +149,6 @@ Result<Void> NameLookup::resolve_renames(Call& call, const Loc& loc, std::option
                  describe(resolved.error()));
       break;
     }
-    answers = ask_all(call, loc, with_own_keys(xdata));
   }
   return Void{};
 }
