@@ -120,13 +120,11 @@ ChildSet members_of(const Group& group, const std::list<LockRef>& locks) {
   return all;
 }
 
-/// After an interrupted change, the members may differ on the name to be renamed or removed. A
-/// rename that cannot move the same object on a quorum would fail, but would still destroy
-/// fragments of the file that it replaces. An unlink of a name that no quorum has would fail too,
-/// but would destroy fragments that heal needs to complete an interrupted rename.
+/// After an interrupted change, the members may differ on the name to be renamed. A rename that
+/// cannot move the same object on a quorum would fail, but would still destroy fragments of the
+/// file that it replaces.
 /// cost  0, or 1 round trip while the source's directory awaits heal. Suspends.
 /// errors  io: the name waits for heal · the bricks'
-template <AnyOf<Rename, Unlink> F>
 Result<Void> check_source(Group& group, Call& call, const std::list<LockRef>& locks,
                           const Loc& source) {
   const auto is_in_doubt = [&](const LockRef& held) {
@@ -137,9 +135,7 @@ Result<Void> check_source(Group& group, Call& call, const std::list<LockRef>& lo
                                                Lookup{.loc = Loc::of(source.parent, source.name)});
   const ChildSet having = succeeded(found);
   const auto object_on = [&](std::size_t child) { return identity_of((*found[child])->stat); };
-  if (having.empty()) return Void{};
-  if (group.is_quorum(std::same_as<F, Rename> ? most_alike(having, object_on) : having))
-    return Void{};
+  if (having.empty() || group.is_quorum(most_alike(having, object_on))) return Void{};
   if (!group.is_quorum(having | without_object(found))) return group.raise(Errno::notconn);
   return group.raise(Errno::io,
                      fmt::format("{}: the bricks differ on this name; start the bricks that are "
@@ -326,8 +322,8 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
 
 /// A CREATE includes the lock and the pre-op for the file's first write.
 /// cost  1 round trip under held locks; 1 more each for the first change while a brick is down, for
-///       a removal while heals are pending, for the name to be renamed or removed then, and for
-///       the attributes of an existing file. Suspends.
+///       a removal while heals are pending, for the source of a rename then, and for the attributes
+///       of an existing file. Suspends.
 template <EntryWriteOrPut F>
 Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_sent) {
   if (!names_objects(op))
@@ -348,8 +344,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
       if ((one++)->changes) TRY_VOID(work(*held));
     return Void{};
   };
-  if constexpr (std::same_as<F, Rename>) TRY_VOID(check_source<F>(group_, call, locks, op.from));
-  if constexpr (std::same_as<F, Unlink>) TRY_VOID(check_source<F>(group_, call, locks, op.loc));
+  if constexpr (std::same_as<F, Rename>) TRY_VOID(check_source(group_, call, locks, op.from));
   TRY(F request, checked_request(group_, call, members(), is_clean(), op));
   if constexpr (AnyOf<F, Unlink, Rename>)
     TRY_VOID(check_removal(group_, call, locks, members(), op));

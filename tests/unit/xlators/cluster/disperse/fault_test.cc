@@ -398,34 +398,6 @@ TEST_F(FaultTest, TheHealOfANameBringsTheCtimeOfItsFile) {
   }));
 }
 
-/// After the rename, one brick has the renamed file only as "g", and the other only as "f". An unlink
-/// of "f" cannot reach a quorum, but would leave too few fragments of either file.
-TEST_F(FaultTest, AnUnlinkOfANameThatTooFewBricksHaveRemovesNothing) {
-  for (const bool is_lock_kept : {true, false})
-    REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
-      SCOPED_TRACE(fmt::format("lock kept: {}", is_lock_kept));
-      auto graph = group.start_client();
-      GroupClient client(*graph, 1);
-      this_fiber::sleep_for(1s);
-      group.stop(1);
-      for (const char* name : {"f", "g"}) make_file(client, name, name);
-      this_fiber::sleep_for(3s);
-      const Unlink removal{.loc = named(client, "f")};
-      SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
-        return fop == "rename" ? Errno::notconn : Errno::ok;
-      };
-      EXPECT_FALSE(client.send(Rename{.from = named(client, "f"), .to = named(client, "g")}));
-      SimGroup::gate(*graph, 0).before = {};
-      if (!is_lock_kept) this_fiber::sleep_for(3s);
-      EXPECT_FALSE(client.send(removal));
-      group.start(1);
-      GroupTest::settle();
-      heal_all(group);
-      EXPECT_EQ(outcome_of(client.content("g")), "f");
-      graph->stop();
-    }));
-}
-
 TEST_F(FaultTest, AnInterruptedRenameDoesNotReplaceAFileThatWasWrittenSince) {
   for (std::size_t away = 0; away < 3; ++away)
     for (const std::size_t reached : {(away + 1) % 3, (away + 2) % 3})
