@@ -36,7 +36,9 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
                                   : false);
       if (is_late) {
         // The file has migrated or its target was discarded, so the name is a linkto file's.
-        TRY_VOID(linkto_.remove_linkto(call, op.to, cached, true));
+        // If the migrator has meanwhile rolled the source back, the next attempt finds the name.
+        const Result<Void> removed = linkto_.remove_linkto(call, op.to, cached, true);
+        if (!removed && removed.error() != Errno::busy) return std::unexpected(removed.error());
         TRY_VOID(lookup_.relocate(call, op.from.inode));
         continue;
       }

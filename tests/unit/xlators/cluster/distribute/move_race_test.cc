@@ -14,15 +14,16 @@ using namespace std::chrono_literals;
 class MoveRace : public MoveTest {
  public:
   /// ASHLAR_MOMENTS in the environment asks for more.
-  static int moments() {
+  int moments() const {
     const char* wanted = std::getenv("ASHLAR_MOMENTS");
-    return wanted ? std::atoi(wanted) : moments_by_default;
+    return wanted ? std::atoi(wanted) : moments_by_default * density;
   }
 #ifdef __SANITIZE_ADDRESS__
   static constexpr int moments_by_default = 6;
 #else
   static constexpr int moments_by_default = 24;
 #endif
+  int density = 1;
   using Act = std::function<void(PathClient& user, File& file, const FdPtr& fd)>;
 
   /// Runs `act` on a new file for each of the moments that its move passes through, and looks
@@ -256,6 +257,21 @@ TEST_F(MoveRace, Link) {
         this_fiber::sleep_for(200ms);
         check(file, name, user);
         EXPECT_EQ(user.stat(file.name)->nlink, 2u);
+      },
+      true, true);
+}
+
+// The window between the switch of the source and its rollback is narrow.
+TEST_F(MoveRace, ALinkSucceedsAlthoughTheMigratorRollsBackItsSource) {
+  density = 6;
+  at_every_moment_of(
+      std::string(6000, 's'),
+      [this](PathClient& user, File& file, const FdPtr&) {
+        const std::string name = name_on(user.draw(3), "", "second" + file.name);
+        ASSERT_TRUE(is_ok(user.link(file.name, name)));
+        this_fiber::sleep_for(200ms);
+        check(file, name, user);
+        EXPECT_EQ(user.stat(name)->nlink, 2u);
       },
       true, true);
 }
