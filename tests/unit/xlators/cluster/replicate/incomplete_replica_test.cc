@@ -1192,6 +1192,7 @@ class OutdatedListingTest : public IncompleteReplicaTest {
       std::vector<FdPtr> files;
       for (int i = 0; i < file_count; ++i) make_file(client, fmt::format("f{}", i), "x");
       settle();
+      files.reserve(file_count);
       for (int i = 0; i < file_count; ++i)
         files.push_back(open_file(client, fmt::format("f{}", i)));
       const auto opened = client.send(Opendir{.loc = Loc::of(client.root())});
