@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import time
 from xml.etree import ElementTree
 
 from lib.case import timeout
@@ -156,6 +157,7 @@ def test_a_cut_link_and_a_hung_disk_are_noticed_on_an_idle_volume(box):
         wait_until_ok(first, third)
     wait_until_ok(first, first)
     with frozen(volume.bricks[2].parent):
+        time.sleep(1)  # the brick trusts a successful probe for half a second
         assert str(volume.bricks[2]) in verdict(first, first)["obstacle"][0]["text"]
     wait_until_ok(first, first)
 
