@@ -103,13 +103,24 @@ Step make(std::string path, Gfid gfid, Object object) {
   };
 }
 
-Step make_in(Gfid directory, std::string path, Gfid gfid, Object object) {
+Step in_directory(Name name, const std::function<Step(std::string)>& step_for) {
   return [=](State& state) {
     for (const auto& [location, named] : state.names)
-      if (named == directory)
-        return make(location + path.substr(parent_of(path).size()), gfid, object)(state);
-    return make(path, gfid, object)(state);
+      if (named == name.directory)
+        return step_for(location + name.path.substr(parent_of(name.path).size()))(state);
+    return step_for(name.path)(state);
   };
+}
+
+Step in_directories(Name from, Name to, Step (*step_for)(std::string, std::string)) {
+  return in_directory(std::move(from), [=](const std::string& old_path) {
+    return in_directory(to, [=](std::string path) { return step_for(old_path, std::move(path)); });
+  });
+}
+
+Step make_in(Gfid directory, std::string path, Gfid gfid, Object object) {
+  return in_directory({directory, std::move(path)},
+                      [=](std::string there) { return make(std::move(there), gfid, object); });
 }
 
 Step unlink(std::string path) {

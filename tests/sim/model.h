@@ -49,8 +49,16 @@ using Step = std::function<Errno(State&)>;
 
 namespace steps {
 Step make(std::string path, Gfid gfid, Object object);
-/// As make(), for a request that names its directory by gfid. In a state in which a rename in doubt
-/// has moved that directory, the new entry is there too.
+/// A name as a request gives it: by the gfid of its directory, which the worker found under `path`.
+struct Name {
+  Gfid directory;
+  std::string path;
+};
+/// The step for the path that the name has in a state. A rename in doubt may have moved the
+/// directory, and the request then takes effect there.
+Step in_directory(Name name, const std::function<Step(std::string)>& step_for);
+Step in_directories(Name from, Name to, Step (*step_for)(std::string, std::string));
+/// As make(), through in_directory().
 Step make_in(Gfid directory, std::string path, Gfid gfid, Object object);
 Step unlink(std::string path);
 Step rmdir(std::string path);

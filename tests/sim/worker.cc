@@ -316,7 +316,8 @@ void Worker::unlink() {
   if (!place) return;
   if (place->stat->is_dir()) return refused(step, Errno::isdir, "unlink " + path);
   const std::string failures = session_->failures_to_keep();
-  if (!note(session_->send(Unlink{.loc = place->loc}), step, "unlink " + path)) {
+  const Step sent = steps::in_directory({place->loc.pargfid(), path}, steps::unlink);
+  if (!note(session_->send(Unlink{.loc = place->loc}), sent, "unlink " + path)) {
     if (cluster_.shape().has_bin) cluster_.interrupted_deletions.insert(place->stat->gfid);
     return;
   }
@@ -332,7 +333,8 @@ void Worker::rmdir() {
   const auto place = find_there(path, step, "rmdir " + path);
   if (!place) return;
   if (!place->stat->is_dir()) return refused(step, Errno::notdir, "rmdir " + path);
-  note(session_->send(Rmdir{.loc = place->loc}), step, "rmdir " + path);
+  const Step sent = steps::in_directory({place->loc.pargfid(), path}, steps::rmdir);
+  note(session_->send(Rmdir{.loc = place->loc}), sent, "rmdir " + path);
 }
 
 void Worker::rename_any() {
@@ -343,7 +345,7 @@ void Worker::rename_any() {
 void Worker::rename(const std::string& from, const std::string& to) {
   if (from == to || from.starts_with(to + "/") || to.starts_with(from + "/")) return;
   const std::string what = fmt::format("rename {} {}", from, to);
-  const Step step = steps::rename(from, to), half = steps::rename_half(from, to);
+  const Step step = steps::rename(from, to);
   const auto old_place = find_there(from, step, what);
   if (!old_place) return;
   const auto new_place = find(to, step, what);
@@ -353,7 +355,10 @@ void Worker::rename(const std::string& from, const std::string& to) {
     return refused(step, is_dir ? Errno::notdir : Errno::isdir, what);
   // Heal can keep both names in a replica or disperse set (docs/reference/guarantees.md).
   const bool may_keep_both = cluster_.shape().has_redundancy();
-  note(session_->send(Rename{.from = old_place->loc, .to = new_place->loc}), step, what,
+  const steps::Name old_name{old_place->loc.pargfid(), from}, name{new_place->loc.pargfid(), to};
+  const Step sent = steps::in_directories(old_name, name, steps::rename);
+  const Step half = steps::in_directories(old_name, name, steps::rename_half);
+  note(session_->send(Rename{.from = old_place->loc, .to = new_place->loc}), sent, what,
        may_keep_both ? &half : nullptr);
 }
 

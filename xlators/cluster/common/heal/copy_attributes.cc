@@ -122,12 +122,22 @@ ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::s
 Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,
                                       const Iatt& stat) {
   if (stat.is_dir() || stat.nlink < 2 || stat.gfid.is_null()) return Void{};
+  return equalize_ctime(group, call, child, stat);
+}
+
+Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat) {
   Lookup look{.loc = Loc::of(group.inodes().intern(stat))};
   look.xdata.set_int(keys::mdata, 1);
-  const auto others = group.wind_all(group.up() - ChildSet::of(child), call, look);
-  for (const std::size_t other : succeeded(others))
-    if ((*others[other])->stat.ctime > stat.ctime)
-      TRY_VOID(advance_ctime(group, call, child, **others[other]));
+  auto others = group.wind_all(group.up() - ChildSet::of(child), call, look);
+  for (const std::size_t other : succeeded(others)) {
+    Lookup::Reply& copy = **others[other];
+    if (copy.stat.ctime > stat.ctime) {
+      TRY_VOID(advance_ctime(group, call, child, copy));
+    } else if (stat.ctime > copy.stat.ctime) {
+      copy.stat.ctime = stat.ctime;
+      TRY_VOID(advance_ctime(group, call, other, copy));
+    }
+  }
   return Void{};
 }
 

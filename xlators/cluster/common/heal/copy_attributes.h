@@ -31,7 +31,11 @@ ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::s
 /// errors  the child's
 Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
                            const Lookup::Reply& right);
-/// As advance_ctime(), for a file that has just lost a name on the child.
+/// Raises the earlier ctime of the child, which has `stat`, and of each other child to the later one.
+/// The child's is later if heal has undone a change that only this child had made.
+/// cost  1 round trip, and 1 for each child that differs. Suspends.
+Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat);
+/// As equalize_ctime(), for a file that has just lost a name on the child.
 /// cost  0, or 2 round trips if the file has other names. Suspends.
 Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,
                                       const Iatt& stat);

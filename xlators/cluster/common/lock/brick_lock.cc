@@ -145,7 +145,8 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
                       .refused = failed_with(answers, Errno::again),
                       .lacking = without_object(answers),
                       .error = most_relevant_error(answers),
-                      .counted = Answers<Xattrop>(group.size())};
+                      .counted = Answers<Xattrop>(group.size()),
+                      .unreachable = failed_with(answers, Errno::notconn)};
   for (const std::size_t child : outcome.granted) {
     const Dict& xdata = (*answers[child])->xdata;
     outcome.counted[child] = counters_in(xdata);
@@ -172,6 +173,7 @@ LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
       const Result<XdataReply> reply = send_part(group, child, lock, parts[i], LockAction::lock);
       if (reply) continue;
       if (outcome.error == Errno::notconn) outcome.error = reply.error();
+      if (reply.error() == Errno::notconn) outcome.unreachable.add(child);
       if (reply.error() == Errno::noent || reply.error() == Errno::stale)
         outcome.lacking.add(child);
       outcome.granted.remove(child);

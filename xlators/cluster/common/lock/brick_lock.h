@@ -34,6 +34,7 @@ struct LockOutcome {
   ChildSet lacking;               ///< The children that do not have the inode.
   Error error;                    ///< The most relevant error among the failures.
   Answers<Xattrop> counted = {};  ///< The replies of the bricks that applied BrickLock::counters.
+  ChildSet unreachable = {};      ///< The children whose connection failed during the request.
 };
 
 /// Requests the lock on all `targets` in parallel, without blocking. Unlocks a child that granted

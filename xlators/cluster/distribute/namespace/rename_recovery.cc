@@ -4,7 +4,8 @@
 // after it has lost them. A record that is found under these locks therefore belongs to a rename
 // that has stopped, and the subvolumes show whether it has reached its commit point:
 //
-// a file       The new name has a linkto file with its gfid, or the data has only the new name.
+// a file       The new name has a linkto file with its gfid, or the data has only the new name,
+//              or the data has the new name and the file to be replaced has lost it.
 // a directory  No copy with the record has the old name, or a copy with the new name has already
 //              lost the record.
 //
@@ -253,6 +254,16 @@ Result<std::optional<Child>> RenameRecovery::commit_point(const RenameRecord& re
   for (const Child child : all_)
     if (is_linkto(found.to[child]) && shows_object(found.to[child], record.gfid)) return child;
   if (!shows_object(found.from[source], record.gfid)) return source;
+  // Heal gives a file both names after a rename that only some bricks have carried out. If that
+  // rename has replaced a file, it cannot be undone.
+  const auto has_victim = [&](const Result<Lookup::Reply>& answer) {
+    return shows_object(answer, record.victim) && !is_linkto(answer);
+  };
+  if (!record.victim.is_null() && std::ranges::none_of(found.to, has_victim)) {
+    for (const Child child : all_) TRY_VOID(check_answered(found.to[child]));
+    reached("distribute: a rename that has left both names and replaced a file is completed");
+    return source;
+  }
   // After a change of the layout, any subvolume may have been the hashed one.
   const bool is_same_layout = found.to_hashed && child_name(*found.to_hashed) == record.hashed;
   for (const Child child : all_)

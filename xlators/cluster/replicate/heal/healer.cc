@@ -121,6 +121,7 @@ Needs Healer::needs(const ReplicaStates& seen, ChildSet whom) const {
     size = stat.size;
   }
   if (first && !first->stat.is_dir()) needs.entry = false;
+  if (first && is_special(first->stat)) needs.metadata = needs.metadata || needs.data;
   if (first && !first->stat.is_regular()) needs.data = false;
   return needs;
 }

@@ -13,6 +13,10 @@
 
 namespace ashlar::replicate {
 
+/// A symbolic link, device or pipe. It has no data, but can be blamed for data while one replica is
+/// still its linkto file. The heal of its metadata clears that blame.
+inline bool is_special(const Iatt& stat) { return !stat.is_regular() && !stat.is_dir(); }
+
 /// The kinds of heal that an object needs.
 struct Needs {
   bool data = false, metadata = false, entry = false;

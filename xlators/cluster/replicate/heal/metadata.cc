@@ -50,7 +50,10 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
     plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
     plan->healed = make_durable(call, inode, found.seen[plan->source]->stat.type(), plan->healed);
     const ChildSet unhealed = plan->sinks - plan->healed;
-    const auto undone = undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
+    const auto undone =
+        is_special(found.seen[plan->source]->stat)
+            ? undo(call, inode, {ChangeType::metadata, ChangeType::data}, found.witnesses, unhealed)
+            : undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
     outcome = undone && unhealed.empty() ? Healed::healed : Healed::incomplete;
   }
   unlock_all(lock, present);
@@ -123,6 +126,9 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
         (!plan.sources.contains(child) || !have_same_attributes(reply(plan.source), reply(child))))
       plan.sinks.add(child);
   const bool has_counts = is_due(found.witnesses, ChangeType::metadata, plan.present);
+  const bool has_stray_counts = is_special(found.seen[plan.source]->stat) &&
+                                is_due(found.witnesses, ChangeType::data, plan.present);
+  if (plan.sinks.empty() && has_stray_counts) return plan;
   if (plan.sinks.empty() && !has_counts) {
     outcome = Healed::clean;
     return std::nullopt;

@@ -532,9 +532,14 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
       return group_.raise(Errno::io, "a brick uses the gfid for an object of another type");
   }
   const bool is_there = there.has_value();
+  const auto settle_ctime = [&] {
+    return there->stat.ctime > stat.ctime && !stat.is_dir()
+               ? equalize_ctime(group_, call, child, there->stat)
+               : advance_ctime(group_, call, child, **found.answers[source]);
+  };
   if (is_there && (stat.is_dir() ? anonymous_.are_used() : anonymous_.can_replace())) {
     TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));
-    if (is_moved) return advance_ctime(group_, call, child, **found.answers[source]);
+    if (is_moved) return settle_ctime();
   }
   // A new object is empty. So is a new directory, even if the brick has its gfid under another
   // name.
@@ -546,7 +551,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   }
   replicas_.forget(*inode);
   TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
-  return is_there ? advance_ctime(group_, call, child, **found.answers[source]) : Void{};
+  return is_there ? settle_ctime() : Void{};
 }
 
 /// cost  as AnonymousInodes::remove; 2 round trips more for a file with other names. Suspends.

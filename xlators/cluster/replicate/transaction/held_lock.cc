@@ -105,8 +105,8 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
   began_at_ = last_use = group_.lane().now();
   Result<Void> begun = check_there(outcome.lacking);
   // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
-  const bool is_fd_bad =
-      outcome.error == Errno::badfd && group_.quorum().is_met(group_.up() - locked_);
+  const bool is_fd_bad = outcome.error == Errno::badfd &&
+                         group_.quorum().is_met(group_.up() - locked_ - outcome.unreachable);
   if (!begun && begun.error() == Errno::notconn && (is_fd_bad || is_disk_error(outcome.error.code)))
     begun = std::unexpected(outcome.error);
   if (!outcome.refused.empty()) begun = group_.raise(Errno::again);
@@ -141,6 +141,7 @@ Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const
                                     keeping_name_index(*inode(), xdata), is_last);
   });
   record_refusals(answers);
+  lacking_ |= without_object(answers);
   return answers;
 }
 
@@ -202,6 +203,7 @@ Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
     const ChildSet blamed_before = blamed_;
     const Result<Void> blamed = blame_outsiders();
     if (!has_changes_) absent_ |= blamed_ - blamed_before;
+    if (!blamed) TRY_VOID(check_there(lacking_));
     TRY_VOID(blamed);
   }
   TRY_VOID(check_quorum());

@@ -140,6 +140,7 @@ class HeldLock : public SharedLock {
   Mutex xattrop_mutex_;              // serializes the xattrops that other changes depend on
   ChildSet dirty_on_;                // the children with this lock's dirty count
   ChildSet blamed_;                  // blamed under this lock
+  ChildSet lacking_;                 // could not change their counters because the object is gone
   ChildSet absent_;                  // the part of `blamed_` that was blamed before any change
   std::vector<std::string> names_;   // added to the bricks' index of changed names
   std::optional<ChildSet> good_;

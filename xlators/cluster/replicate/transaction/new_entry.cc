@@ -1,6 +1,7 @@
-// Blames the replicas that lack a new object, on that object itself.
+// What a transaction records about the object of a name, so that heal can restore it.
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
+#include "core/reached.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery_keys.h"
 
@@ -31,6 +32,21 @@ ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, Child
   op.xdata.set_int(recovery_keys::skip_sync, 1);
   Call own{.pid = caller.pid};
   return succeeded(group.wind_all(having, own, op));
+}
+
+void keep_old_link(Group& group, const Rename& op, const Answers<Rename>& answers, ChildSet done) {
+  parallel(done, [&](std::size_t child) {
+    const Iatt& file = (*answers[child])->stat;
+    if (file.is_dir() || file.nlink < 2) return Void{};
+    reached("replicate: a file with several names keeps the old name of a failed rename");
+    Call own{.pid = pids::self_heal};
+    const Link link{.from = Loc::of(group.inodes().intern(file)),
+                    .to = Loc::of(op.from.parent, op.from.name)};
+    if (const auto linked = group.wind(child, own, link); !linked && linked.error() != Errno::exist)
+      group.log().warning("{}: the name cannot be restored after a failed rename: {}",
+                          describe(link.to), describe(linked.error()));
+    return Void{};
+  });
 }
 
 }  // namespace ashlar::replicate

@@ -19,4 +19,11 @@ Dict keeping_name_index(const Inode& object, Dict xdata = {});
 ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, ChildSet having,
                        ChildSet lacking);
 
+/// After a rename that failed although `done` carried it out: if the file has several names, gives
+/// it its old name again there. Heal decides each name by itself, and can undo the new name while
+/// it removes the old one. It prevents that only for a file's last name, because any other looks as
+/// if a client had unlinked it.
+/// cost  0, or 1 round trip. Suspends.
+void keep_old_link(Group& group, const Rename& op, const Answers<Rename>& answers, ChildSet done);
+
 }  // namespace ashlar::replicate

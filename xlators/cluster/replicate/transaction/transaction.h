@@ -598,6 +598,8 @@ class Transaction {
   /// would be a split brain. If a child that may have it is unreachable, the object is left in
   /// doubt instead: other clients may be using it, and must not lose it.
   void roll_back(const Answers<F>& answers) {
+    if constexpr (std::same_as<F, Rename>)
+      keep_old_link(group_, op_, answers, succeeded(answers) & members());
     if constexpr (NewEntryOrPut<F>) {
       const ChildSet out_of_reach =
           failed_with(answers, Errno::notconn) | (succeeded(answers) - members());

@@ -221,5 +221,31 @@ TEST_F(HiddenFiles, AListedFileWithoutALinktoFileIsFoundOnDispersedSubvolumes) {
   });
 }
 
+/// Another client has created the file after the caller's lookup, and before the ranges changed.
+TEST_F(HiddenFiles, AMkdirFindsAFileThatWasPlacedByEarlierRanges) {
+  with(2, [&] {
+    PathClient user = client();
+    EXPECT_TRUE(user.mkdir("d"));
+    const std::array names = {"d/" + name_on(0, "d", "single"), "d/" + name_on(0, "d", "linked")};
+    EXPECT_TRUE(user.make_file(names[0], "content"));
+    EXPECT_TRUE(user.make_file(names[1], "content"));
+    EXPECT_TRUE(user.link(names[1], "other"));
+    const std::array ranges = {*range_on(1, "d"), *range_on(0, "d")};
+    for (const std::size_t brick : {0, 1}) {
+      Range range = ranges[brick];
+      range.commit = Range::changed;
+      const std::string bytes = range.bytes();
+      EXPECT_EQ(::setxattr(on_brick(brick, "d").c_str(), "trusted.glusterfs.dht", bytes.data(),
+                           bytes.size(), 0),
+                0);
+    }
+    for (const std::string& name : names) {
+      const auto made = client().mkdir(name);
+      EXPECT_TRUE(!made && made.error() == Errno::exist) << name;
+      EXPECT_EQ(user.content(name).value_or("nothing"), "content") << name;
+    }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute

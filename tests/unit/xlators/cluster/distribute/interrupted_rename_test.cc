@@ -426,5 +426,24 @@ TEST_F(InterruptedRename, ARenameDoesNotRelyOnWhatItsClientSawEarlier) {
   });
 }
 
+/// The heal of a replica set can give the file both names.
+TEST_F(InterruptedRename, ARenameThatHasReplacedAFileIsNotUndone) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, 0, "old");
+    const Iatt file = user.stat(from).value();
+    bool is_renamed = false;
+    EXPECT_TRUE(rename_and_die(from, to, [&](std::size_t, std::string_view fop) {
+      return std::exchange(is_renamed, fop == "rename");
+    }));
+    PathClient healer = gated_client();
+    EXPECT_TRUE(send_to_brick(
+        0, Link{.from = Loc::of(healer.inode(file)), .to = Loc::of(healer.root(), from)}));
+    EXPECT_EQ(records_under(to), 1U);
+    EXPECT_EQ(user.content(to).value_or("nothing"), "new");
+    EXPECT_EQ(user.content(from).value_or("nothing"), "nothing");
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute

@@ -403,5 +403,69 @@ TEST_F(FaultTest, AnOpenFileThatLostItsNameOnABrickGetsItBack) {
           seed, {}, [&](SimGroup& group) { lose_a_name_of_an_open_file(group, reached); }));
 }
 
+TEST_F(FaultTest, AFileThatIsRemovedBetweenThePreOpAndTheBlameIsReportedAsGone) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "content");
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    const InodePtr file = client.inode(client.lookup("f")->stat);
+    for (const std::size_t brick : {0, 1})
+      SimGroup::gate(*graph, brick).before = [xattrops = 0](std::string_view fop) mutable {
+        return fop == "xattrop" && ++xattrops > 1 ? Errno::stale : Errno::ok;
+      };
+    Setxattr op{.loc = Loc::of(file)};
+    op.dict.set_text(DictKey("user.a"), "b");
+    const auto set = client.send(op);
+    EXPECT_TRUE(!set && set.error() == Errno::stale) << (set ? "done" : describe(set.error()));
+    graph->stop();
+  }));
+}
+
+/// EBADFD tells an application that its descriptor will never work again.
+TEST_F(FaultTest, ADescriptorThatOneBrickRejectsIsNotReportedAsBadWhenAnotherIsLost) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const FdPtr fd = client.create("f")->fd;
+    this_fiber::sleep_for(5s);
+    SimGroup::gate(*graph, 1).before = [](std::string_view) { return Errno::notconn; };
+    SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+      return fop == "finodelk" ? Errno::badfd : Errno::ok;
+    };
+    const auto written = client.write(fd, 0, "content");
+    EXPECT_TRUE(!written && written.error() == Errno::notconn)
+        << (written ? "done" : describe(written.error()));
+    graph->stop();
+  }));
+}
+
+/// Such blame is recorded while one replica is still the linkto file of the symbolic link.
+TEST_F(FaultTest, HealClearsTheBlameForTheDataOfASymbolicLink) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    Symlink link{.loc = Loc::of(client.root(), "link"), .linkname = "somewhere"};
+    link.xdata.set_gfid(keys::gfid_req, graph->lane().new_gfid());
+    Xattrop blame{.loc = Loc::of(client.inode(client.send(link)->stat))};
+    blame.dict.set_bytes(DictKey("trusted.afr." + SimGroup::child(2)),
+                         std::string("\0\0\0\1\0\0\0\0\0\0\0\0", 12));
+    for (const std::size_t brick : {0, 1}) {
+      Call call;
+      Xattrop own = blame;
+      EXPECT_TRUE(SimGroup::gate(*graph, brick).fop(call, own));
+    }
+    this_fiber::sleep_for(3s);
+    EXPECT_EQ(index_of(group.path(0)).size(), 1U);
+    heal_all(group);
+    expect_equal_and_clean(group);
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar

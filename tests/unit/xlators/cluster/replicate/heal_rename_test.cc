@@ -426,5 +426,70 @@ TEST_F(HealRenameTest, AFileHasOneOfTwoNames) {
     }));
 }
 
+/// Heal cannot tell the lost name of a file with several from one that a client has unlinked.
+TEST_F(HealRenameTest, AMinoritysRenameDoesNotReduceTheLinksOfAFile) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, "to", "replaced");
+    make_file(client, "other", "renamed");
+    leave_one_good(group, client);
+    group.stop(1);
+    const InodePtr file = client.inode(client.lookup("other")->stat);
+    EXPECT_TRUE(client.send(Link{.from = Loc::of(file), .to = Loc::of(d, "from")}));
+    this_fiber::sleep_for(3s);
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "rename" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(
+        client.send(Rename{.from = Loc::of(d, "from"), .to = Loc::of(client.root(), "to")}));
+    SimGroup::gate(*graph, 0).before = {};
+    this_fiber::sleep_for(3s);
+    // A heal while brick 0 was away has blamed it for the change in doubt.
+    const std::string path = group.path(2) + "/d", first = "trusted.afr." + SimGroup::child(0);
+    EXPECT_EQ(::setxattr(path.c_str(), first.c_str(), "\0\0\0\0\0\0\0\0\0\0\0\1", 12, 0), 0);
+    group.start(1);
+    settle();
+    heal_all(group);
+    EXPECT_EQ(client.content(d, "from").value_or(client.content("to").value_or("?")), "renamed");
+    graph->stop();
+  }));
+}
+
+TEST_F(HealRenameTest, TheReplicasHaveOneCtimeAfterAMinoritysChangeOfANameIsUndone) {
+  for (const bool is_link : {false, true})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true}, [&](SimGroup& group) {
+      auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(1s);
+      make_file(client, "from", "content");
+      leave_one_good(group, client);
+      group.stop(1);
+      SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+        return fop == "rename" || fop == "link" ? Errno::notconn : Errno::ok;
+      };
+      const Loc from = Loc::of(client.root(), "from", client.inode(client.lookup("from")->stat));
+      const Loc to = Loc::of(client.root(), "to");
+      EXPECT_FALSE(is_link ? client.send(Link{.from = from, .to = to}).has_value()
+                           : client.send(Rename{.from = from, .to = to}).has_value());
+      SimGroup::gate(*graph, 0).before = {};
+      EXPECT_TRUE(std::filesystem::exists(group.path(2) + "/to"));
+      this_fiber::sleep_for(3s);
+      group.start(1);
+      settle();
+      heal_all(group);
+      EXPECT_FALSE(std::filesystem::exists(group.path(2) + "/to"));
+      const auto ctime_on = [&](std::size_t brick) {
+        Call call;
+        Lookup look{.loc = from};
+        return SimGroup::gate(*graph, brick).fop(call, look).value().stat.ctime;
+      };
+      EXPECT_TRUE(ctime_on(0) == ctime_on(2) && ctime_on(1) == ctime_on(2)) << is_link;
+      graph->stop();
+    }));
+}
+
 }  // namespace
 }  // namespace ashlar
