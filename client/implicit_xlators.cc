@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/thin_arbiter_links.h"
 #include "core/log.h"
 #include "protocol/recycle.h"
 #include "volfiles/option_lists.h"
@@ -91,7 +92,7 @@ std::int64_t spare_bricks_of(const XlatorSpec& set) {
   };
   const auto size = static_cast<std::int64_t>(set.children.size());
   if (set.type == "cluster/disperse") return number("redundancy");
-  if (set.type != "cluster/replicate" || text("quorum-type") == "none") return 0;
+  if (set.type != "cluster/replicate" || text("quorum-type") == "none" || size == 2) return 0;
   if (text("quorum-type") != "fixed") return (size - 1) / 2;
   return std::min(number("quorum-count") - 1, size - number("quorum-count"));
 }
@@ -253,7 +254,8 @@ void add_implicit_xlators(GraphSpec& spec, const Arguments& arguments,
     if (rule.place == ImplicitXlator::Place::below) {
       added.children = std::exchange(anchor->children, {added.name});
       for (const XlatorSpec& one : spec)
-        if (rule.talks_to_bricks && one.type == "protocol/client" && !leads_to_snapd(one))
+        if (rule.talks_to_bricks && one.type == "protocol/client" && !leads_to_snapd(one) &&
+            !leads_to_thin_arbiter(spec, one))
           added.children.push_back(one.name);
       spec.insert(anchor, std::move(added));
     } else {

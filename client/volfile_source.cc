@@ -13,6 +13,7 @@
 #include "client/implicit_xlators.h"
 #include "client/report_sender.h"
 #include "client/span_xlators.h"
+#include "client/thin_arbiter_links.h"
 #include "protocol/mount/epoch_keys.h"
 #include "protocol/mount/getspec_keys.h"
 #include "rpc/tls/secure_access.h"
@@ -422,6 +423,7 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     one.options[std::string(mount_keys::token.text)] = arguments.mount_token;
     one.options[std::string(mount_keys::epoch.text)] = std::to_string(arguments.mount_epoch);
   }
+  add_thin_arbiter_links(spec);
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));

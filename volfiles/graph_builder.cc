@@ -94,9 +94,9 @@ std::string leaf_name(const Volume& volume, const Brick& brick) {
   return prefix + "-client-" + std::to_string(brick.id);
 }
 
-std::string thin_arbiter_name(const Volume& volume, const Brick& thin_arbiter) {
+std::string thin_arbiter_name(const Volume& volume, std::span<const Brick> set) {
   const std::string& prefix = volume.leaf_prefix.empty() ? volume.name : volume.leaf_prefix;
-  return prefix + "-ta-" + std::to_string(thin_arbiter.id);
+  return prefix + "-ta-" + std::to_string(set.back().id + 1);
 }
 
 std::string_view transport_text(VolumeTransport transport) {

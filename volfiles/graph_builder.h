@@ -68,9 +68,11 @@ class GraphBuilder {
   Volfile graph_;
 };
 
-/// `VOLUME-client-N`, or for a thin-arbiter `VOLUME-ta-N`.
+/// `VOLUME-client-N`.
 std::string leaf_name(const Volume& volume, const Brick& brick);
-std::string thin_arbiter_name(const Volume& volume, const Brick& thin_arbiter);
+/// `VOLUME-ta-N`, where N follows the number of the last brick of `set`. GlusterFS numbers the
+/// sets' thin arbiters that way, but stores only the first.
+std::string thin_arbiter_name(const Volume& volume, std::span<const Brick> set);
 
 /// How the leaves of a graph are written.
 struct LeafStyle {

@@ -39,7 +39,7 @@ std::string pending_names(const Volume& volume, std::span<const Brick> group,
     names += leaf_name(volume, brick);
   }
   if (thin_arbiter != nullptr) {
-    names += ',' + thin_arbiter_name(volume, *thin_arbiter) + '.' + volume.id.text();
+    names += ',' + thin_arbiter_name(volume, group) + '.' + volume.id.text();
   }
   return names;
 }
@@ -128,7 +128,7 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
                                   const std::function<void(VolumeBlock&)>& in_group) {
   const Volume& volume = graph.volume();
   const std::vector<std::span<const Brick>> groups = brick_sets(volume);
-  const bool has_thin_arbiters = volume.thin_arbiters.size() == groups.size();
+  const bool has_thin_arbiters = !volume.thin_arbiters.empty();
   std::vector<GraphBuilder::Subvolumes> members(groups.size());
   for (std::size_t i = 0; i < groups.size(); ++i) {
     for (const Brick& brick : groups[i]) {
@@ -136,8 +136,8 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
       add_leaf(graph, members[i].back(), brick.host, brick.path, style);
     }
     if (has_thin_arbiters) {
-      const Brick& thin_arbiter = volume.thin_arbiters[i];
-      members[i].push_back(thin_arbiter_name(volume, thin_arbiter));
+      const Brick& thin_arbiter = volume.thin_arbiters.front();
+      members[i].push_back(thin_arbiter_name(volume, groups[i]));
       add_leaf(graph, members[i].back(), thin_arbiter.host, thin_arbiter.path, style);
     }
   }
@@ -153,7 +153,7 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
       names.push_back(volume.subvolume_prefix() + "-replicate-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/replicate", members[i]);
       set_replicate_options(volume, block, groups[i],
-                            has_thin_arbiters ? &volume.thin_arbiters[i] : nullptr);
+                            has_thin_arbiters ? &volume.thin_arbiters.front() : nullptr);
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
       if (geometry.arbiter != 0 && graph.is_on("features.trash")) block.set("ashlar.trash", "on");

@@ -74,11 +74,6 @@ void check_attributes(const Brick& brick, Findings& findings) {
 
 void check_volume(Services& services, const Volume& volume, Findings& findings) {
   if (volume.status != VolumeStatus::started) return;
-  if (!volume.thin_arbiters.empty())
-    return findings.problem(
-        coded("volume-unsupported"),
-        fmt::format("volume {} has a thin arbiter, so Ashlar cannot mount or heal it", volume.name),
-        thin_arbiter_advice(volume));
   const Outcome<Void> fits = services.graph_check.check(volume);
   if (fits) return;
   findings.problem(

@@ -72,11 +72,6 @@ void check_classic_volume(const std::string& directory, const ClusterState& stat
                           const VolumeRecord& record, Findings& findings) {
   const Volume& volume = record.volume;
   Findings own;
-  if (!volume.thin_arbiters.empty())
-    own.problem(volume.name, "the volume has a thin arbiter, so Ashlar cannot mount or heal it",
-                "GlusterFS cannot remove a thin arbiter. Plan for downtime until you have formed "
-                "the pool. " +
-                    thin_arbiter_advice(volume));
   check_classic_options(volume, own);
   check_inherited_features(state, record, volume.name, own);
   check_unfinished_work(directory, state.node, volume, own);

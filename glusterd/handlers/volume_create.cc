@@ -29,10 +29,9 @@ Outcome<Void> take_type(Volume& volume, const Fields& fields) {
     volume.type = VolumeType::replicate;
   }
   if (thin_arbiter.empty()) return Void{};
-  return refuse(
-      "thin arbiters are not supported by this version of glusterd. Use an arbiter brick, which "
-      "stores no file data either: replica 3 arbiter 1",
-      cli_protocol::op_errno::not_supported);
+  TRY(Brick arbiter, parse_brick(thin_arbiter));
+  volume.thin_arbiters = {std::move(arbiter)};
+  return Void{};
 }
 
 Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {

@@ -55,10 +55,6 @@ Outcome<nlohmann::json> start(Services& services, const Fields& fields) {
   const Volume volume = services.cluster.state().find(command.volume)->volume;
   if (command.force) TRY_VOID(record_loss_of_blank_bricks(services, volume));
   TRY_VOID(services.bricks.check_start(volume, command.force));
-  if (!volume.thin_arbiters.empty())
-    return refuse(
-        "Ashlar cannot serve a volume with a thin arbiter. " + thin_arbiter_advice(volume),
-        cli_protocol::op_errno::not_supported);
   TRY_VOID(services.graph_check.check(volume));
   const std::vector<std::string> arguments = start_arguments(services, volume.name);
   services.hooks.before("start", arguments);

@@ -37,6 +37,14 @@ Outcome<Void> check_counts(const Volume& volume) {
   if (volume.arbiter > 0 && (volume.replica != 3 || volume.arbiter != 1)) {
     return refuse("For arbiter configuration, replica count must be 3 and arbiter count must be 1");
   }
+  if (!volume.thin_arbiters.empty()) {
+    if (volume.type != VolumeType::replicate || volume.replica != 2)
+      return refuse("a thin arbiter needs replica count 2");
+    TRY_VOID(check_spelling(volume.thin_arbiters));
+    if (const std::string name = brick_name(volume.thin_arbiters.front());
+        find_brick(volume, name) != nullptr)
+      return refuse(fmt::format("{} is given as a brick and as the thin arbiter", name));
+  }
   if (volume.type == VolumeType::disperse &&
       (volume.disperse < 3 || volume.redundancy < 1 || 2 * volume.redundancy >= volume.disperse)) {
     return refuse(fmt::format(
@@ -86,6 +94,7 @@ Outcome<Change> apply_command(ClusterState& state, const CreateVolume& command) 
   volume.version = 1;
   for (std::size_t i = 0; i < volume.bricks.size(); ++i)
     volume.bricks[i].id = static_cast<std::uint32_t>(i);
+  for (Brick& arbiter : volume.thin_arbiters) arbiter.id = volume.replica;
   volume.options.clear();
   set_creation_options(volume);
   // The keys are in the order in which GlusterFS sets them. Each goes to the front of the list.

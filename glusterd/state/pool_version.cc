@@ -37,6 +37,8 @@ std::uint32_t version_of_options(const Command& command) {
 }
 
 bool needs_version_5(const Command& command) {
+  if (const auto* create = std::get_if<CreateVolume>(&command))
+    return !create->volume.thin_arbiters.empty();
   if (const auto* reset = std::get_if<ResetOptions>(&command)) return is_user_key(reset->key);
   if (const auto* finish = std::get_if<FinishSnapshot>(&command))
     return !finish->stale_bricks.empty();

@@ -310,7 +310,7 @@ bool is_heal_due(Cluster& cluster) {
     if (!index_of(cluster.path(brick)).empty()) return true;
     if (cluster.shape().has_redundancy() && cluster.is_unverified(brick)) return true;
   }
-  return false;
+  return cluster.thin_arbiter() && cluster.thin_arbiter()->has_stale_brick();
 }
 
 bool is_quiet(Cluster& cluster) {

@@ -49,6 +49,10 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection&
 }
 
 bool Cluster::start() {
+  if (shape().has_thin_arbiter) {
+    thin_arbiter_ = std::make_unique<ThinArbiterHost>(*this, loader_);
+    thin_arbiter_->start();
+  }
   start_new_bricks(0, 01777);
   for (std::size_t i = 0; i < clients; ++i)
     clients_.push_back(start_process("c" + std::to_string(i), Volume::User::client));
@@ -60,6 +64,7 @@ bool Cluster::start() {
 void Cluster::stop() {
   end(clients_);
   if (daemon_) daemon_->end();
+  if (thin_arbiter_) thin_arbiter_->stop();
   for (const auto& brick : bricks_) brick->file_system.reset();
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) kill_brick(brick);
 }
@@ -270,7 +275,8 @@ void Cluster::connect(Tap& tap) {
   tap.trace = &trace_;
   tap.requests = &trace_.requests[process.name.substr(0, process.name.find('.'))];
   tap.on_change = [this, &process, brick = tap.brick] {
-    if (on_change) on_change(process, brick);
+    // A fault that is aimed at a change on the thin arbiter may also hit the first brick.
+    if (on_change) on_change(process, brick < bricks_.size() ? brick : 0);
   };
   tap.before_name_change = [this](const NameChange& change) {
     if (const auto hook = before_name_change) hook(change);
@@ -297,6 +303,8 @@ void Cluster::kill(Process& process) {
     network.refuse(link(process, brick), true);
     network.cut(link(process, brick));
   }
+  network.refuse(link_to_thin_arbiter(process), true);
+  network.cut(link_to_thin_arbiter(process));
 }
 
 void Cluster::end(const Processes& processes) {

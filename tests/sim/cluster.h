@@ -20,6 +20,7 @@
 #include "tests/sim/progress.h"
 #include "tests/sim/selection.h"
 #include "tests/sim/streams.h"
+#include "tests/sim/thin_arbiter.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/volume.h"
 
@@ -72,6 +73,9 @@ class Cluster {
   /// Files and directories that clients have open there.
   std::size_t open_fds(std::size_t brick) const;
 
+  /// Null unless the layout has one.
+  ThinArbiterHost* thin_arbiter() const { return thin_arbiter_.get(); }
+
   std::shared_ptr<Process> client(std::size_t number) const { return clients_[number]; }
   /// As kill -9. A client or the self-heal daemon is started again.
   void crash(Process& process);
@@ -100,6 +104,9 @@ class Cluster {
   /// The name that the process's connections to the brick have, see SimNetwork::connect.
   static std::string link(const Process& process, std::size_t brick) {
     return host(brick) + "@" + process.name;
+  }
+  static std::string link_to_thin_arbiter(const Process& process) {
+    return std::string(ThinArbiterHost::host) + "@" + process.name;
   }
   /// From now on nothing passes there. `is_silent`: nobody is told.
   void part(const std::string& link, bool is_silent);
@@ -172,6 +179,7 @@ class Cluster {
   XlatorLoader& loader_;
   Volume volume_;
   std::vector<std::unique_ptr<Brick>> bricks_;
+  std::unique_ptr<ThinArbiterHost> thin_arbiter_;
   std::map<std::string, Process*> processes_;  ///< By name; only those that run may be used.
   Processes clients_;
   std::shared_ptr<Process> daemon_;

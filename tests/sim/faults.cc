@@ -88,6 +88,8 @@ void Faults::strike(RandomStream& random, const Target& target) {
       Kind{&Faults::slow_down, 1, 0},      Kind{&Faults::break_often, 1, 0, true},
       Kind{&Faults::make_brick_lag, 2, 2}, Kind{&Faults::make_process_vanish, 1, 1, true}};
   const Shape& shape = cluster_.shape();
+  if (shape.has_thin_arbiter && (!disks_ || shape.has_network_faults) && random.one_in(4))
+    return strike_thin_arbiter(random, target);
   if (disks_ && (!shape.has_network_faults || random.one_in(target.is_aimed ? 3 : 1)))
     return strike_disks(random, target);
   if (shape.has_bad_disks && random.one_in(3)) return spoil_disk(random, target.brick);
@@ -101,6 +103,27 @@ void Faults::strike(RandomStream& random, const Target& target) {
       choices.insert(choices.end(), target.is_aimed ? kinds[kind].aimed_weight : kinds[kind].weight,
                      kinds[kind].strike);
   (this->*choices[random.below(choices.size())])(random, target);
+}
+
+void Faults::strike_thin_arbiter(RandomStream& random, const Target& target) {
+  ThinArbiterHost& arbiter = *cluster_.thin_arbiter();
+  if (random.one_in(2)) {
+    const std::string link = Cluster::link_to_thin_arbiter(*target.process);
+    const bool is_silent = random.one_in(2);
+    say("{} does not reach the thin arbiter{}", target.process->name,
+        is_silent ? ", silently" : "");
+    cluster_.part(link, is_silent);
+    is_silent ? wait_beyond_lag(random) : wait(random);
+    say("{} reaches the thin arbiter again", target.process->name);
+    return cluster_.reunite(link);
+  }
+  arbiter.expect_power_loss();
+  wait(random);
+  say("the thin arbiter loses power");
+  arbiter.cut_power();
+  wait(random);
+  say("the thin arbiter comes again");
+  arbiter.start();
 }
 
 void Faults::cut_brick(RandomStream&, const Target& target) {

@@ -79,6 +79,7 @@ class Faults {
     cluster_.trace().add(Trace::fault, "* {}", fmt::format(format, std::forward<Args>(args)...));
   }
 
+  void strike_thin_arbiter(RandomStream& random, const Target& target);
   void cut_brick(RandomStream& random, const Target& target);
   void cut_link(RandomStream& random, const Target& target);
   void part_link(RandomStream& random, const Target& target);

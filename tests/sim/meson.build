@@ -8,6 +8,7 @@ sim_volume_dep = declare_dependency(link_with: sim_volume_lib, link_whole: syste
   dependencies: [class_protocol_dep, volfile_source_dep])
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
 sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.cc', 'journal_check.cc', 'process.cc',
+  'thin_arbiter.cc',
   cpp_args: '-Wno-shadow', override_options: simulated, dependencies: volfile_source_dep)
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_history.cc', 'faults.cc', 'lister.cc',
   'lock_model.cc', 'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',

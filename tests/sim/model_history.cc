@@ -47,8 +47,9 @@ class ModelHistory {
     if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });
     if (shape_.has_delegations() && !shape_.has_disk_faults() && draw(6) == 0) outlast_leases();
-    if (shape_.has_delegations() && !shape_.has_disk_faults() && shape_.replica > 2 && draw(3) == 0)
-      work_apart();
+    const bool may_work_apart =
+        (shape_.has_delegations() && shape_.replica > 2) || shape_.has_thin_arbiter;
+    if (may_work_apart && !shape_.has_disk_faults() && draw(3) == 0) work_apart();
     if (shape_.has_delegations() && shape_.has_disk_faults() && shape_.replica > 2 && draw(2) == 0)
       work_unverified();
     VolumeChecker checker(cluster_);
@@ -89,7 +90,7 @@ class ModelHistory {
       if (settle(cluster_)) fail_redundant_disks(few_bursts + 1);
     } else if (shape_.grows) {
       change([&] { disturb(bursts, {}); });
-    } else if (shape_.replica > 2 && draw(3) == 0) {
+    } else if (shape_.spares_any_brick() && draw(3) == 0) {
       take_turns();
     } else {
       disturb(bursts, {});
@@ -187,7 +188,7 @@ class ModelHistory {
     for (std::size_t i = 0; i < std::max<std::size_t>(shape_.redundancy, 1); ++i)
       disks.pattern[draw(shape_.replica)] = true;
     cluster_.must_serve_reads = !disks.lose_power && !shape_.has_network_faults;
-    cluster_.may_refuse_writes = shape_.replica == 2 && disks.includes(0);
+    cluster_.may_refuse_writes = !shape_.spares_any_brick() && disks.includes(0);
     Faults faults(cluster_, std::move(disks));
     faults.begin(2 + draw(3), fault_spacing);
     work(bursts_of_each);
@@ -217,7 +218,7 @@ class ModelHistory {
   void take_turns() {
     for (std::uint64_t turns = 2 + draw(2); turns > 0; --turns) {
       const std::vector<std::size_t> away = kill_one_of_each_group();
-      const bool aims_at_heal = draw(2) == 0;
+      const bool aims_at_heal = draw(2) == 0 && shape_.replica > 2;
       disturb(few_bursts, away, aims_at_heal);
       this_fiber::sleep_for(std::chrono::seconds(draw(30)));
       bring_back(away);
@@ -228,7 +229,7 @@ class ModelHistory {
 
   /// Availability: with one brick of each group down for good, every operation must succeed.
   void perhaps_stay_degraded() {
-    if (shape_.replica < 3 || draw(2) > 0) return;
+    if (!shape_.spares_any_brick() || draw(2) > 0) return;
     close_files();
     if (!settle(cluster_)) return;
     if (draw(2) == 0) return draw(4) == 0 ? stall_together() : lag_for_long();

@@ -25,7 +25,9 @@ const std::vector<Shape>& layouts() {
       {.name = "disperse6", .replica = 6, .redundancy = 2},
       {.name = "2xdisperse3", .groups = 2, .replica = 3, .redundancy = 1},
       {.name = "stripe", .groups = 2, .replica = 2, .is_striped = true},
-      {.name = "classes", .groups = 2, .replica = 3, .redundancy = 1, .has_classes = true}};
+      {.name = "classes", .groups = 2, .replica = 3, .redundancy = 1, .has_classes = true},
+      {.name = "thin", .replica = 2, .has_thin_arbiter = true},
+      {.name = "2xthin", .groups = 2, .replica = 2, .has_thin_arbiter = true}};
   return all;
 }
 
@@ -69,7 +71,7 @@ constexpr std::array features = {
             [](const Shape& shape) { return uses_model(shape) && shape.groups > 1; }},
     Feature{"disks", &Shape::has_bad_disks, 25,
             [](const Shape& shape) {
-              return !shape.has_disk_faults() && shape.replica > 2 && !shape.grows;
+              return !shape.has_disk_faults() && shape.spares_any_brick() && !shape.grows;
             }},
     Feature{"network", &Shape::has_network_faults, 85,
             [](const Shape& shape) { return shape.has_disk_faults(); }},

@@ -30,6 +30,7 @@ struct Shape {
   std::size_t groups = 1;   ///< When the volume is created.
   std::size_t replica = 1;  ///< Bricks of a group.
   bool has_arbiter = false;
+  bool has_thin_arbiter = false;
   std::size_t redundancy = 0;  ///< Of a dispersed group.
   /// Each brick of a group has a piece of a file. A failure can leave a change of several pieces on
   /// some only, which the model does not cover, so applications make those only without faults.
@@ -70,6 +71,8 @@ struct Shape {
   bool has_delegations() const { return has_read_delegations || has_write_delegations; }
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool has_redundancy() const { return replica > 1 && !is_striped; }
+  /// Applications can go on whichever brick of a group is lost.
+  bool spares_any_brick() const { return replica > 2 || has_thin_arbiter; }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_cold(std::size_t group) const { return has_classes && group % 2 == 1; }
   bool is_dispersed(std::size_t group) const {

@@ -4,6 +4,7 @@
 
 #include "client/volfile_source.h"
 #include "core/check.h"
+#include "protocol/cluster/thin_arbiter_link.h"
 #include "volfiles/generate.h"
 
 namespace ashlar::sim {
@@ -18,6 +19,12 @@ GraphSpec spec_of(const Volfile& volfile, const Arguments& arguments) {
   check(spec.has_value(), "a generated volfile describes a graph");
   for (XlatorSpec& one : *spec)
     if (one.options.contains("transport-type")) one.options["transport-type"] = "sim";
+  // A process reads this graph as a volfile again, in which each translator needs a parent.
+  for (const XlatorSpec& link : *spec)
+    for (XlatorSpec& set : *spec)
+      if (link.name == thin_arbiter_link::name_for(set.name))
+        set.children.push_back(link.children.front());
+  std::erase_if(*spec, [](const XlatorSpec& one) { return one.type == thin_arbiter_link::type; });
   return *std::move(spec);
 }
 
@@ -42,6 +49,8 @@ Volume::Volume(const Shape& shape, RandomStream random, std::string site)
                   .password = "trusted"} {
   for (std::size_t group = 0; group < shape_.groups; ++group) groups_.push_back(group);
   define_bricks();
+  if (shape_.has_thin_arbiter)
+    definition_.thin_arbiters = {{.host = thin_arbiter_host, .path = std::string(brick_path)}};
   set_creation_options(definition_);
   set_features();
   draw_options();

@@ -17,6 +17,7 @@ namespace ashlar::sim {
 /// adapted only to the simulated network and disks. The volume's options are drawn.
 class Volume {
  public:
+  static constexpr const char* thin_arbiter_host = "arbiter99";
   /// The least that the translators accept.
   static constexpr std::size_t shard_bytes = 4096, chunk_bytes = 16 << 10;
   enum class User { client, healer, mover, first_share, other_share, checker, class_run };

@@ -206,6 +206,14 @@ class ChildGroup {
       answers[child].emplace(ask(child));
       return Void{};
     });
+    if (examines_answers_) {
+      ChildSet unusable = all() - up();
+      for (const std::size_t child : failed(answers))
+        if (const Errno code = answers[child]->error().code;
+            code == Errno::notconn || code == Errno::badfd || is_disk_error(code))
+          unusable.add(child);
+      examine_answers(targets - unusable, unusable, without_object(answers));
+    }
     return answers;
   }
 
@@ -236,6 +244,12 @@ class ChildGroup {
 
   /// After contention, no change is sent together with its lock before this time.
   Nanos lock_first_after{0};
+
+ protected:
+  /// If `examines_answers_` is set, ask_all() calls this before it returns. `working` have answered,
+  /// of which `lacking` do not have the object, and `unusable` are down or have failed. May suspend.
+  virtual void examine_answers(ChildSet /*working*/, ChildSet /*unusable*/, ChildSet /*lacking*/) {}
+  bool examines_answers_ = false;
 
  private:
   /// A child that crashed reports once that it has lost unsynced changes. If the children that had

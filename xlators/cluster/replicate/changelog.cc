@@ -156,7 +156,7 @@ ChildSet despite_lost_changelogs(const Matrix& matrix, const Quorum& quorum, Chi
   if (rivals.size() < 2) return sources;
   ChildSet doubtful;
   for (const std::size_t i : rivals)
-    if (quorum.is_met(matrix.accusers_of(i) | matrix.self_accused)) doubtful.add(i);
+    if (quorum.may_be_met(matrix.accusers_of(i) | matrix.self_accused)) doubtful.add(i);
   return doubtful == rivals ? ChildSet() : sources - doubtful;
 }
 
@@ -209,7 +209,7 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
   if (useful().empty()) {
     const auto lacks_some = [&](ChildSet accusers) {
       return type == ChangeType::entry ? accusers.size() >= quorum.majority()
-                                       : quorum.is_met(accusers);
+                                       : quorum.may_be_met(accusers);
     };
     for (const std::size_t i : locked)
       if (!lacks_some(matrix.all_accusers_of(i))) direction.sources.add(i);

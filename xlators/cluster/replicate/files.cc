@@ -98,6 +98,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   locks_.file_flushed(*op.fd->inode());
+  partial_locks_.release(call, *keep);
   group_.release_on_down_children(call, op);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
@@ -134,7 +135,7 @@ Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
 
 // --- Listing ------------------------------------------------------------------------------------
 
-bool Replicate::may_list() const { return group_.quorum().is_met(group_.up()); }
+bool Replicate::may_list() const { return group_.may_get_quorum(group_.up()); }
 
 Result<ChildSet> Replicate::good_listings(const Call& call, const InodePtr& directory) {
   return replicas_.good_for(ChangeType::entry, call, directory);

@@ -245,7 +245,7 @@ Result<ReplicaStates> GoodReplicas::look_at_quorum(const Call& caller, const Ino
 }
 
 Result<Readable> GoodReplicas::readable(const Call& caller, const InodePtr& inode) {
-  if (!group_.quorum().is_met(group_.up())) return group_.raise(Errno::notconn);
+  if (!group_.seek_quorum(group_.up())) return group_.raise(Errno::notconn);
   const InodeState& known = state(*inode);
   if (is_known(known)) return known.readable;
   TRY(const ReplicaStates seen, look_at_quorum(caller, inode));

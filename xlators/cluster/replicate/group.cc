@@ -30,11 +30,20 @@ Result<Read::Reply> with_medium_error(Result<Read::Reply> reply) {
 Group::Group(Xlator& self, const std::vector<Xlator*>& xlators)
     : ChildGroup(self, xlators), quorum_(*Quorum::make("none", 0, xlators.size())) {}
 
-Result<Void> Group::configure(const Options& options) {
+Result<Void> Group::configure(const Options& options, Xlator* link) {
   TRY(const Quorum quorum, Quorum::make(options.quorum_type, options.quorum_count, size()));
   std::vector<std::string> ids = split(options.pending_xattr, ',');
   if (ids.empty())
     for (const std::size_t child : all()) ids.push_back((*this)[child].xlator->name());
+  std::string id_file;
+  if (!options.thin_arbiter.empty()) {
+    if ((link == nullptr && !thin_arbiter_) || size() != 2 || ids.size() != 3)
+      return raise(Errno::inval,
+                   "option thin-arbiter needs two subvolumes with data, a third that leads to the "
+                   "thin arbiter, and three names in option afr-pending-xattr");
+    id_file = std::string(counter_prefix) + ids.back();
+    ids.pop_back();
+  }
   if (ids.size() != size())
     return raise(
         Errno::inval,
@@ -50,7 +59,31 @@ Result<Void> Group::configure(const Options& options) {
   names_ = {.pending = {}, .dirty = options.dirty_xattr};
   for (const std::string& id : ids) names_.pending.push_back(std::string(counter_prefix) + id);
   arbiters_ = options.arbiter_count > 0 ? ChildSet::of(2) : ChildSet();
+  if (!id_file.empty() && !thin_arbiter_)
+    thin_arbiter_ =
+        std::make_unique<ThinArbiter>(*this, *link, id_file, names_, options.is_heal_daemon);
+  examines_answers_ = thin_arbiter_ != nullptr;
+  if (thin_arbiter_) quorum_ = Quorum::arbitrated([this] { return thin_arbiter_->vote(); });
   return Void{};
+}
+
+bool Group::seek_quorum(ChildSet children) {
+  if (thin_arbiter_ && children.size() == 1) thin_arbiter_->request_vote(children.front());
+  return quorum_.is_met(children);
+}
+
+bool Group::may_get_quorum(ChildSet children) const {
+  return quorum_.is_met(children) ||
+         (thin_arbiter_ && children.size() == 1 && thin_arbiter_->may_vote_for(children.front()));
+}
+
+/// Gives the caller the vote that it needs to judge the answers. If one child lacks an object, the
+/// other may be stale, or a change may be under way; that is no reason to record either as stale.
+void Group::examine_answers(ChildSet working, ChildSet unusable, ChildSet lacking) {
+  if (working.size() == 1 && unusable.size() == 1)
+    thin_arbiter_->request_vote(working.front());
+  else if (lacking.size() == 1)
+    thin_arbiter_->inquire();
 }
 
 MissedChanges* Group::missed_changes(Inode& inode) const {

@@ -1,6 +1,7 @@
 // The bricks of a replica set: changelog names, arbiter and quorum.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "xlators/cluster/replicate/changelog.h"
 #include "xlators/cluster/replicate/options.h"
 #include "xlators/cluster/replicate/quorum.h"
+#include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
 
 namespace ashlar::replicate {
 
@@ -16,7 +18,21 @@ class Group : public ChildGroup {
  public:
   Group(Xlator& self, const std::vector<Xlator*>& xlators);
   /// errors  inval, naming the option
-  Result<Void> configure(const Options& options);
+  /// link  the connection to the thin arbiter that the options name; only the first call
+  ///       uses it
+  Result<Void> configure(const Options& options, Xlator* link);
+
+  /// Null if the set has none.
+  ThinArbiter* thin_arbiter() const { return thin_arbiter_.get(); }
+  /// As Quorum::is_met(), but first requests the vote of a thin arbiter if that is needed. Call it
+  /// before and after the other child is blamed. Suspends only with a thin arbiter.
+  bool seek_quorum(ChildSet children);
+  /// As seek_quorum(), but requests a vote only if the other child is down.
+  bool is_enough_to_lock(ChildSet holders) {
+    return holders == up() ? seek_quorum(holders) : quorum_.is_met(holders);
+  }
+  /// Whether seek_quorum() can be expected to return true. Does not suspend.
+  bool may_get_quorum(ChildSet children) const;
 
   std::string_view anonymous_id() const override { return options_.volume_id; }
   bool keeps_anonymous_inodes() const override {
@@ -43,10 +59,13 @@ class Group : public ChildGroup {
   const Options& options() const { return options_; }
 
  private:
+  void examine_answers(ChildSet working, ChildSet unusable, ChildSet lacking) override;
+
   ChildSet arbiters_, local_;
   Options options_;
   Quorum quorum_;
   CounterNames names_;
+  std::unique_ptr<ThinArbiter> thin_arbiter_;
 };
 
 }  // namespace ashlar::replicate

@@ -7,7 +7,7 @@ namespace ashlar::replicate {
 template <class F>
 Result<typename F::Reply> Replicate::pass_lock(Call& call, F& op) {
   return cluster::pass_lock(group_, call, op,
-                            [this](ChildSet holders) { return group_.quorum().is_met(holders); });
+                            [this](ChildSet holders) { return group_.is_enough_to_lock(holders); });
 }
 
 Result<Inodelk::Reply> Replicate::fop(Call& call, Inodelk& op) { return pass_lock(call, op); }
@@ -21,8 +21,12 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
     return raise(Errno::opnotsupp, "set locks.mandatory-locking to optimal for mandatory locks");
+  const auto send = [&] {
+    return mandatory_.applies_to(op) ? mandatory_.lock(call, op) : pass_lock(call, op);
+  };
+  const auto alone = [this] { return group_.thin_arbiter()->vote().leader; };
   Result<Lk::Reply> reply =
-      mandatory_.applies_to(op) ? mandatory_.lock(call, op) : pass_lock(call, op);
+      group_.thin_arbiter() ? partial_locks_.pass(call, op, send, alone) : send();
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
   if (reply && inode && is_lock) replicas_.forget(*inode);
   return reply;

@@ -290,6 +290,7 @@ Error Replicate::absence_error(Call& call, const Lookup& op, const Answers<Looku
 Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (is_hidden(op.loc, call)) return raise(Errno::noent);
   if (group_.up().empty()) return raise(Errno::notconn);
+  group_.seek_quorum(group_.up());  // the answers are judged by the vote that precedes them
   if (cluster::settles_name(op))
     return cluster::lookup_and_settle(
         *this, call, op, [&](const Gfid& gfid) { return healer_.settle_name(call, op.loc, gfid); });

@@ -62,7 +62,7 @@ class MandatoryLocks {
   using Attempt = std::function<Result<Void>()>;
 
   bool is_forced() const { return group_.options().mandatory_locking == "forced"; }
-  bool is_quorum(ChildSet children) const { return group_.quorum().is_met(children); }
+  bool is_quorum(ChildSet children) const { return group_.is_enough_to_lock(children); }
   Result<Void> run_admitted(Call& call, const Io& io, const std::function<void()>& serve);
   Result<Void> ask_bricks(Call& call, const FdPtr& fd, const Flock& range);
   Result<Void> under_guard(const FdPtr& fd, Flock::Type type, bool waits, const Attempt& attempt);

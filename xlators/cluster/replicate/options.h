@@ -128,7 +128,8 @@ struct Options {
           "readdirp gives attributes only from bricks where they are good"),
       key("consistent-io", &Options::consistent_io, "Changes need all bricks"),
       key("arbiter-count", &Options::arbiter_count, "1: the third brick has no data").range(0, 1),
-      key("thin-arbiter", &Options::thin_arbiter, "HOST:PATH of a thin arbiter; not built"),
+      key("thin-arbiter", &Options::thin_arbiter,
+          "HOST:PATH of the thin arbiter, to which the third subvolume leads"),
       key("shd-max-threads", &Options::heal_threads, "Heals of a brick that run at a time")
           .range(1, 64),
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")

@@ -1,4 +1,4 @@
-// Implements the quorum types none, auto and fixed.
+// Implements the quorum types none, auto and fixed, and the quorum with a thin arbiter.
 #include "xlators/cluster/replicate/quorum.h"
 
 #include <fmt/format.h>
@@ -21,12 +21,30 @@ Result<Quorum> Quorum::make(std::string_view type, std::size_t count, std::size_
   return Quorum(Type::fixed, count, children);
 }
 
+Quorum Quorum::arbitrated(std::function<Vote()> vote) {
+  Quorum quorum(Type::arbitrated, 2, 2);
+  quorum.vote_ = std::move(vote);
+  return quorum;
+}
+
+bool Quorum::may_be_met(ChildSet children) const {
+  if (is_met(children)) return true;
+  return is_arbitrated() && !children.empty() && vote_().leader.empty() && !vote_().is_clean;
+}
+
+bool Quorum::breaks_tie(ChildSet children) const {
+  return is_needed(children) ||
+         (is_arbitrated() && vote_().leader.empty() && children.contains(std::size_t{0}));
+}
+
 bool Quorum::is_met(ChildSet children) const {
   switch (type_) {
     case Type::none:
       return true;
     case Type::fixed:
       return children.size() >= count_;
+    case Type::arbitrated:
+      return children.size() == 2 || (!children.empty() && children == vote_().leader);
     case Type::automatic:
       break;
   }

@@ -1,6 +1,7 @@
 // Client-side quorum of a replica set.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "core/result.h"
@@ -10,6 +11,12 @@ namespace ashlar::replicate {
 
 using namespace cluster;
 
+/// What a process currently knows of a thin arbiter's record.
+struct Vote {
+  ChildSet leader;        ///< The child that is a quorum by itself, or none.
+  bool is_clean = false;  ///< The record has just been found to name no child as stale.
+};
+
 /// Decides whether enough children take part in an operation. See docs/internals/replication.md.
 class Quorum {
  public:
@@ -17,6 +24,10 @@ class Quorum {
   /// errors  inval: fixed without a count, or a count that the group cannot reach
   static Result<Quorum> make(std::string_view type, std::size_t count, std::size_t children);
 
+  /// For two children and a thin arbiter. A quorum is both, or the one that has the vote.
+  static Quorum arbitrated(std::function<Vote()> vote);
+
+  bool is_arbitrated() const { return type_ == Type::arbitrated; }
   /// auto: more than half, or half with the first child. fixed: the count.
   bool is_met(ChildSet children) const;
   /// Whether heal may work with these children while the others are down. Every acknowledged change
@@ -26,20 +37,26 @@ class Quorum {
   /// Whether every acknowledged change is on one of these children, because the others are no
   /// quorum.
   bool is_needed(ChildSet children) const { return is_met(children) && !is_met(others(children)); }
+  /// As is_met(), but also true for a child that may have the vote without this process knowing.
+  bool may_be_met(ChildSet children) const;
+  /// Whether these children decide a difference that no blame explains.
+  bool breaks_tie(ChildSet children) const;
   /// The number of accusers that rules out a replica as a source of entries, see find_direction().
   std::size_t majority() const;
   std::string_view type_name() const {
+    if (is_arbitrated()) return "thin-arbiter";
     return type_ == Type::none ? "none" : type_ == Type::fixed ? "fixed" : "auto";
   }
 
  private:
-  enum class Type { none, automatic, fixed };
+  enum class Type { none, automatic, fixed, arbitrated };
   Quorum(Type type, std::size_t count, std::size_t children)
       : type_(type), count_(count), children_(children) {}
   ChildSet others(ChildSet children) const { return ChildSet::first_of(children_) - children; }
   Type type_;
   std::size_t count_;
   std::size_t children_;
+  std::function<Vote()> vote_;
 };
 
 }  // namespace ashlar::replicate

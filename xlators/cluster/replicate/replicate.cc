@@ -1,6 +1,8 @@
 // The life cycle of cluster/replicate: options, events from the children, and the statedump.
 #include "xlators/cluster/replicate/replicate.h"
 
+#include "core/graph.h"
+#include "protocol/cluster/thin_arbiter_link.h"
 #include "xlators/cluster/common/location_xattrs.h"
 
 namespace ashlar::replicate {
@@ -16,11 +18,17 @@ Result<Void> refuse_unbuilt(const std::string& name, const Options& options) {
   if (options.halo_enabled)
     return refuse("option halo-enabled is on, but halo replication is",
                   "switch it off (volume key cluster.halo-enabled)");
-  if (!options.thin_arbiter.empty())
-    return refuse(
-        "option thin-arbiter is set, but thin arbiters are",
-        "'gluster doctor' on a server prints the commands that replace it with an arbiter");
   return Void{};
+}
+
+/// A volfile has the thin arbiter as the third subvolume. Clients replace it with a link.
+bool has_thin_child(const std::vector<Xlator*>& children, const Options& options) {
+  return !options.thin_arbiter.empty() && children.size() == 3;
+}
+
+std::vector<Xlator*> replicas_among(std::vector<Xlator*> children, const Options& options) {
+  if (has_thin_child(children, options)) children.pop_back();
+  return children;
 }
 
 }  // namespace
@@ -29,7 +37,7 @@ Replicate::Replicate(Setup setup, Options options)
     : EveryFopXlator<Replicate>(std::move(setup)),
       DirectoryReader(group_),
       options_(std::move(options)),
-      group_(*this, children()),
+      group_(*this, replicas_among(children(), options_)),
       replicas_(group_),
       locks_(group_, replicas_, nursery_),
       engine_{group_, locks_, replicas_, pending_heal_, clean_, writes_},
@@ -47,7 +55,10 @@ Result<Void> Replicate::init() {
     return raise(Errno::inval, fmt::format("{} has {} subvolumes: replicate needs 2 to {}", name(),
                                            children().size(), replicas_max));
   TRY_VOID(refuse_unbuilt(name(), options_));
-  TRY_VOID(group_.configure(options_));
+  TRY_VOID(group_.configure(options_, has_thin_child(children(), options_)
+                                          ? children().back()
+                                          : graph().find(thin_arbiter_link::name_for(name()))));
+  if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->start(nursery_);
   hedges_.set_enabled(options_.hedges_reads);
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
@@ -74,7 +85,9 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
   TRY(const Options fresh, load_options<Options>(map, name()));
   TRY_VOID(refuse_unbuilt(name(), fresh));
   const HealWork::Policy before = healer_.heal_policy();
-  TRY_VOID(group_.configure(fresh));
+  if (fresh.thin_arbiter != options_.thin_arbiter)
+    return raise(Errno::inval, "option thin-arbiter of a running replica set cannot change");
+  TRY_VOID(group_.configure(fresh, nullptr));
   options_ = fresh;
   daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
@@ -84,6 +97,10 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
 // --- Events from the children --------------------------------------------------------------------
 
 void Replicate::notify(Xlator& from, const Event& event) {
+  if (ThinArbiter* arbiter = group_.thin_arbiter(); arbiter && arbiter->handle(from, event)) {
+    if (group_.have_all_reported()) quorum_event_.update(*this, group_.may_get_quorum(group_.up()));
+    return;
+  }
   const std::optional<std::size_t> child = group_.find(from);
   if (!child || status_.handle(*child, event) || lagging_.handle(*child, event)) return;
   if (const auto* waits = std::get_if<InodelkContention>(&event)) {
@@ -108,7 +125,7 @@ void Replicate::child_changed(std::size_t child, bool is_up) {
   clean_.remove(child);
   lagging_.child_changed(child);
   replicas_.outdate_hints();
-  quorum_event_.update(*this, group_.quorum().is_met(group_.up()));
+  quorum_event_.update(*this, group_.may_get_quorum(group_.up()));
   children_event_.update(*this, !group_.up().empty());
   locks_.close_all();
   if (is_up) nursery_.spawn([this, child] { find_out_if_local(child); });
@@ -158,7 +175,7 @@ void Replicate::dump(StateDump& out) const {
   out.value("use-anonymous-inode", options_.use_anonymous_inode ? 1 : 0);
   out.value("quorum-type", group_.quorum().type_name());
   if (options_.quorum_type == "fixed") out.value("quorum-count", options_.quorum_count);
-  out.value("up", group_.quorum().is_met(group_.up()) ? 1 : 0);
+  out.value("up", group_.may_get_quorum(group_.up()) ? 1 : 0);
 
   // The section above is GlusterFS's, and this one Ashlar's own. Scripts read both.
   out.section("xlator.cluster.replicate." + name());
@@ -171,7 +188,11 @@ void Replicate::dump(StateDump& out) const {
   out.value("healed", daemon_.counts().healed);
   out.value("heal_failed", daemon_.counts().failed);
   out.value("split_brain", daemon_.counts().split_brain);
-  out.value("quorum_met", group_.quorum().is_met(group_.up()) ? 1 : 0);
+  if (const ThinArbiter* arbiter = group_.thin_arbiter()) {
+    out.value("thin_arbiter_up", arbiter->is_up() ? 1 : 0);
+    for (const std::size_t child : arbiter->last_stale()) out.value("thin_arbiter_stale", child);
+  }
+  out.value("quorum_met", group_.may_get_quorum(group_.up()) ? 1 : 0);
 }
 
 }  // namespace ashlar::replicate

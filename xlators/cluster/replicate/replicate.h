@@ -12,6 +12,7 @@
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
+#include "xlators/cluster/replicate/thin_arbiter/partial_locks.h"
 
 namespace ashlar::replicate {
 
@@ -251,6 +252,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   StateEvent quorum_event_{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"};
   StateEvent children_event_{"AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP"};
   MandatoryLocks mandatory_{group_};
+  PartialLocks partial_locks_{group_, nursery_};
   HedgedReads hedges_{
       group_,
       nursery_,
@@ -261,7 +263,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   LaggingChildren lagging_{
       group_,
       nursery_,
-      {.is_quorum = [this](ChildSet children) { return group_.quorum().is_met(children); },
+      {.is_quorum = [this](ChildSet children) { return group_.may_get_quorum(children); },
        .request = [this](Dict& xdata) { replicas_.request(xdata); },
        .needs_lagging = std::bind_front(&Replicate::needs_lagging, this)}};
   /// The children that have reported an empty heal index on their current connection.

@@ -9,33 +9,11 @@
 
 #include "core/inode.h"
 #include "core/sync.h"
+#include "protocol/held_locks.h"
 #include "rpc/codec/glfs4.h"
 #include "xlators/protocol/client/local_reader.h"
 
 namespace ashlar::client {
-
-/// The POSIX locks that were granted through one fd. They are reclaimed after a reconnect.
-class HeldLocks {
- public:
-  struct Held {
-    LkOwner owner;
-    std::int32_t pid = 0;
-    Flock range;  ///< Start and length as granted; `len` 0: to the end.
-    bool is_mandatory = false;
-    std::optional<std::int64_t> receipt;  ///< See lock_keys::receipt.
-  };
-
-  /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
-  void record(const LkOwner& owner, std::int32_t pid, const Flock& range, bool is_mandatory = false,
-              std::optional<std::int64_t> receipt = {});
-  /// Gives a new receipt to what is left of a lock that has been reclaimed.
-  void renew(const Held& reclaimed, std::optional<std::int64_t> receipt);
-  bool empty() const { return held_.empty(); }
-  const std::vector<Held>& all() const { return held_; }
-
- private:
-  std::vector<Held> held_;
-};
 
 /// What the client keeps about an inode on this brick.
 struct RemoteInode final : Slot {

@@ -133,6 +133,15 @@ Result<XdataReply> Replicate::blame_new_brick(Call& call, const InodePtr& root,
   if (call.pid != pids::add_replica_mount) return raise(Errno::perm);
   const auto added = group_.find(child);
   if (!added) return XdataReply{};
+  // The new brick must not get the vote. If the replaced one had it, the other is all that is left.
+  const auto record_with_thin_arbiter = [&]() -> Result<Void> {
+    const ThinArbiter* arbiter = group_.thin_arbiter();
+    if (!arbiter || group_.seek_quorum(group_.all() - ChildSet::of(*added)) ||
+        !arbiter->vote().leader.empty())
+      return Void{};
+    return raise(Errno::notconn, "the thin arbiter cannot be reached; start it");
+  };
+  TRY_VOID(record_with_thin_arbiter());
   for (const ChangeType type : {ChangeType::metadata, ChangeType::entry}) {
     BrickLock lock = BrickLock::make(group_, root, Extent::whole(type), call);
     const LockOutcome locked = wait_lock(group_, lock, group_.up());
@@ -149,6 +158,7 @@ Result<XdataReply> Replicate::blame_new_brick(Call& call, const InodePtr& root,
     if (succeeded(answers).empty()) return std::unexpected(most_relevant_error(answers));
     if (!failed(own).empty()) return std::unexpected(most_relevant_error(own));
   }
+  TRY_VOID(record_with_thin_arbiter());
   replicas_.forget(*root);
   return XdataReply{};
 }

@@ -91,6 +91,11 @@ Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& mor
   for (const std::size_t child : succeeded(found.answers))
     found.seen[child] = replicas_.read(**found.answers[child]);
   found.witnesses = witnesses_of(found.seen);
+  // If the replicas blame each other, only a thin arbiter knows whose changes were acknowledged.
+  if (ThinArbiter* arbiter = group_.thin_arbiter())
+    if (accused(found.witnesses, ChangeType::data) == group_.all() ||
+        accused(found.witnesses, ChangeType::metadata) == group_.all())
+      arbiter->inquire(true);
   return found;
 }
 
@@ -281,7 +286,9 @@ ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
     ChildSet silent;
     for (const std::size_t other : group_.all())
       if (!witnesses[other] || witnesses[other]->pending[child][type] == 0) silent.add(other);
-    if (group_.quorum().is_met(silent)) readable_by_mistake.add(child);
+    // A thin arbiter may vote for the child later.
+    if (group_.quorum().is_arbitrated() ? silent.contains(child) : group_.quorum().is_met(silent))
+      readable_by_mistake.add(child);
   }
   return readable_by_mistake;
 }

@@ -134,8 +134,9 @@ bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& dire
     }
     if (blames_all) removers.add(child);
   }
-  const bool is_majority =
-      removers.size() * 2 > group_.size() || group_.quorum().is_needed(removers);
+  const bool is_majority = removers.size() * 2 > group_.size() ||
+                           group_.quorum().is_needed(removers) ||
+                           (group_.quorum().is_arbitrated() && !removers.empty());
   if (is_renamed || !is_majority) return false;
   reached("replicate heal: an anonymous inode does not bring a removed name back");
   return true;
@@ -278,7 +279,7 @@ ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) 
       if (object_on(found.seen, other) == object_on(found.seen, child)) alike.add(other);
     // An interrupted creation leaves an object without a gfid.
     const bool is_made = !found.seen[child] || !found.seen[child]->stat.gfid.is_null();
-    if (!is_made || !group_.quorum().is_needed(alike)) continue;
+    if (!is_made || !group_.quorum().breaks_tie(alike)) continue;
     if (alike != directory.present)
       reached("replicate heal: the bricks that every quorum needs decide a name");
     return alike;

@@ -165,6 +165,7 @@ Result<Void> HeldLock::record_names(const std::vector<std::string>& names) {
 }
 
 Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
+  group_.seek_quorum(members());
   TRY_VOID(check_quorum());
   if (!needs_pre_op()) return false;
   std::lock_guard turn(xattrop_mutex_);
@@ -255,6 +256,7 @@ Result<Void> HeldLock::check_good() const {
 /// cost  0 or 1 round trip; 1 more with an arbiter, and 1 more if the changelogs were not read yet
 Result<Void> HeldLock::blame_outsiders() {
   for (;;) {
+    group_.seek_quorum(members());
     TRY_VOID(check_quorum());
     const ChildSet targets = members();
     const ChildSet guilty = (group_.all() - targets) - blamed_;

@@ -174,7 +174,7 @@ class Transaction {
 
   Result<Void> may_begin() {
     const ChildSet up = group_.up();
-    if (up.empty() || !group_.quorum().is_met(up)) return group_.raise(Errno::notconn);
+    if (up.empty() || !group_.seek_quorum(up)) return group_.raise(Errno::notconn);
     if (group_.options().consistent_io && up != group_.all())
       return group_.raise(Errno::notconn, "consistent-io is on and a brick is down");
     if constexpr (!DataChange<F>)
@@ -219,6 +219,8 @@ class Transaction {
   bool is_quorum(ChildSet children) const {
     return !children.empty() && group_.quorum().is_met(children);
   }
+
+  bool seek_quorum(ChildSet children) { return !children.empty() && group_.seek_quorum(children); }
 
   /// A child that dropped out of one lock is excluded from the others too.
   void agree_on_members() {
@@ -384,7 +386,7 @@ class Transaction {
   /// errors  notconn: no quorum is left · io: no good replica is left
   Result<Void> leave_out(ChildSet children) {
     for (const auto& ref : refs_) ref.held->exclude(children);
-    if (!is_quorum(members())) return group_.raise(Errno::notconn);
+    if (!seek_quorum(members())) return group_.raise(Errno::notconn);
     TRY_VOID(record_names());
     for (const auto& ref : refs_)
       if (ref.uses_changelog) TRY_VOID(ref.held->fail(children));
@@ -623,14 +625,14 @@ class Transaction {
     if (!behind.empty() || has_unblamed) {
       forget_what_is_readable();
       for (auto& ref : refs_) ref.held->exclude(behind);
-      if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
+      if (!seek_quorum(ok & members())) return group_.raise(Errno::notconn);
     }
     TRY_VOID(blame_on_new_entry(answers, ok - with_old_file(answers, ok & members())));
     if (ok != group_.all()) TRY_VOID(record_names());
     if (!behind.empty() || has_unblamed)
       for (auto& ref : refs_)
         if (ref.uses_changelog) TRY_VOID(ref.held->fail(behind));
-    if (!is_quorum(ok & members())) return group_.raise(Errno::notconn);
+    if (!seek_quorum(ok & members())) return group_.raise(Errno::notconn);
     return Void{};
   }
 

@@ -1,13 +1,38 @@
-// Keeps the list of POSIX locks that were granted through an fd.
-#include "xlators/protocol/client/remote_fd.h"
+// The list of POSIX locks that were granted through an fd.
+#pragma once
 
-#include <algorithm>
+#include <cstdint>
 #include <limits>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/fops.h"
 
 namespace ashlar::client {
-namespace {
 
-constexpr std::int64_t end_of_file = std::numeric_limits<std::int64_t>::max();
+/// The POSIX locks that were granted through one fd. A client repeats them on a brick that
+/// lacks them.
+class HeldLocks {
+ public:
+  struct Held {
+    LkOwner owner;
+    std::int32_t pid = 0;
+    Flock range;  ///< Start and length as granted; `len` 0: to the end.
+    bool is_mandatory = false;
+    std::optional<std::int64_t> receipt;  ///< See lock_keys::receipt.
+  };
+
+  /// Records a granted lock or unlock. As in POSIX, it replaces the owner's overlapping ranges.
+  void record(const LkOwner& owner, std::int32_t pid, const Flock& range, bool is_mandatory = false,
+              std::optional<std::int64_t> receipt = {});
+  /// Gives a new receipt to what is left of a lock that has been reclaimed.
+  void renew(const Held& reclaimed, std::optional<std::int64_t> receipt);
+  bool empty() const { return held_.empty(); }
+  const std::vector<Held>& all() const { return held_; }
+
+ private:
+static constexpr std::int64_t end_of_file = std::numeric_limits<std::int64_t>::max();
 
 /// A byte range; both ends are inclusive.
 struct Range {
@@ -16,22 +41,23 @@ struct Range {
 };
 
 /// A negative length counts backwards from the start.
-Range range_of(const Flock& lock) {
+static Range range_of(const Flock& lock) {
   if (lock.len == 0) return {lock.start, end_of_file};
   if (lock.len < 0) return {lock.start + lock.len, lock.start - 1};
   if (lock.len > end_of_file - lock.start) return {lock.start, end_of_file};
   return {lock.start, lock.start + lock.len - 1};
 }
 
-HeldLocks::Held with_range(HeldLocks::Held held, Range range) {
+static Held with_range(Held held, Range range) {
   held.range.start = range.first;
   held.range.len = range.last == end_of_file ? 0 : range.last - range.first + 1;
   return held;
 }
 
-}  // namespace
+  std::vector<Held> held_;
+};
 
-void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock, bool is_mandatory,
+inline void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock, bool is_mandatory,
                        std::optional<std::int64_t> receipt) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
@@ -55,7 +81,7 @@ void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock
   held_ = std::move(kept);
 }
 
-void HeldLocks::renew(const Held& reclaimed, std::optional<std::int64_t> receipt) {
+inline void HeldLocks::renew(const Held& reclaimed, std::optional<std::int64_t> receipt) {
   const Range whole = range_of(reclaimed.range);
   for (Held& held : held_)
     if (const Range part = range_of(held.range);

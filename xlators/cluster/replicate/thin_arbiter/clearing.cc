@@ -1,0 +1,86 @@
+// The self-heal daemon clears the thin arbiter's record once the stale brick is healed.
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "core/reached.h"
+#include "protocol/recovery_keys.h"
+#include "xlators/cluster/replicate/keys.h"
+#include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
+
+namespace ashlar::replicate {
+
+/// cost  1 round trip to the thin arbiter, and 1 to the bricks while one is stale. Suspends.
+Result<Void> ThinArbiter::clear_if_healed() {
+  if (group_.up() != group_.all()) return Void{};
+  TRY_VOID(file_.find());
+  if (!is_locked_) {
+    TRY(const Witness record, file_.read());
+    learn(record);
+  }
+  // A client that cannot reach a brick records it again at once, and waits during each attempt.
+  const bool is_repeated = cleared_in_ == group_.generation();
+  if (stale_.empty() || (is_repeated && group_.lane().now() < clear_at_) || !is_healed())
+    return Void{};
+  release();
+  const IdFile::Lock whole{.domain = IdFile::notify_domain};
+  retry_at_ = never;
+  Result<Void> outcome = file_.lock(whole, LockCmd::setlkw);
+  if (outcome) {
+    outcome = clear_locked();
+    file_.unlock(whole);
+  }
+  retry_at_ = Nanos(0);
+  constexpr Nanos pause_min = std::chrono::seconds(5), pause_max = std::chrono::minutes(2);
+  const bool is_recent = is_repeated && group_.lane().now() < clear_at_ + pause_max;
+  clear_pause_ = is_recent ? std::min(clear_pause_ * 2, pause_max) : pause_min;
+  clear_at_ = group_.lane().now() + clear_pause_;
+  cleared_in_ = group_.generation();
+  return outcome;
+}
+
+/// The caller holds the whole notify lock. A client acknowledges a change on one brick only if its
+/// lease has outlasted the blame, so all such blame is in the indices once the leases have ended.
+Result<Void> ThinArbiter::clear_locked() {
+  const std::uint32_t session = session_;
+  TRY(const Witness before, file_.read());
+  learn(before);
+  if (stale_.empty()) return Void{};  // the other node's daemon has cleared it
+  if (this_fiber::sleep_for(lease_time + lease_time / 10) == Wake::canceled) return Void{};
+  if (!is_healed()) return Void{};
+  TRY_VOID(file_.lock({}, LockCmd::setlkw));
+  const Result<Void> cleared = [&]() -> Result<Void> {
+    TRY(Witness record, file_.read());
+    if (record.pending != before.pending) return Void{};
+    for (const std::size_t child : ChildSet(stale_)) {
+      if (session != session_) return group_.raise(Errno::notconn, "the locks were lost");
+      TRY(record, file_.add(child, before.pending[child].negated()));
+      reached("replicate: the record of a thin arbiter is cleared");
+      group_.log().info("{} is healed, and the thin arbiter no longer has it recorded as stale",
+                        group_[child].xlator->name());
+    }
+    learn(record);
+    return Void{};
+  }();
+  file_.unlock({});
+  return cleared;
+}
+
+/// Whether both bricks have empty heal indices, which neither may have lost in a power loss.
+/// cost  1 round trip. Suspends.
+bool ThinArbiter::is_healed() {
+  Call call{.pid = pids::self_heal};
+  Lookup look{.loc = Loc::of(group_.inodes().root())};
+  look.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
+  recovery_keys::request(look.xdata);
+  const auto is_clean = [&](std::size_t child) {
+    const Result<Lookup::Reply> reply = group_.wind(child, call, look);
+    return reply && reply->xdata.get_int(keys::link_count) == 0 &&
+           !recovery_keys::unverified_in(reply->xdata);
+  };
+  return is_clean(0) && is_clean(1);
+}
+
+}  // namespace ashlar::replicate

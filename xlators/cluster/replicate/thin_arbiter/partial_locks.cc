@@ -1,0 +1,122 @@
+// Records the POSIX locks that one brick has granted alone, and repeats them on the other.
+#include "xlators/cluster/replicate/thin_arbiter/partial_locks.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "core/keys.h"
+#include "core/reached.h"
+#include "protocol/lock_keys.h"
+
+namespace ashlar::replicate {
+
+using cluster::ChildSet;
+
+std::vector<PartialLocks::FilePtr> PartialLocks::files_of(const Gfid& gfid) {
+  std::vector<FilePtr> found;
+  for (auto [one, end] = files_.equal_range(gfid); one != end; ++one)
+    if (FilePtr file = one->second.lock()) found.push_back(std::move(file));
+  return found;
+}
+
+Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
+                                     const std::function<Result<Lk::Reply>()>& send,
+                                     const std::function<ChildSet()>& alone) {
+  const FdPtr fd = op.fd;
+  cluster::OpenFd* open = fd ? group_.open_fd(*fd) : nullptr;
+  if (open == nullptr || op.cmd == LockCmd::getlk || op.xdata.contains(lock_keys::probe))
+    return send();
+  const bool is_unlock = op.flock.type == Flock::unlock;
+  const auto record = [&](File& file, const Flock& range) {
+    file.locks.record(call.lk_owner, call.pid, range);
+    ++file.changes;
+  };
+  std::vector<FilePtr> files = files_of(fd->gfid());
+  if (is_unlock)
+    for (const FilePtr& file : files) {
+      const std::lock_guard turn(file->repeating);
+      record(*file, op.flock);
+    }
+  Result<Lk::Reply> reply = send();
+  // With client.strict-locks, `send` has set a rule for which the vote must last as long as the lock.
+  open->lock_holders = nullptr;
+  for (const FilePtr& file : files_of(fd->gfid()))
+    if (std::ranges::count(files, file) == 0) files.push_back(file);
+  const auto found = std::ranges::find(files, fd.get(), &File::fd);
+  FilePtr own = found == files.end() ? nullptr : *found;
+  if (reply && !is_unlock) {
+    const ChildSet leader = alone();
+    if (!own && !leader.empty()) {
+      own = std::make_shared<File>();
+      own->fd = fd.get();
+      own->holders = leader;
+      files_.emplace(fd->gfid(), own);
+      if (!std::exchange(is_repeating_, true)) nursery_.spawn([this] { repeat_while_needed(); });
+    }
+    if (own) record(*own, op.flock);
+    if (own && !leader.empty()) own->holders &= leader;
+  }
+  if (own && !own->locks.empty())
+    open->lock_holders = [own, &group = group_] {
+      return own->locks.empty() ? group.all() : own->holders & group.up();
+    };
+  return reply;
+}
+
+void PartialLocks::release(const Call& call, const Fd& fd) {
+  for (const FilePtr& file : files_of(fd.gfid())) {
+    const std::lock_guard turn(file->repeating);
+    file->locks.record(call.lk_owner, call.pid, {.type = Flock::unlock});
+    ++file->changes;
+  }
+}
+
+void PartialLocks::repeat_while_needed() {
+  // This is well within the time for which the self-heal daemon waits before it clears the vote.
+  constexpr Nanos pause = std::chrono::milliseconds(500);
+  while (!files_.empty() && this_fiber::sleep_for(pause) != Wake::canceled) {
+    std::erase_if(files_, [](const auto& one) { return one.second.expired(); });
+    if (group_.up() != group_.all()) continue;
+    std::vector<std::pair<FdPtr, FilePtr>> due;
+    for (const auto& [gfid, weak] : files_)
+      if (const FilePtr file = weak.lock(); file->holders.size() == 1)
+        due.emplace_back(FdPtr(file->fd), file);
+    for (const auto& [fd, file] : due) repeat(*file);
+  }
+  is_repeating_ = false;
+}
+
+/// After a failure other than a refusal, the next round tries again. Heal may have to create the
+/// file first.
+void PartialLocks::repeat(File& file) {
+  const std::lock_guard turn(file.repeating);
+  if (file.holders.size() != 1) return;
+  const std::size_t child = (group_.all() - file.holders).front();
+  const std::uint64_t changes = file.changes;
+  const FdPtr fd(file.fd);
+  for (const client::HeldLocks::Held& lock : std::vector(file.locks.all())) {
+    Call owner{.pid = lock.pid, .lk_owner = lock.owner};
+    Lk request{.fd = fd, .cmd = LockCmd::setlk, .flock = lock.range};
+    request.xdata.set_int(keys::lock_reclaim, 1);
+    const Result<Lk::Reply> taken = group_.wind(child, owner, request);
+    if (taken) continue;
+    if (taken.error() != Errno::again) return;
+    group_.log().warning(
+        "another client has locked <gfid:{}> on {}; the fd that had the lock now fails with EBADFD",
+        fd->gfid().text(), group_[child].xlator->name());
+    file.holders = {};
+    return;
+  }
+  if (changes != file.changes) return;
+  reached("replicate: a lock that one brick had granted is repeated on the other");
+  file.holders = group_.all();
+}
+
+}  // namespace ashlar::replicate

@@ -1,0 +1,195 @@
+// Requests, renews and releases the vote of a thin arbiter.
+#include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "core/reached.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// The interval of renewals, and of the daemon's checks. An answer without a vote is valid as long.
+constexpr Nanos consult_interval = std::chrono::seconds(1);
+/// A request for the vote may have to wait for a daemon, which may have to wait for a client.
+constexpr Nanos vote_timeout = std::chrono::seconds(15);
+/// An inquiry only improves an answer, so a thin arbiter that is silent must not delay many calls.
+constexpr Nanos inquiry_timeout = std::chrono::seconds(2), inquiry_pause = std::chrono::seconds(10);
+
+IdFile::Lock random_byte(Lane& lane) {
+  return {.domain = IdFile::notify_domain,
+          .byte = static_cast<std::int64_t>((lane.random() >> 2) | 1)};
+}
+
+}  // namespace
+
+ThinArbiter::ThinArbiter(ChildGroup& group, Xlator& link, std::string file_name,
+                         const CounterNames& names, bool is_daemon)
+    : group_(group),
+      link_(link),
+      file_(link, std::move(file_name), names),
+      is_daemon_(is_daemon),
+      own_lock_(random_byte(group.lane())) {}
+
+void ThinArbiter::start(Nursery& nursery) {
+  nursery.spawn([this] { serve(); });
+}
+
+bool ThinArbiter::handle(const Xlator& from, const Event& event) {
+  if (&from != &link_) return false;
+  const bool is_up = std::holds_alternative<ChildUp>(event);
+  if (const auto* waits = std::get_if<InodelkContention>(&event)) {
+    if (waits->domain == IdFile::notify_domain) must_release_ = true;
+  } else if (is_up || std::holds_alternative<ChildDown>(event) ||
+             std::holds_alternative<ChildConnecting>(event) ||
+             std::holds_alternative<AuthFailed>(event)) {
+    if (!is_up && (is_up_ || !has_reported_))
+      group_.log().warning("the thin arbiter cannot be reached; both bricks are needed until then");
+    is_up_ = is_up;
+    has_reported_ = must_release_ = true;
+    ++session_;
+    retry_at_ = refused_until_ = clean_until_ = Nanos(0);
+    file_.forget();
+  }
+  changed_.notify_all();
+  return true;
+}
+
+Vote ThinArbiter::vote() const {
+  const Nanos now = group_.lane().now();
+  const bool has_lease = is_locked_ && !must_release_ && now < lease_ends_ && stale_.size() == 1;
+  return {.leader = has_lease ? group_.all() - stale_ : ChildSet(), .is_clean = now < clean_until_};
+}
+
+void ThinArbiter::request_vote(std::size_t child) {
+  if (is_daemon_) return inquire();
+  const Nanos end = group_.lane().now() + vote_timeout;
+  const auto is_decided = [&] {
+    const ChildSet leader = vote().leader;
+    if (!leader.empty()) return has_counted_ || !leader.contains(child);
+    return (has_reported_ && !is_up_) || group_.lane().now() < refused_until_;
+  };
+  // A round ends without a decision if a daemon has asked for the notify lock meanwhile.
+  const Shield shield;
+  while (!is_decided() && group_.lane().now() < end) {
+    wanted_ = child;
+    wait_for_next_round(end - group_.lane().now());
+  }
+}
+
+void ThinArbiter::inquire(bool must_be_fresh) {
+  const Vote known = vote();
+  if (must_be_fresh) clean_until_ = Nanos(0);
+  if (!known.leader.empty() || (known.is_clean && !must_be_fresh) || !is_up_ ||
+      group_.lane().now() < retry_at_)
+    return;
+  is_inquired_ = true;
+  const std::uint64_t round = rounds_begun_ + 1;
+  const Shield shield;
+  wait_for_next_round(inquiry_timeout);
+  if (rounds_ended_ < round) retry_at_ = group_.lane().now() + inquiry_pause;
+}
+
+void ThinArbiter::wait_for_next_round(Nanos timeout) {
+  const std::uint64_t round = rounds_begun_ + 1;
+  changed_.notify_all();
+  changed_.wait_until([&] { return rounds_ended_ >= round || (has_reported_ && !is_up_); },
+                      group_.lane().now() + timeout);
+}
+
+void ThinArbiter::serve() {
+  Nanos due = never;
+  for (;;) {
+    const auto has_work = [&] { return (is_up_ && (wanted_ || is_inquired_)) || must_release_; };
+    if (changed_.wait_until(has_work, due) == Wake::canceled || this_fiber::stopping()) return;
+    if (must_release_) release();
+    ++rounds_begun_;
+    const std::optional<std::size_t> wanted = std::exchange(wanted_, std::nullopt);
+    const bool is_asked = std::exchange(is_inquired_, false) || wanted;
+    if (is_up_ && (is_asked || is_locked_))
+      if (const Result<Void> consulted = consult(wanted); !consulted) {
+        const Nanos until = group_.lane().now() + consult_interval;
+        retry_at_ = until;
+        if (consulted.error() != Errno::again) {
+          group_.log().warning("the thin arbiter gives no vote: {}", describe(consulted.error()));
+          refused_until_ = until;
+        }
+        release();
+      }
+    ++rounds_ended_;
+    changed_.notify_all();
+    if (is_daemon_ && is_up_ && !is_asked)
+      if (const Result<Void> cleared = clear_if_healed(); !cleared && !this_fiber::stopping())
+        group_.log().warning("the thin arbiter's record cannot be cleared now: {}",
+                             describe(cleared.error()));
+    due = is_locked_ || is_daemon_ ? group_.lane().now() + consult_interval : never;
+  }
+}
+
+/// Reads the record under the notify lock, and first requests the vote for `wanted`.
+/// errors  again: a daemon holds or awaits the notify lock · those of the thin arbiter
+Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
+  const std::uint32_t session = session_;
+  TRY_VOID(file_.find());
+  if (!is_locked_) {
+    TRY_VOID(file_.lock(own_lock_, wanted ? LockCmd::setlkw : LockCmd::setlk));
+    is_locked_ = true;
+  }
+  // The lease begins before the request, whose reply proves that the lock was still held.
+  const Nanos sent_at = group_.lane().now();
+  const std::size_t other = wanted == std::size_t{0} ? 1 : 0;
+  const bool counts = wanted && !has_counted_;
+  TRY(const Witness record, counts ? record_as_stale(other) : file_.read());
+  if (session != session_ || must_release_) return group_.raise(Errno::again);
+  learn(record);
+  if (stale_.size() != 1) {
+    if (stale_.empty()) clean_until_ = sent_at + consult_interval;
+    release();
+    if (stale_.empty()) return Void{};
+    return group_.raise(Errno::io, "it has both bricks recorded as stale");
+  }
+  lease_ends_ = sent_at + lease_time;
+  if (counts && stale_.contains(other)) {
+    reached("replicate: a thin arbiter votes for one brick");
+    has_counted_ = true;
+  } else if (counts) {
+    reached("replicate: a thin arbiter refuses its vote to a stale brick");
+    group_.log().warning(
+        "{} is stale according to the thin arbiter, and cannot be used alone; start {}",
+        group_[*wanted].xlator->name(), group_[other].xlator->name());
+  }
+  return Void{};
+}
+
+/// Returns the record afterwards, which names the other child if the thin arbiter has refused.
+Result<Witness> ThinArbiter::record_as_stale(std::size_t child) {
+  TRY_VOID(file_.lock({}, LockCmd::setlkw));
+  Result<Witness> record = file_.add(child, Counter::of(ChangeType::data, 1));
+  if (!record && record.error() == Errno::inval) record = file_.read();
+  file_.unlock({});
+  return record;
+}
+
+void ThinArbiter::learn(const Witness& record) {
+  const ChildSet before = std::exchange(stale_, {});
+  for (const std::size_t child : group_.all())
+    if (!record.pending[child].is_zero()) stale_.add(child);
+  if (!stale_.empty()) clean_until_ = Nanos(0);
+  for (const std::size_t child : stale_ - before)
+    group_.log().info("the thin arbiter has {} recorded as stale", group_[child].xlator->name());
+}
+
+void ThinArbiter::release() {
+  // The daemon that has asked for the lock is about to clear the record.
+  if (std::exchange(must_release_, false)) stale_ = {};
+  has_counted_ = false;
+  lease_ends_ = Nanos(0);
+  if (std::exchange(is_locked_, false)) file_.unlock(own_lock_);
+}
+
+}  // namespace ashlar::replicate

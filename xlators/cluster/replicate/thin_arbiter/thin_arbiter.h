@@ -1,0 +1,97 @@
+// The client's side of a thin arbiter. See docs/internals/thin-arbiter.md.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/sync.h"
+#include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/replicate/quorum.h"
+#include "xlators/cluster/replicate/thin_arbiter/id_file.h"
+
+namespace ashlar::replicate {
+
+/// Obtains the thin arbiter's vote for one of the two children, which is then a quorum by itself.
+///
+/// The thin arbiter votes for a child by recording the other one as stale, and never records both.
+/// This process relies on that record only for the time of a lease, which it renews while it holds
+/// a notify lock. The self-heal daemon clears the record only after it has held the whole notify
+/// lock for longer than that, so no two processes ever rely on different votes.
+///
+/// One fiber sends all requests. Callers wait for it, and give up after a timeout.
+class ThinArbiter {
+ public:
+  static constexpr Nanos lease_time = std::chrono::seconds(3);
+
+  /// is_daemon  this is the self-heal daemon, which requests no vote and clears the record
+  ThinArbiter(ChildGroup& group, Xlator& link, std::string file_name, const CounterNames& names,
+              bool is_daemon);
+
+  void start(Nursery& nursery);
+  /// Handles the events of the connection to the thin arbiter. Returns false for those of others.
+  bool handle(const Xlator& from, const Event& event);
+
+  bool is_up() const { return is_up_; }
+  /// The child that was stale when the record was last read, or none.
+  ChildSet last_stale() const { return stale_; }
+  Vote vote() const;
+  /// Whether request_vote() can be expected to succeed.
+  bool may_vote_for(std::size_t child) const { return is_up_ && !stale_.contains(child); }
+
+  /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
+  /// cost  0 under a lease; else 4 round trips to the thin arbiter. Suspends.
+  void request_vote(std::size_t child);
+  /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
+  /// without a vote is read only once a second.
+  /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
+  void inquire(bool must_be_fresh = false);
+
+ private:
+  void serve();
+  void wait_for_next_round(Nanos timeout);
+  Result<Void> consult(std::optional<std::size_t> wanted);
+  Result<Witness> record_as_stale(std::size_t child);
+  void learn(const Witness& record);
+  void release();
+
+  // clearing.cc
+  Result<Void> clear_if_healed();
+  Result<Void> clear_locked();
+  bool is_healed();
+
+  ChildGroup& group_;
+  Xlator& link_;
+  IdFile file_;
+  const bool is_daemon_;
+  const IdFile::Lock own_lock_;
+
+  bool is_up_ = false;
+  bool has_reported_ = false;
+  std::uint32_t session_ = 0;  ///< Grows with each connect and disconnect.
+
+  ChildSet stale_;
+  bool is_locked_ = false;     ///< This process holds `own_lock_`.
+  bool must_release_ = false;  ///< A daemon waits for that lock, or its connection has ended.
+  /// This process has raised the counter under that lock. GlusterFS's daemon clears a counter that
+  /// has not changed during its sweep, so reading it is not enough before a change.
+  bool has_counted_ = false;
+  Nanos lease_ends_{0};
+  Nanos clean_until_{0};    ///< The record was without a vote a second before this time.
+  Nanos retry_at_{0};       ///< An inquiry has failed, and none is made before this time.
+  Nanos refused_until_{0};  ///< The same for a request for the vote.
+
+  std::optional<std::size_t> wanted_;
+  bool is_inquired_ = false;
+  std::uint64_t rounds_begun_ = 0, rounds_ended_ = 0;
+  Condition changed_;
+
+  // The daemon's schedule.
+  Nanos clear_at_{0};
+  Nanos clear_pause_{0};
+  std::uint32_t cleared_in_ = 0;  ///< The group's generation when the record was last cleared.
+};
+
+}  // namespace ashlar::replicate
