@@ -83,7 +83,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'server/cli_server.cc', 'server/exclusion_notes.cc', 'server/listener.cc', 'server/provisioner_server.cc',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/details.cc',
   'console/listener.cc', 'health/lagging_bricks.cc',
-  'health/ok_to_stop.cc', 'health/stop_verdict.cc',
+  'health/ok_to_stop.cc', 'health/stop_verdict.cc', 'health/thin_arbiter.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),
@@ -108,6 +108,7 @@ libexec_dir = get_option('prefix') / get_option('libexecdir') / 'ashlar'
 configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.service',
   configuration: {'LIBEXEC_DIR': libexec_dir},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
+install_data('../volfiles/examples/thin-arbiter.vol', install_dir: get_option('datadir') / 'ashlar')
 install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
 install_subdir('console/web', install_dir: get_option('datadir') / 'ashlar' / 'console', strip_directory: true)
 install_data('../examples/monitoring/alerts.yml', '../examples/monitoring/grafana.json',

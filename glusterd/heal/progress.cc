@@ -60,6 +60,7 @@ HealProgress merged_heal_progress(const HealProgress& a, const HealProgress& b) 
   merged.files = std::max(a.files, b.files);
   merged.bytes = std::max(a.bytes, b.bytes);
   merged.at_risk = std::max(a.at_risk, b.at_risk);
+  merged.thin_arbiter = std::max(a.thin_arbiter, b.thin_arbiter);
   return merged;
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/name_text.h"
+#include "glusterd/health/thin_arbiter.h"
 #include "glusterd/health/volume_health.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
@@ -285,6 +286,11 @@ void StopJudge::judge_volume(const VolumeToCheck& checked) {
   const std::vector<std::span<const Brick>> sets = brick_sets(*volume_);
   judge_layout(sets);
   for (const auto& [number, facts] : checked.sets) judge_set(sets.at(number), facts);
+  for (const ThinArbiterProblem& problem : thin_arbiter_problems(*volume_, members_))
+    if (std::ranges::any_of(sets[problem.set], [&](const Brick& brick) {
+          return brick.node == node_.uuid && &brick != problem.stale;
+        }))
+      add("thin-arbiter", problem.text, problem.remedy);
   judge_task();
 }
 

@@ -13,6 +13,7 @@
 
 #include "core/manual.h"
 #include "glusterd/heal/progress.h"
+#include "glusterd/health/thin_arbiter.h"
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
@@ -78,6 +79,7 @@ class VolumeJudge {
   void judge_brick(const Brick& brick, const std::string& state, const RestartFacts& restarts);
   void judge_space(std::span<const Brick> set, std::size_t number);
   void judge_heals();
+  void judge_thin_arbiter();
   Json judge_task();
   Json judge_classes();
   const Volume& part_of(std::span<const Brick> set) const {
@@ -276,6 +278,26 @@ void VolumeJudge::judge_heals() {
   problems_.back().causes = hosts_of_absent_bricks_;
 }
 
+void VolumeJudge::judge_thin_arbiter() {
+  for (const ThinArbiterProblem& problem : thin_arbiter_problems(volume_, members_)) {
+    add(Severity::degraded, coded("thin-arbiter"), problem.text, problem.remedy);
+    problems_.back().causes = hosts_of_absent_bricks_;
+    redundancy_left_ = std::min<std::int64_t>(redundancy_left_, 0);
+    const std::span<const Brick> set = brick_sets(volume_)[problem.set];
+    const auto is_missed = [&](const Brick& brick) {
+      return &brick != problem.stale &&
+             find_brick_report(members_, volume_, brick).state != "online";
+    };
+    if (std::ranges::count_if(set, is_missed) != 1) continue;
+    redundancy_left_ = -1;
+    add(Severity::critical, coded("volume-no-quorum"),
+        fmt::format("volume {} cannot serve the files of set {}: a brick is not online, and the "
+                    "other lacks the vote of the thin arbiter",
+                    volume_.name, problem.set),
+        fmt::format("Bring the brick back; 'gluster volume status {}' lists it", volume_.name));
+  }
+}
+
 Json VolumeJudge::judge_task() {
   for (const PoolMember& member : members_) {
     const VolumeReport* report = find_volume_report(member, volume_);
@@ -323,6 +345,7 @@ Json VolumeJudge::judge() {
   for (const std::span<const Brick> set : brick_sets(volume_))
     sets.push_back(judge_set(set, sets.size()));
   if (is_started) judge_heals();
+  if (is_started) judge_thin_arbiter();
   Json task = judge_task();
   Json classes = judge_classes();
   const Severity state = online_ < volume_.bricks.size() ? Severity::degraded : Severity::healthy;

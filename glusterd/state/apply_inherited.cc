@@ -1,4 +1,4 @@
-// State transitions that remove what only GlusterFS can create: thin arbiters and snapshots.
+// State transitions that remove a thin arbiter, or a snapshot that GlusterFS has taken.
 #include <fmt/format.h>
 
 #include "glusterd/state/apply.h"

@@ -109,7 +109,7 @@ struct UseSpare {
   std::uint64_t catch_ups = 0;
 };
 
-/// Turns a volume with a thin arbiter, which only GlusterFS can serve, into a plain replica 2.
+/// Turns a volume with a thin arbiter into a plain replica 2.
 struct RemoveThinArbiter {
   std::string volume;
 };

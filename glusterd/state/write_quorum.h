@@ -21,7 +21,7 @@ inline std::int64_t write_quorum(const Volume& volume) {
   const auto size = static_cast<std::int64_t>(set_size(volume));
   if (volume.type == VolumeType::disperse)
     return std::max<std::int64_t>(size - volume.redundancy, count("disperse.quorum-count"));
-  if (volume.type != VolumeType::replicate) return 1;
+  if (volume.type != VolumeType::replicate || !volume.thin_arbiters.empty()) return 1;
   const std::string type = effective_value(volume, "cluster.quorum-type");
   if (type == "fixed") return std::max<std::int64_t>(count("cluster.quorum-count"), 1);
   return type == "auto" ? size / 2 + 1 : 1;

@@ -33,10 +33,16 @@ std::size_t count_option(const Xlator& xlator, std::string_view key) {
       std::clamp<std::int64_t>(count, 0, std::ssize(xlator.children())));
 }
 
+/// With a thin arbiter, either replica can have a change alone, whatever the option says.
+std::string quorum_type(const Xlator& replicate) {
+  return option_of(replicate, "thin-arbiter").empty() ? option_of(replicate, "quorum-type")
+                                                      : "none";
+}
+
 /// The fewest replicas on which an acknowledged change can be.
 std::size_t write_quorum(const Xlator& replicate) {
   const std::size_t replicas = replicate.children().size();
-  const std::string type = option_of(replicate, "quorum-type");
+  const std::string type = quorum_type(replicate);
   if (type == "fixed") return std::max<std::size_t>(count_option(replicate, "quorum-count"), 1);
   return type == "auto" || (type.empty() && replicas > 2) ? (replicas + 1) / 2 : 1;
 }
@@ -110,7 +116,7 @@ void Reader::find_bricks(Xlator& xlator, std::uint64_t width) {
     const std::size_t arbiters = count_option(xlator, "arbiter-count");
     for (std::size_t i = 0; i + arbiters < children.size(); ++i) add_brick(*children[i], width);
     set.spare = arbiters > 0 ? 0 : write_quorum(xlator) - 1;
-    set.has_all_on_first = children.size() == 2 && option_of(xlator, "quorum-type") == "auto";
+    set.has_all_on_first = children.size() == 2 && quorum_type(xlator) == "auto";
     if (options_.reads_arbiters && arbiters == 1 && write_quorum(xlator) > 1)
       set.arbiter = children.back();
   } else if (xlator.type() == "cluster/disperse") {

@@ -10,6 +10,7 @@ from lib.case import timeout
 from lib.manual import ROOT
 from lib.rolling import power_off
 from lib.shell import run, wait_for
+from lib.thin_arbiter import THEIR_VOLFILE, ThinArbiter, create_volume, kill_brick
 from lib.volume import Volume
 
 REPLICA_2 = {"form": ("replica", "2"), "bricks": 2}
@@ -126,21 +127,63 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     node.gluster("volume", "delete", "snapv")
 
 
+@timeout(400)
+def test_a_volume_with_a_thin_arbiter_and_a_pending_heal_is_taken_over(box):
+    node, third = box.node(box.theirs), box.node(box.theirs, glusterd=False)
+    arbiter = ThinArbiter(third, THEIR_VOLFILE)
+    arbiter.start()
+    volume = create_volume([node, node], arbiter, name="ta")
+    node.gluster("volume", "heal", "ta", "disable")
+    mount = node.mount(node, "ta")
+    volume.wait_for_bricks(mount, 2)
+    kill_brick(volume, 1)
+    (mount / "file").write_text("ta" * 1000)
+    mount.unmount()
+    assert arbiter.stale() == {"ta-client-1"}
+    assert "thin arbiter" not in str(check_classic(box, node))
+
+    switch_to_ours(box, node)
+    node.gluster("volume", "heal", "ta", "enable")
+    # The first round has GlusterFS's thin arbiter, and the second Ashlar's, with the same volfile.
+    for lost in (0, 1):
+        node.gluster("volume", "start", "ta", "force")
+        wait_for("the record to be cleared", lambda: not arbiter.stale(), timeout_s=90, poll_s=0.2)
+        kill_brick(volume, lost)
+        check_file(node, "ta")
+        fill(node, "ta")
+        assert arbiter.stale() == {f"ta-client-{lost}"}
+        arbiter.kill()
+        third.become(box.ours)
+        arbiter.start()
+
+
+@timeout(300)
+def test_their_client_uses_our_thin_arbiter_and_releases_it_for_our_daemon(box):
+    node, arbiter = box.node(), ThinArbiter(box.node(glusterd=False))
+    arbiter.start()
+    volume = create_volume([node, node], arbiter)
+    mount = box.node(box.theirs, glusterd=False).mount(node, "vol")
+    for lost in (1, 0):
+        volume.wait_for_bricks(mount, 2)
+        kill_brick(volume, lost)
+        (mount / "file").write_text(f"without {lost}")
+        wait_for("the record", lambda: arbiter.stale() == {f"vol-client-{lost}"})
+        node.gluster("volume", "start", "vol", "force")
+        wait_for("the record to be cleared", lambda: not arbiter.stale(), timeout_s=90, poll_s=0.2)
+        assert (volume.bricks[lost] / "file").read_text() == f"without {lost}"
+
+
 @timeout(240)
 def test_a_thin_arbiter_gives_way_to_an_arbiter(box):
     node = box.node(box.theirs)
     store = box.new_store(kind="dir")
     bricks = [f"{node.address}:{store}/{name}" for name in ("b1", "b2", "thin", "arbiter")]
     node.gluster("volume", "create", "ta", "replica", "2", "thin-arbiter", "1", *bricks[:3], "force")
-    volume = Volume(node, "ta", store / "b1", store / "b2")
-    volume.start()
+    Volume(node, "ta", store / "b1", store / "b2").start()
     fill(node, "ta")
-    status, found = check_classic(box, node)
-    assert status == 1 and "thin arbiter" in found["ta"][0][1], found
 
     switch_to_ours(box, node)
-    assert shlex.join(advised(found["ta"][0][1])) in node.gluster("doctor", check=False).stdout
-    start_by_advice(node, "ta")
+    node.gluster("volume", "remove-brick", "ta", "replica", "2", bricks[2], "force")
     check_file(node, "ta")
     node.gluster("volume", "add-brick", "ta", "replica", "3", "arbiter", "1", bricks[3], "force")
     wait_for("the arbiter's entry", lambda: (store / "arbiter" / "file").exists(), timeout_s=60)

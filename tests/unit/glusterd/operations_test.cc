@@ -109,8 +109,8 @@ TEST_F(Operations, CreationRefusesTooManyBricksStrayCharactersAndThinArbiters) {
     EXPECT_TRUE(refusal({brick("b\r")}).contains("b\\x0d' ends in a blank or contains a control"));
     EXPECT_TRUE(refusal({brick("b ")}).contains("ends in a blank"));
     Json thin = create_args("v", {brick("a"), brick("b")});
-    thin.update({{"replica_count", 2}, {"thin_arbiter", brick("t")}});
-    EXPECT_TRUE(error(op::volume_create, thin).contains("replica 3 arbiter 1"));
+    thin.update({{"replica_count", 2}, {"thin_arbiter", brick("a")}, {"force", true}});
+    EXPECT_TRUE(error(op::volume_create, thin).contains("as a brick and as the thin arbiter"));
   });
 }
 

@@ -95,7 +95,7 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
   };
   if (!can_work_with(witnesses_among(group_.all()))) return no_quorum();
   // Other clients may still reach a silent brick, and make changes that only it has.
-  if (!(lagging & silent_).empty() &&
+  if (!(lagging & silent_).empty() && !(hooks_.has_tie_breaker && hooks_.has_tie_breaker()) &&
       hooks_.is_quorum(group_.all() - witnesses_among(group_.all())))
     return group_.raise(Errno::again,
                         "the volume's quorum does not prevent a split brain (cluster.quorum-type)");

@@ -24,6 +24,8 @@ class LaggingChildren {
     std::function<void(Dict& xdata)> request;
     /// Whether the witnesses, which gave `answers`, could serve the object only with `lagging`.
     std::function<bool(const Answers<Lookup>& answers, ChildSet lagging)> needs_lagging;
+    /// True if a third party lets only one side of a partition acknowledge changes. May be empty.
+    std::function<bool()> has_tie_breaker = {};
   };
 
   LaggingChildren(ChildGroup& group, Nursery& nursery, Hooks hooks);

@@ -31,8 +31,7 @@ void add_bricks(Subvolume& subvolume, Xlator& xlator, std::uint64_t pieces, bool
   if (xlator.type() == "cluster/stripe") pieces *= children.size();
   if (xlator.type() == "cluster/disperse")
     pieces *= children.size() - count_option(xlator, "redundancy");
-  const bool has_arbiter =
-      count_option(xlator, "arbiter-count") != 0 || options_of(xlator).contains("thin-arbiter");
+  const bool has_arbiter = count_option(xlator, "arbiter-count") != 0;
   for (Xlator* child : children)
     add_bricks(subvolume, *child, pieces, is_arbiter || (has_arbiter && child == children.back()));
 }

@@ -47,7 +47,10 @@ std::optional<Result<DictReply>> Replicate::answer_heal_question(Call& call, con
 Result<DictReply> Replicate::ask_daemon(std::string_view wanted) {
   if (!group_.options().is_heal_daemon)
     return group_.raise(Errno::opnotsupp, "only a self-heal daemon answers this");
-  return daemon_.answer(wanted);
+  Result<DictReply> reply = daemon_.answer(wanted);
+  if (reply && wanted == HealProgress::xattr && group_.thin_arbiter())
+    reply->dict.set_uint(DictKey("thin_arbiter"), group_.thin_arbiter()->state_for_report());
+  return reply;
 }
 
 /// Resolves a split brain as the operator requests. Returns GlusterFS's text for the failure, or an

@@ -6,20 +6,27 @@
 #include <string>
 
 #include "core/reached.h"
+#include "protocol/monitoring/heal_progress.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
 
 namespace ashlar::replicate {
 
+std::uint64_t ThinArbiter::state_for_report() const {
+  if (is_up_ && !stale_.empty()) return HealProgress::arbiter_first_stale + stale_.front();
+  const bool is_recent = read_at_ > group_.lane().now() - 2 * lease_time;
+  return is_up_ && is_recent ? HealProgress::arbiter_ready : HealProgress::arbiter_unreachable;
+}
+
 /// cost  1 round trip to the thin arbiter, and 1 to the bricks while one is stale. Suspends.
 Result<Void> ThinArbiter::clear_if_healed() {
-  if (group_.up() != group_.all()) return Void{};
   TRY_VOID(file_.find());
   if (!is_locked_) {
     TRY(const Witness record, file_.read());
     learn(record);
   }
+  if (group_.up() != group_.all()) return Void{};
   // A client that cannot reach a brick records it again at once, and waits during each attempt.
   const bool is_repeated = cleared_in_ == group_.generation();
   if (stale_.empty() || (is_repeated && group_.lane().now() < clear_at_) || !is_healed())

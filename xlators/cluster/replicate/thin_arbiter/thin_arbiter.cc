@@ -177,6 +177,7 @@ Result<Witness> ThinArbiter::record_as_stale(std::size_t child) {
 
 void ThinArbiter::learn(const Witness& record) {
   const ChildSet before = std::exchange(stale_, {});
+  read_at_ = group_.lane().now();
   for (const std::size_t child : group_.all())
     if (!record.pending[child].is_zero()) stale_.add(child);
   if (!stale_.empty()) clean_until_ = Nanos(0);
@@ -186,7 +187,7 @@ void ThinArbiter::learn(const Witness& record) {
 
 void ThinArbiter::release() {
   // The daemon that has asked for the lock is about to clear the record.
-  if (std::exchange(must_release_, false)) stale_ = {};
+  if (std::exchange(must_release_, false) && !is_daemon_) stale_ = {};
   has_counted_ = false;
   lease_ends_ = Nanos(0);
   if (std::exchange(is_locked_, false)) file_.unlock(own_lock_);

@@ -38,6 +38,8 @@ class ThinArbiter {
   /// The child that was stale when the record was last read, or none.
   ChildSet last_stale() const { return stale_; }
   Vote vote() const;
+  /// The value of HealProgress::thin_arbiter. Only the daemon reads the record often enough.
+  std::uint64_t state_for_report() const;
   /// Whether request_vote() can be expected to succeed.
   bool may_vote_for(std::size_t child) const { return is_up_ && !stale_.contains(child); }
 
@@ -78,6 +80,7 @@ class ThinArbiter {
   /// This process has raised the counter under that lock. GlusterFS's daemon clears a counter that
   /// has not changed during its sweep, so reading it is not enough before a change.
   bool has_counted_ = false;
+  Nanos read_at_ = Nanos::min();  ///< When `stale_` was last read.
   Nanos lease_ends_{0};
   Nanos clean_until_{0};    ///< The record was without a vote a second before this time.
   Nanos retry_at_{0};       ///< An inquiry has failed, and none is made before this time.

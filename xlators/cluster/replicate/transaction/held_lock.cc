@@ -103,6 +103,7 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
                                          : wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
+  if (!outcome.unreachable.empty() && outcome.lacking.empty()) group_.seek_quorum(members());
   Result<Void> begun = check_there(outcome.lacking);
   // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
   const bool is_fd_bad = outcome.error == Errno::badfd &&

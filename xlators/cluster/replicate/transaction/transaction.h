@@ -220,6 +220,8 @@ class Transaction {
     return !children.empty() && group_.quorum().is_met(children);
   }
 
+  /// The child that has the vote of a thin arbiter is a majority by itself.
+  std::size_t voters() const { return group_.quorum().is_arbitrated() ? 1 : group_.size(); }
   bool seek_quorum(ChildSet children) { return !children.empty() && group_.seek_quorum(children); }
 
   /// A child that dropped out of one lock is excluded from the others too.
@@ -489,7 +491,7 @@ class Transaction {
       if (is_certain && !may_be_partial) return std::unexpected(error);
     }
     if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
-      if (const ChildSet refused = refused_by_most<F>(answers, group_.size());
+      if (const ChildSet refused = refused_by_most<F>(answers, voters());
           is_quorum(refused) && !((good() - behind_) & refused).empty() &&
           give_up(answers, (ok | behind) - refused, refused))
         return std::unexpected(answers[refused.front()]->error());
