@@ -246,8 +246,8 @@ class ChildGroup {
   Nanos lock_first_after{0};
 
  protected:
-  /// If `examines_answers_` is set, ask_all() calls this before it returns. `working` have answered,
-  /// of which `lacking` do not have the object, and `unusable` are down or have failed. May suspend.
+  /// If `examines_answers_` is set, ask_all() calls this before it returns. `working` have
+  /// answered, `lacking` do not have the object, and `unusable` are down or failing. May suspend.
   virtual void examine_answers(ChildSet /*working*/, ChildSet /*unusable*/, ChildSet /*lacking*/) {}
   bool examines_answers_ = false;
 

@@ -9,7 +9,7 @@
 
 #include "core/inode.h"
 #include "core/sync.h"
-#include "protocol/held_locks.h"
+#include "protocol/cluster/held_locks.h"
 #include "rpc/codec/glfs4.h"
 #include "xlators/protocol/client/local_reader.h"
 

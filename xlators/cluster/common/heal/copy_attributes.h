@@ -31,7 +31,7 @@ ChildSet copy_times(ChildGroup& group, Call& call, const InodePtr& inode, std::s
 /// errors  the child's
 Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
                            const Lookup::Reply& right);
-/// Raises the earlier ctime of the child, which has `stat`, and of each other child to the later one.
+/// Where the ctimes of the child, which has `stat`, and another child differ, raises the earlier.
 /// The child's is later if heal has undone a change that only this child had made.
 /// cost  1 round trip, and 1 for each child that differs. Suspends.
 Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat);

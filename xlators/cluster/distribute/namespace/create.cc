@@ -255,6 +255,11 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
   for (int attempt = 0; attempt < retry_limits::create; ++attempt) {
     Result<Mkdir::Reply> made = restart_if_locks_lost([&]() -> Result<Mkdir::Reply> {
       TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
+      // A file that the earlier ranges have placed since the caller's lookup has no linkto file.
+      if (state_of(*op.loc.parent).layout->commit() == Range::changed) {
+        TRY(const Place found, linkto_.repair_locked(lock.call, op.loc, lock.hashed[0], {}));
+        if (found.exists() && !found.is_dir()) return raise(Errno::exist);
+      }
       return make_directory(call, op, lock);
     });
     if (made || made.error() != Errno::exist) return made;
@@ -303,11 +308,6 @@ void CreateFops::complete_directory(Call& call, const Loc& loc, const Gfid& gfid
 Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, NamespaceLock& lock) {
   TRY_VOID(check_locks(lock.call));
   const Child hashed = lock.hashed[0];
-  // A file that was created by the earlier ranges, after the caller's lookup, has no linkto file.
-  if (state_of(*op.loc.parent).layout->commit() == Range::changed) {
-    TRY(const Place place, linkto_.repair_locked(lock.call, op.loc, hashed, {}));
-    if (place.exists() && !place.is_dir()) return raise(Errno::exist);
-  }
   const Gfid gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   if (gfid.is_null())
     return raise(Errno::inval, "the request to create a directory has no gfid-req");

@@ -12,7 +12,7 @@
 namespace ashlar::replicate {
 
 /// Sends the requests that concern the id file. Its name, xattrs and lock domains are GlusterFS's.
-/// All functions that return a Result suspend, cost 1 round trip, and fail as the thin arbiter does.
+/// Functions that return a Result suspend, cost 1 round trip, and fail as the thin arbiter does.
 class IdFile {
  public:
   /// Clients lock one byte of it while they rely on the counters. A self-heal daemon that is about

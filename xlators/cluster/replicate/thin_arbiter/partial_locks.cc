@@ -45,7 +45,7 @@ Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
       record(*file, op.flock);
     }
   Result<Lk::Reply> reply = send();
-  // With client.strict-locks, `send` has set a rule for which the vote must last as long as the lock.
+  // With client.strict-locks, `send` has set a rule that the end of the vote would break.
   open->lock_holders = nullptr;
   for (const FilePtr& file : files_of(fd->gfid()))
     if (std::ranges::count(files, file) == 0) files.push_back(file);

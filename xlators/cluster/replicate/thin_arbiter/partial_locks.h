@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/sync.h"
-#include "protocol/held_locks.h"
+#include "protocol/cluster/held_locks.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::replicate {

@@ -32,33 +32,33 @@ class HeldLocks {
   const std::vector<Held>& all() const { return held_; }
 
  private:
-static constexpr std::int64_t end_of_file = std::numeric_limits<std::int64_t>::max();
+  static constexpr std::int64_t end_of_file = std::numeric_limits<std::int64_t>::max();
 
-/// A byte range; both ends are inclusive.
-struct Range {
-  std::int64_t first;
-  std::int64_t last;
-};
+  /// A byte range; both ends are inclusive.
+  struct Range {
+    std::int64_t first;
+    std::int64_t last;
+  };
 
-/// A negative length counts backwards from the start.
-static Range range_of(const Flock& lock) {
-  if (lock.len == 0) return {lock.start, end_of_file};
-  if (lock.len < 0) return {lock.start + lock.len, lock.start - 1};
-  if (lock.len > end_of_file - lock.start) return {lock.start, end_of_file};
-  return {lock.start, lock.start + lock.len - 1};
-}
+  /// A negative length counts backwards from the start.
+  static Range range_of(const Flock& lock) {
+    if (lock.len == 0) return {lock.start, end_of_file};
+    if (lock.len < 0) return {lock.start + lock.len, lock.start - 1};
+    if (lock.len > end_of_file - lock.start) return {lock.start, end_of_file};
+    return {lock.start, lock.start + lock.len - 1};
+  }
 
-static Held with_range(Held held, Range range) {
-  held.range.start = range.first;
-  held.range.len = range.last == end_of_file ? 0 : range.last - range.first + 1;
-  return held;
-}
+  static Held with_range(Held held, Range range) {
+    held.range.start = range.first;
+    held.range.len = range.last == end_of_file ? 0 : range.last - range.first + 1;
+    return held;
+  }
 
   std::vector<Held> held_;
 };
 
-inline void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock, bool is_mandatory,
-                       std::optional<std::int64_t> receipt) {
+inline void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Flock& lock,
+                              bool is_mandatory, std::optional<std::int64_t> receipt) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
   std::vector<Held> kept;
