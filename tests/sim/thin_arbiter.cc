@@ -1,6 +1,7 @@
 // Starts and kills the thin arbiter, and reads its id files.
 #include "tests/sim/thin_arbiter.h"
 
+#include <cstddef>
 #include <filesystem>
 #include <memory>
 #include <mutex>
@@ -79,8 +80,10 @@ void ThinArbiterHost::stop() {
 bool ThinArbiterHost::has_stale_brick() const {
   for (const auto& file : std::filesystem::directory_iterator(directory_.path()))
     for (const auto& [name, value] : xattrs_of(file.path()))
-      if (name.starts_with("trusted.afr.") && value.find_first_not_of('\0') != std::string::npos)
-        return true;
+      for (const std::size_t brick : cluster_.volume().bricks())
+        if (name == "trusted.afr." + Volume::child(brick) &&
+            value.find_first_not_of('\0') != std::string::npos)
+          return true;
   return false;
 }
 

@@ -31,7 +31,7 @@ class ThinArbiterHost {
   void cut_power();
   void stop();
 
-  /// Whether any id file records a brick as stale.
+  /// Whether any id file records a brick as stale that is still part of the volume.
   bool has_stale_brick() const;
 
  private:
