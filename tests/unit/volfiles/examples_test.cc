@@ -18,7 +18,7 @@ void expect_known_type_and_options(XlatorLoader& loader, const VolumeBlock& bloc
   const std::vector<OptionInfo> known = (*module)->options();
   for (const VolfileOption& option : block.options) {
     // The server does not declare its access rules, because their keys contain a brick's name.
-    if (block.type == "protocol/server" && option.key == "auth.addr.brick.allow") continue;
+    if (block.type == "protocol/server" && option.key.starts_with("auth.addr.")) continue;
     EXPECT_EQ(std::ranges::count(known, option.key, &OptionInfo::name), 1)
         << block.type << " has no option " << option.key;
   }

@@ -825,8 +825,10 @@ TEST_F(IncompleteReplicaTest, AFileKeepsTheNameToWhichOneBrickHasRenamedIt) {
                }
                settle();
                fail_on(client, 1, Rename::name);
+               fail_on(client, 0, Link::name);  // the client cannot restore the old name
                EXPECT_FALSE(client.send(Rename{.from = Loc::of(d, "from", file),
                                                .to = Loc::of(client.root(), "to", replaced)}));
+               fail_on(client, 0, {});
                fail_on(client, 1, {});
              });
              ASSERT_FALSE(std::filesystem::exists(group->path(0) + "/d/from"));
