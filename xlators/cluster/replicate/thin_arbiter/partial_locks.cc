@@ -34,8 +34,9 @@ Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
   if (open == nullptr || op.cmd == LockCmd::getlk || op.xdata.contains(lock_keys::probe))
     return send();
   const bool is_unlock = op.flock.type == Flock::unlock;
+  const bool is_mandatory = op.xdata.get_int(keys::lock_mode).value_or(0) != 0;
   const auto record = [&](File& file, const Flock& range) {
-    file.locks.record(call.lk_owner, call.pid, range);
+    file.locks.record(call.lk_owner, call.pid, range, is_mandatory);
     ++file.changes;
   };
   std::vector<FilePtr> files = files_of(fd->gfid());
@@ -105,9 +106,16 @@ void PartialLocks::repeat(File& file) {
     Call owner{.pid = lock.pid, .lk_owner = lock.owner};
     Lk request{.fd = fd, .cmd = LockCmd::setlk, .flock = lock.range};
     request.xdata.set_int(keys::lock_reclaim, 1);
+    if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
     const Result<Lk::Reply> taken = group_.wind(child, owner, request);
     if (taken) continue;
-    if (taken.error() != Errno::again) return;
+    if (const Errno code = taken.error().code; code != Errno::again) {
+      if (std::exchange(file.last_failure, code) != code)
+        group_.log().warning(
+            "a lock on <gfid:{}> cannot be repeated on {} yet; the client retries: {}",
+            fd->gfid().text(), group_[child].xlator->name(), describe(taken.error()));
+      return;
+    }
     group_.log().warning(
         "another client has locked <gfid:{}> on {}; the fd that had the lock now fails with EBADFD",
         fd->gfid().text(), group_[child].xlator->name());

@@ -34,6 +34,7 @@ class PartialLocks {
     client::HeldLocks locks;
     cluster::ChildSet holders;  ///< The children that have all of `locks`.
     std::uint64_t changes = 0;
+    Errno last_failure = Errno::ok;  ///< Of a repetition. Each cause is logged once.
     Mutex repeating;  ///< Keeps an unlock from being overtaken by the lock that it releases.
   };
   using FilePtr = std::shared_ptr<File>;
