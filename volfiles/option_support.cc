@@ -55,6 +55,10 @@ std::string option_note(const VolumeOption& option, const Volume* volume) {
   if (option.key.starts_with("s3.tls-") &&
       volume->options.contains("s3.tls-certificate") != volume->options.contains("s3.tls-key"))
     return "The S3 gateway speaks plain HTTP until s3.tls-certificate and s3.tls-key are both set.";
+  if ((option.key == "cluster.quorum-type" || option.key == "cluster.quorum-count") &&
+      !volume->thin_arbiters.empty())
+    return fmt::format("{} has no effect. The thin arbiter of volume {} decides its quorum.",
+                       option.key, volume->name);
   if (option.key == "cluster.quorum-type" && lacks_quorum_count(*volume))
     return "cluster.quorum-type fixed has no effect until cluster.quorum-count is set.";
   return "";
