@@ -3,13 +3,16 @@
 import errno
 import fcntl
 import os
+import shutil
 import subprocess
 import sys
 
 from lib.case import timeout
-from lib.ok_to_stop import obstacles
+from lib.disks import LoopDisk
+from lib.lagging import link_cut
+from lib.ok_to_stop import obstacles, wait_until_ok
 from lib.pool import make_pool
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 from lib.thin_arbiter import ThinArbiter, create_volume, kill_brick
 
 TRY_LOCK = "import fcntl, os, sys; fcntl.lockf(os.open(sys.argv[1], os.O_RDWR), fcntl.LOCK_EX | fcntl.LOCK_NB)"
@@ -43,6 +46,13 @@ def error_of(action):
 def restart_and_heal(volume, arbiter):
     volume.node.gluster("volume", "start", volume.name, "force")
     wait_for("the record to be cleared", lambda: not arbiter.stale(), timeout_s=90, poll_s=0.2)
+
+
+def replace_first_brick(box, volume):
+    host, old = volume.nodes[0].address, volume.bricks[0]
+    volume.bricks = [box.new_store(kind="dir") / "brick", *volume.bricks[1:]]
+    return volume.node.gluster("volume", "replace-brick", volume.name, f"{host}:{old}", f"{host}:{volume.bricks[0]}",
+                               "commit", "force")
 
 
 def health(node):
@@ -124,3 +134,93 @@ def test_a_lock_that_one_brick_has_granted_outlasts_that_brick(box):
         held.flush()
         os.fsync(held.fileno())
     assert (other / "file").read_text() == "still mine"
+
+
+@timeout(300)
+def test_a_user_keeps_a_file_open_while_a_brick_is_replaced_and_a_set_is_added(box):
+    nodes = make_pool(box, 2)
+    arbiter = ThinArbiter(box.node(glusterd=False), port=24017)
+    arbiter.start()
+    volume = create_volume(nodes, arbiter, stores=[LoopDisk(box, kind).path for kind in ("xfs", "ext4")])
+    volume.set("client.ta-brick-port", "24017")
+    note = nodes[0].gluster("volume", "set", "vol", "cluster.quorum-type", "auto").stderr
+    assert "has no effect" in note and "thin arbiter" in note, note
+    mount, other = (box.node(glusterd=False).mount(nodes[0], volume.name) for _ in range(2))
+    (mount / "home").mkdir()
+    os.chown(mount / "home", 1000, 1000)
+    as_user = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
+    script = 'exec 3>> "$0"; while read n; do echo $n >&3; sync "$0"; echo; done'
+    writer = subprocess.Popen([*as_user, "sh", "-ec", script, mount / "home/log"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    written = []
+
+    def append():
+        written.append(f"{len(written)}\n")
+        writer.stdin.write(written[-1])
+        writer.stdin.flush()
+        assert writer.stdout.readline() == "\n"
+        wait_for("the line", lambda: run([*as_user, "cat", other / "home/log"]).stdout == "".join(written))
+
+    append()
+    replace_first_brick(box, volume)
+    wait_for("the record of the new brick", lambda: arbiter.stale() == {"vol-client-0"})
+    append()
+    wait_until_ok(nodes[0], nodes[1])
+    assert (volume.bricks[0] / "home/log").read_text() == "".join(written)
+
+    added = [f"{node.address}:{box.new_store()}/brick" for node in nodes]
+    nodes[0].gluster("volume", "add-brick", "vol", *added, "force")
+    for client in (mount, other):
+        volume.wait_for_bricks(client, 4)
+    kill_brick(volume, 1)
+    append()
+    assert arbiter.stale() == {"vol-client-1"}
+    writer.stdin.close()
+    assert writer.wait() == 0
+
+
+@timeout(300)
+def test_only_one_side_of_a_partition_continues(box):
+    nodes, arbiter, volume, _ = set_up(box)
+    mounts = [node.mount(node, volume.name) for node in nodes]
+    for mount in mounts:
+        volume.wait_for_bricks(mount, 2)
+    with link_cut(nodes[0], nodes[1]):
+        store(mounts[1] / "file", "second")
+        assert error_of(lambda: store(mounts[0] / "file", "first")) == errno.ENOTCONN
+        assert arbiter.stale() == {"vol-client-0"}
+    wait_for("heal", lambda: not arbiter.stale(), timeout_s=120, poll_s=0.2)
+    assert [(brick / "file").read_text() for brick in volume.bricks] == ["second"] * 2
+
+
+@timeout(240)
+def test_a_new_brick_that_is_alone_before_heal_serves_nothing(box):
+    nodes, arbiter, volume, mount = set_up(box)
+    (mount / "directory").mkdir()
+    store(mount / "directory/file", "old")
+    nodes[0].gluster("volume", "heal", "vol", "disable")
+    replace_first_brick(box, volume)
+    volume.wait_for_bricks(mount, 2)
+    kill_brick(volume, 1)
+    actions = (lambda: os.listdir(mount / "."), (mount / "directory/file").read_text, lambda: store(mount / "new", ""))
+    errors = [error_of(action) for action in actions]
+    assert errors == [errno.ENOTCONN] * 3, errors
+    assert not arbiter.stale()
+    nodes[0].gluster("volume", "heal", "vol", "enable")
+    nodes[0].gluster("volume", "start", "vol", "force")
+    wait_until_ok(nodes[0], nodes[1])
+    assert [(brick / "directory/file").read_text() for brick in volume.bricks] == ["old"] * 2
+
+
+@timeout(240)
+def test_the_stale_brick_fills_the_replacement_of_a_lost_disk(box):
+    nodes, arbiter, volume, mount = set_up(box)
+    store(mount / "file", "old")
+    kill_brick(volume, 1)
+    store(mount / "file", "new")
+    kill_brick(volume, 0)
+    shutil.rmtree(volume.bricks[0])
+    nodes[0].gluster("volume", "start", "vol", "force", check=False)
+    assert "Keep the old disk" in replace_first_brick(box, volume).stderr
+    restart_and_heal(volume, arbiter)
+    assert [(brick / "file").read_text() for brick in volume.bricks] == ["old"] * 2

@@ -91,11 +91,14 @@ Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& mor
   for (const std::size_t child : succeeded(found.answers))
     found.seen[child] = replicas_.read(**found.answers[child]);
   found.witnesses = witnesses_of(found.seen);
+  ThinArbiter* arbiter = group_.thin_arbiter();
+  if (arbiter == nullptr) return found;
+  if (!loc.is_named() && loc.inode->is_root() && call.pid != pids::heal_info)
+    arbiter->record_new_brick(found.witnesses);
   // If the replicas blame each other, only a thin arbiter knows whose changes were acknowledged.
-  if (ThinArbiter* arbiter = group_.thin_arbiter())
-    if (accused(found.witnesses, ChangeType::data) == group_.all() ||
-        accused(found.witnesses, ChangeType::metadata) == group_.all())
-      arbiter->inquire(true);
+  if (accused(found.witnesses, ChangeType::data) == group_.all() ||
+      accused(found.witnesses, ChangeType::metadata) == group_.all())
+    arbiter->inquire(true);
   return found;
 }
 

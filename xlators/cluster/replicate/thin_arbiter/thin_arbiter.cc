@@ -26,12 +26,18 @@ IdFile::Lock random_byte(Lane& lane) {
           .byte = static_cast<std::int64_t>((lane.random() >> 2) | 1)};
 }
 
+/// replace-brick and reset-brick make a brick blame itself on the root, but leave the record alone.
+ChildSet new_bricks(const Witnesses& root) {
+  return self_accused(root, ChangeType::metadata) & self_accused(root, ChangeType::entry);
+}
+
 }  // namespace
 
 ThinArbiter::ThinArbiter(ChildGroup& group, Xlator& link, std::string file_name,
                          const CounterNames& names, bool is_daemon)
     : group_(group),
       link_(link),
+      names_(names),
       file_(link, std::move(file_name), names),
       is_daemon_(is_daemon),
       own_lock_(random_byte(group.lane())) {}
@@ -49,7 +55,8 @@ bool ThinArbiter::handle(const Xlator& from, const Event& event) {
              std::holds_alternative<ChildConnecting>(event) ||
              std::holds_alternative<AuthFailed>(event)) {
     if (!is_up && (is_up_ || !has_reported_))
-      group_.log().warning("the thin arbiter cannot be reached; both bricks are needed until then");
+      group_.log().warning(
+          "the thin arbiter cannot be reached; until it returns, both bricks are needed");
     is_up_ = is_up;
     has_reported_ = must_release_ = true;
     ++session_;
@@ -68,6 +75,15 @@ Vote ThinArbiter::vote() const {
 
 void ThinArbiter::request_vote(std::size_t child) {
   if (is_daemon_) return inquire();
+  await_vote(child);
+}
+
+void ThinArbiter::record_new_brick(const Witnesses& root) {
+  const ChildSet others = group_.all() - new_bricks(root);
+  if (others.size() == 1) await_vote(others.front());
+}
+
+void ThinArbiter::await_vote(std::size_t child) {
   const Nanos end = group_.lane().now() + vote_timeout;
   const auto is_decided = [&] {
     const ChildSet leader = vote().leader;
@@ -135,6 +151,7 @@ void ThinArbiter::serve() {
 /// errors  again: a daemon holds or awaits the notify lock · those of the thin arbiter
 Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
   const std::uint32_t session = session_;
+  if (wanted && !has_counted_) TRY_VOID(check_not_new(*wanted));
   TRY_VOID(file_.find());
   if (!is_locked_) {
     TRY_VOID(file_.lock(own_lock_, wanted ? LockCmd::setlkw : LockCmd::setlk));
@@ -164,6 +181,20 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
         group_[*wanted].xlator->name(), group_[other].xlator->name());
   }
   return Void{};
+}
+
+/// A new brick that had the vote would report the files that it still lacks as removed.
+/// errors  notconn: the brick is new · the brick's
+Result<Void> ThinArbiter::check_not_new(std::size_t child) {
+  Call call{.pid = pids::self_heal};
+  Lookup look{.loc = Loc::of(group_.inodes().root())};
+  names_.request(look.xdata);
+  TRY(const Lookup::Reply reply, group_.wind(child, call, look));
+  Witnesses root(group_.size());
+  root[child] = Witness::read(names_, reply.xdata);
+  if (new_bricks(root).empty()) return Void{};
+  return group_.raise(Errno::notconn, group_[child].xlator->name() +
+                                          " is new and has not been healed; start the other brick");
 }
 
 /// Returns the record afterwards, which names the other child if the thin arbiter has refused.

@@ -26,7 +26,7 @@ class ThinArbiter {
  public:
   static constexpr Nanos lease_time = std::chrono::seconds(3);
 
-  /// is_daemon  this is the self-heal daemon, which requests no vote and clears the record
+  /// is_daemon  this is the self-heal daemon, which needs no vote and clears the record
   ThinArbiter(ChildGroup& group, Xlator& link, std::string file_name, const CounterNames& names,
               bool is_daemon);
 
@@ -44,14 +44,20 @@ class ThinArbiter {
   bool may_vote_for(std::size_t child) const { return is_up_ && !stale_.contains(child); }
 
   /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
-  /// cost  0 under a lease; else 4 round trips to the thin arbiter. Suspends.
+  /// cost  0 under a lease; else 1 round trip to the child and 4 to the thin arbiter. Suspends.
   void request_vote(std::size_t child);
+  /// Has a new brick recorded as stale, before heal removes the blame that identifies it.
+  /// root  the changelogs of the root directory
+  /// cost  0 unless a brick is new; then as request_vote(). Suspends.
+  void record_new_brick(const Witnesses& root);
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
   /// without a vote is read only once a second.
   /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
   void inquire(bool must_be_fresh = false);
 
  private:
+  void await_vote(std::size_t child);
+  Result<Void> check_not_new(std::size_t child);
   void serve();
   void wait_for_next_round(Nanos timeout);
   Result<Void> consult(std::optional<std::size_t> wanted);
@@ -66,6 +72,7 @@ class ThinArbiter {
 
   ChildGroup& group_;
   Xlator& link_;
+  const CounterNames& names_;
   IdFile file_;
   const bool is_daemon_;
   const IdFile::Lock own_lock_;
