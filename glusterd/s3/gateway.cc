@@ -54,6 +54,7 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
     if (const auto set = volume.options.find("s3." + key); set != volume.options.end())
       block.set(key, set->second);
   if (is_enabled(volume, "features.worm")) block.set("worm", "on");
+  if (is_enabled(volume, "storage.require-encryption")) block.set("encrypted", "on");
   if (!gateway.keys.empty())
     block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
   volfile.volumes.push_back(std::move(block));

@@ -5,6 +5,7 @@ import subprocess
 import uuid
 from pathlib import Path
 
+from lib import s3
 from lib.case import Skipped, quick, timeout
 from lib.disks import LoopDisk
 from lib.manual import SERVERS, Site, steps
@@ -50,6 +51,20 @@ def refusal(node, *words):
 def assert_refused(node, brick, *words):
     text = refusal(node, *words)
     assert f"{OPTION} does not allow {brick}, because the device" in text and "is not encrypted" in text, text
+
+
+def test_the_s3_gateway_accepts_aes256_only_while_encryption_is_required(box):
+    node = box.node()
+    volume = Volume.create(node)
+    _, client = s3.with_bucket(volume)
+    header = {"x-amz-server-side-encryption": "AES256"}
+    client.expect(501, "PUT", "/bucket/state", headers=header)
+    client.expect(404, "GET", "/bucket", query={"encryption": ""})
+    Disks(node).present(volume.bricks[0], True)
+    volume.set(OPTION, "on")
+    wait_for("the option", lambda: client.request("GET", "/bucket", query={"encryption": ""}).status == 200)
+    assert client.put("/bucket/state", headers=header).headers["x-amz-server-side-encryption"] == "AES256"
+    client.expect(501, "PUT", "/bucket/state", headers={"x-amz-server-side-encryption": "aws:kms"})
 
 
 @quick

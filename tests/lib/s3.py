@@ -130,11 +130,12 @@ class Client:
         reply = self.expect(200, "POST", path, body, query={"uploadId": upload})
         assert reply.texts("ETag"), reply.body  # a slow completion reports its error in the body
 
-    def presign(self, method, path, valid_s=3600):
+    def presign(self, method, path, valid_s=3600, query=None):
         """Returns the path and query of a URL that needs no further authentication."""
         now = _timestamp()
         query = _query_text({"X-Amz-Algorithm": "AWS4-HMAC-SHA256", "X-Amz-Date": now, "X-Amz-Expires": valid_s,
-                             "X-Amz-Credential": f"{self.key.access}/{_scope(now)}", "X-Amz-SignedHeaders": "host"})
+                             "X-Amz-Credential": f"{self.key.access}/{_scope(now)}", "X-Amz-SignedHeaders": "host",
+                             **(query or {})})
         signature = self._sign(method, path, query, {"host": f"{self.host}:{self.port}"}, now)
         return f"{quote(path)}?{query}&X-Amz-Signature={signature}"
 

@@ -34,32 +34,36 @@ TEST(S3Limits, AStalledClientIsDisconnectedAndLeavesNothing) {
   });
 }
 
-TEST(S3Limits, StalledUploadsShareTheBudgetAndLetSmallRequestsPass) {
+TEST(S3Limits, StalledUploadsShareTheBudgetAndLetOtherTransfersPass) {
   SimulatedGateway::run("distribute", 1, [](SimulatedGateway& gateway) {
     std::list<HttpClient> stalled;
     for (int i = 0; i < 260; ++i)
       stalled.emplace_back(gateway.lane).begin("PUT", fmt::format("/bucket/{}", i), 10 << 20);
     this_fiber::sleep_for(seconds(30));
-    EXPECT_EQ(gateway.dumped("body_memory_bytes"), 256u << 20);
+    EXPECT_EQ(gateway.dumped("body_memory_bytes"), (192u << 20) + 68 * (32u << 10));
     const Nanos since = gateway.lane.now();
     EXPECT_EQ(gateway.request("PUT", "/bucket/small", "data").status, 200);
-    EXPECT_LT(gateway.lane.now() - since, seconds(1));
     EXPECT_EQ(gateway.request("PUT", "/bucket/large", std::string(100'000, 'x')).status, 200);
-    EXPECT_GT(gateway.lane.now() - since, seconds(25));
+    EXPECT_EQ(gateway.request("GET", "/bucket/large").body, std::string(100'000, 'x'));
+    EXPECT_LT(gateway.lane.now() - since, seconds(1));
     this_fiber::sleep_for(seconds(70));
     EXPECT_EQ(gateway.dumped("body_memory_bytes"), 0u);
     EXPECT_EQ(gateway.entries(), (Paths{"large", "small"}));
   });
 }
 
-TEST(S3Limits, OneConnectionTooManyIsToldToSlowDown) {
+TEST(S3Limits, AKeyWithTooManyConnectionsIsToldToSlowDownAndOthersAreNot) {
   SimulatedGateway::run("distribute", 1, [](SimulatedGateway& gateway) {
     std::list<HttpClient> idle;
-    while (idle.size() < 4096) {
+    while (idle.size() < 3072) {
       idle.emplace_back(gateway.lane).begin("GET", "/x", 0);
       ASSERT_EQ(idle.back().finish().status, 404);
     }
     EXPECT_EQ(gateway.request("GET", "/bucket").element("Code"), "SlowDown");
+    EXPECT_TRUE(gateway.request("GET", "/bucket").head.contains("Connection: close"));
+    HttpClient other(gateway.lane, "OTHER");
+    other.begin("GET", "/bucket", 0);
+    EXPECT_EQ(other.finish().status, 200);
     this_fiber::sleep_for(seconds(61));
     EXPECT_EQ(gateway.dumped("connections"), 0u);
   });

@@ -27,8 +27,10 @@ std::string HttpReply::element(const std::string& name) const {
   return text_between(body, "<" + name + ">", "<");
 }
 
-HttpClient::HttpClient(Lane& lane)
-    : lane_(lane), connection_(lane, SimNetwork::of(lane)->connect("gateway").value(), counters_) {}
+HttpClient::HttpClient(Lane& lane, std::string access_key)
+    : lane_(lane),
+      access_key_(std::move(access_key)),
+      connection_(lane, SimNetwork::of(lane)->connect("gateway").value(), counters_) {}
 
 void HttpClient::begin(const std::string& method, const std::string& target, std::size_t body_bytes,
                        const s3::Fields& headers) {
@@ -40,10 +42,10 @@ void HttpClient::begin(const std::string& method, const std::string& target, std
   }
   const std::string signature =
       s3::sign_v2("secret", method + "\n\n\n" + date + "\n" + signed_lines + target);
-  send(fmt::format(
-      "{} {} HTTP/1.1\r\nDate: {}\r\nAuthorization: AWS KEY:{}\r\nContent-Length: {}\r\n"
-      "{}\r\n",
-      method, target, date, signature, body_bytes, lines));
+  send(
+      fmt::format("{} {} HTTP/1.1\r\nDate: {}\r\nAuthorization: AWS {}:{}\r\nContent-Length: {}\r\n"
+                  "{}\r\n",
+                  method, target, date, access_key_, signature, body_bytes, lines));
 }
 
 // If the gateway has closed the connection, the reply shows why.
@@ -97,7 +99,7 @@ void SimulatedGateway::start(const GraphSpec& below) {
   for (const XlatorSpec& one : below) add(one.type, one.options);
   add("protocol/s3", {{"transport-type", "sim"},
                       {"address", "gateway"},
-                      {"access-keys", "root:KEY:secret:0:0::"}});
+                      {"access-keys", "root:KEY:secret:0:0::,other:OTHER:secret:0:0::"}});
   graph_ = site.start_graph(spec);
   this_fiber::sleep_for(std::chrono::seconds(2));
 }

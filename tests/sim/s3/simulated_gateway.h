@@ -24,7 +24,7 @@ struct HttpReply {
 /// One connection to the gateway. All functions suspend.
 class HttpClient {
  public:
-  explicit HttpClient(Lane& lane);
+  explicit HttpClient(Lane& lane, std::string access_key = "KEY");
 
   /// Sends a head that is signed with Signature Version 2.
   /// target  its query may have only parameters that this version signs, in sorted order
@@ -36,6 +36,7 @@ class HttpClient {
 
  private:
   Lane& lane_;
+  const std::string access_key_;
   s3::GatewayStatus counters_;
   s3::Connection connection_;
 };

@@ -20,7 +20,7 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false;
+    bool worm = false, encrypted = false;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -36,6 +36,7 @@ class Gateway final : public Xlator {
         key(access_keys_option, &Options::access_keys,
             "The access keys with their secrets and identities"),
         key("worm", &Options::worm, "The volume has features.worm, so uploads are refused"),
+        key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -96,7 +97,7 @@ class Gateway final : public Xlator {
     out.value("connections", counters.connections);
     out.value("bytes_received", counters.bytes_received);
     out.value("bytes_sent", counters.bytes_sent);
-    out.value("body_memory_bytes", shared_.budget.used_bytes());
+    out.value("body_memory_bytes", shared_.body_memory.used());
     out.value("cached_name_bytes", shared_.directories.cached_bytes());
     for (const auto& [kind, count] : counters.requests)
       out.value(fmt::format("requests.{}.{}", kind.operation, kind.http_status), count);
@@ -106,6 +107,7 @@ class Gateway final : public Xlator {
   static Result<std::shared_ptr<const Settings>> settings_of(const Options& options) {
     Settings settings{.domain = lowercase(options.domain)};
     settings.is_worm = options.worm;
+    settings.is_encrypted = options.encrypted;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))
       settings.public_buckets.emplace_back(bucket);

@@ -1,5 +1,6 @@
 # What needs no volume: the formats of requests and xattrs, and the signatures. The tests link it too.
-s3_formats_deps = [rpc_dep, s3_protocol_dep, json_bytes_dep, isal_dep, dependency('libcrypto'), dependency('libxml-2.0')]
+s3_formats_deps = [rpc_dep, s3_protocol_dep, json_bytes_dep, isal_dep, dependency('libcrypto'), dependency('libxml-2.0'),
+  dependency('libxxhash')]
 s3_formats_lib = static_library('s3-formats', 'errors.cc',
   'auth/authenticate.cc', 'auth/form_policy.cc', 'auth/signature_v2.cc', 'auth/signature_v4.cc',
   'digest/checksum.cc', 'digest/content_digests.cc', 'digest/crc.cc', 'digest/digest.cc',
@@ -7,14 +8,14 @@ s3_formats_lib = static_library('s3-formats', 'errors.cc',
   'http/request_reader.cc', 'http/response.cc', 'http/source.cc',
   'model/conditions.cc', 'model/content_types.cc', 'model/cors.cc', 'model/metadata.cc', 'model/names.cc',
   'model/request.cc', 'model/tags.cc', 'model/upload_records.cc',
-  'text/dates.cc', 'text/encoding.cc', 'text/fields.cc', 'text/xml_reader.cc', 'text/xml_writer.cc',
+  'text/dates.cc', 'text/encoding.cc', 'text/fields.cc', 'text/xml_reader.cc', 'text/xml_writer.cc', 'http/shared_limit.cc',
   dependencies: s3_formats_deps, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_formats_dep = declare_dependency(link_with: s3_formats_lib, dependencies: s3_formats_deps)
 
 s3_store_lib = static_library('s3-store',
   'listing/continuation.cc', 'listing/directory_reader.cc', 'listing/sorted_names.cc', 'listing/walk.cc',
   'store/bucket.cc', 'store/completion.cc', 'store/files.cc', 'store/new_object.cc', 'store/part_writer.cc',
-  'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc',
+  'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc', 'store/visibility.cc',
   dependencies: s3_formats_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_store_dep = declare_dependency(link_with: s3_store_lib, dependencies: s3_formats_dep)
 

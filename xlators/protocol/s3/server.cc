@@ -13,8 +13,10 @@ namespace {
 using std::chrono::seconds;
 
 constexpr Nanos head_timeout = seconds(20);
-/// Beyond connections_max, so many more are accepted in order to tell them to slow down.
-constexpr std::size_t refused_connections_max = 512;
+constexpr std::size_t pending_connections_max = Server::connections_max / 2;
+/// Leaves room for the connections that are being closed.
+constexpr std::size_t open_connections_max =
+    Server::connections_max + pending_connections_max + 512;
 
 }  // namespace
 
@@ -23,7 +25,9 @@ struct Server::Client {
   RequestReader reader{connection};
   /// Held until a request has been admitted, so that unknown clients cannot use up the connections.
   PendingConnections::TicketPtr ticket;
-  bool is_https = false, is_over_limit = false;
+  SharedLimit::Claim admission = {};
+  std::string host;
+  bool is_https = false;
   bool is_idle = false;
   bool has_sent_request = false;
   Response* response = nullptr;  ///< Of the running request.
@@ -33,7 +37,7 @@ Server::Server(SharedState& shared)
     : shared_(shared),
       lane_(shared.gateway.lane()),
       pending_(lane_, shared.gateway.name(),
-               {.count_max = connections_max / 2, .timeout = head_timeout}) {}
+               {.count_max = pending_connections_max, .timeout = head_timeout}) {}
 
 void Server::start() {
   timers_.spawn([this] { pending_.watch(); });
@@ -77,7 +81,7 @@ void Server::keep_listening(const Endpoint& endpoint) {
 void Server::accept_all(Listener& listener) {
   for (;;) {
     Result<std::unique_ptr<Transport>> accepted = listener.accept();
-    if (accepted && connections_.size() < connections_max + refused_connections_max) {
+    if (accepted && connections_.size() < open_connections_max) {
       connections_.spawn(
           [this, transport = std::move(*accepted)]() mutable { serve(std::move(transport)); });
     } else if (!accepted) {
@@ -92,14 +96,14 @@ void Server::accept_all(Listener& listener) {
 void Server::serve(std::unique_ptr<Transport> transport) {
   PendingConnections::TicketPtr ticket = pending_.admit(*transport);
   const TransportOptions options{.tls = tls_};
-  const std::string peer = transport->peer().text;
+  const PeerAddress peer = transport->peer();
   Result<std::unique_ptr<Transport>> greeted = greet_accepted(std::move(transport), options);
   if (!greeted)
-    return shared_.log.debug("no TLS connection with {}: {}", peer, describe(greeted.error()));
+    return shared_.log.debug("no TLS connection with {}: {}", peer.text, describe(greeted.error()));
   Client client{.connection = {lane_, *std::move(greeted), status_},
                 .ticket = std::move(ticket),
-                .is_https = options.tls != nullptr,
-                .is_over_limit = clients_.size() >= connections_max};
+                .host = peer.host,
+                .is_https = options.tls != nullptr};
   const auto place = clients_.insert(clients_.end(), &client);
   status_.connections = clients_.size();
   clients_changed_.notify_all();
@@ -124,13 +128,10 @@ bool Server::serve_request(Client& client) {
 
   const RequestHead head = parsed ? std::move(*parsed) : RequestHead{};
   Response response(lane_, connection, client.reader, head);
-  if (is_stopping_ || client.is_over_limit) response.close_afterwards();
+  if (is_stopping_) response.close_afterwards();
   std::string_view operation = unknown_operation;
   if (!parsed) {
     response.send_error(parsed.error(), "");
-  } else if (client.is_over_limit) {
-    response.send_error(refuse(codes::slow_down, "The gateway has too many connections.").error(),
-                        "");
   } else {
     Exchange exchange{.shared = shared_,
                       .settings = shared_.settings,
@@ -138,7 +139,8 @@ bool Server::serve_request(Client& client) {
                       .raw_body = client.reader,
                       .response = response,
                       .is_https = client.is_https,
-                      .on_authenticated = [&client] { client.ticket.reset(); }};
+                      .peer_host = client.host,
+                      .admit = [&](const std::string& caller) { return admit(client, caller); }};
     client.response = &response;
     operation = dispatch(exchange);
     client.response = nullptr;
@@ -148,6 +150,19 @@ bool Server::serve_request(Client& client) {
   const bool ends_unasked = head.keeps_alive && response.closes();
   if (!parsed || !client.reader.is_between_requests() || ends_unasked) connection.discard_input();
   return !response.closes() && !connection.is_closed();
+}
+
+Result<Void> Server::admit(Client& client, const std::string& caller) {
+  client.admission = {};  // a proxy sends the requests of several callers over one connection
+  if (!admitted_.has_room(caller, 1)) {
+    client.response->close_afterwards();
+    return refuse(
+        codes::slow_down,
+        "The gateway has too many connections for this access key or address. Close idle ones.");
+  }
+  client.admission = admitted_.take(caller, 1);
+  client.ticket.reset();
+  return Void{};
 }
 
 void Server::close_overdue_connections() {

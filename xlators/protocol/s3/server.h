@@ -40,6 +40,7 @@ class Server {
   void serve(std::unique_ptr<Transport> transport);
   /// Returns whether another request may follow.
   bool serve_request(Client& client);
+  Result<Void> admit(Client& client, const std::string& caller);
   void close_overdue_connections();
 
   SharedState& shared_;
@@ -47,6 +48,7 @@ class Server {
   std::shared_ptr<TlsCredentials> tls_;
   GatewayStatus status_;
   PendingConnections pending_;
+  SharedLimit admitted_{connections_max};
   std::list<Client*> clients_;
   bool is_open_ = false, is_stopping_ = false;
   Condition opened_, clients_changed_;

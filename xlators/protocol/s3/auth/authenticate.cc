@@ -8,7 +8,7 @@
 
 #include "rpc/tls/tls.h"
 #include "xlators/protocol/s3/auth/signature_v2.h"
-#include "xlators/protocol/s3/digest/digest.h"
+#include "xlators/protocol/s3/digest/checksum.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
@@ -122,12 +122,13 @@ Result<Authentication> from_v4_header(const Request& request, std::string_view p
 }
 
 /// Copies the parameters that stand for headers. A header of the same name takes precedence.
-void adopt_query_headers(Request& request, bool adopts_content_headers) {
+void adopt_query_headers(Request& request, bool is_v2) {
   for (const Field& parameter : request.query) {
     const std::string name = lowercase(parameter.name);
+    // The AWS SDK for JavaScript presigns the checksum of an empty body, and Amazon S3 ignores it.
+    if (!is_v2 && checksum_of_header(name) != nullptr) continue;
     const bool is_content_header = name == "content-type" || name == "content-md5";
-    if ((name.starts_with("x-amz-") || (adopts_content_headers && is_content_header)) &&
-        !request.headers.has(name))
+    if ((name.starts_with("x-amz-") || (is_v2 && is_content_header)) && !request.headers.has(name))
       request.headers.add(name, parameter.value);
   }
 }

@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -15,11 +17,33 @@ constexpr ChecksumKind all_checksum_kinds[] = {
     {Algorithm::crc64nvme, "CRC64NVME", "x-amz-checksum-crc64nvme", "ChecksumCRC64NVME"},
     {Algorithm::sha1, "SHA1", "x-amz-checksum-sha1", "ChecksumSHA1"},
     {Algorithm::sha256, "SHA256", "x-amz-checksum-sha256", "ChecksumSHA256"},
+    {Algorithm::sha512, "SHA512", "x-amz-checksum-sha512", "ChecksumSHA512"},
+    {Algorithm::md5, "MD5", "x-amz-checksum-md5", "ChecksumMD5"},
+    {Algorithm::xxh64, "XXHASH64", "x-amz-checksum-xxhash64", "ChecksumXXHASH64"},
+    {Algorithm::xxh3, "XXHASH3", "x-amz-checksum-xxhash3", "ChecksumXXHASH3"},
+    {Algorithm::xxh128, "XXHASH128", "x-amz-checksum-xxhash128", "ChecksumXXHASH128"},
 };
 
 bool carries_checksum(std::string_view header) {
   return header.starts_with("x-amz-checksum-") && header != "x-amz-checksum-algorithm" &&
          header != "x-amz-checksum-mode" && header != "x-amz-checksum-type";
+}
+
+/// In hexadecimal, a SHA-512 digest would not fit into the record of a part. It is stored in the
+/// base64 alphabet for URLs, which needs no percent-encoding.
+std::string to_stored(Algorithm algorithm, std::string_view bytes) {
+  if (algorithm != Algorithm::sha512) return to_hex(bytes);
+  std::string text = to_base64(bytes);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
+}
+
+std::optional<std::string> from_stored(Algorithm algorithm, std::string text) {
+  if (algorithm != Algorithm::sha512) return from_hex(text);
+  std::ranges::replace(text, '-', '+');
+  std::ranges::replace(text, '_', '/');
+  return from_base64(text);
 }
 
 }  // namespace
@@ -54,7 +78,8 @@ Result<const ChecksumKind*> requested_checksum_kind(const Fields& headers) {
   if (!name) return nullptr;
   if (const ChecksumKind* kind = checksum_named(*name)) return kind;
   return refuse(codes::invalid_request,
-                "The checksum algorithm must be CRC32, CRC32C, CRC64NVME, SHA1 or SHA256.");
+                "The checksum algorithm must be CRC32, CRC32C, CRC64NVME, SHA1, SHA256, SHA512, "
+                "MD5, XXHASH64, XXHASH3 or XXHASH128.");
 }
 
 std::string Checksum::text() const {
@@ -67,7 +92,8 @@ bool Checksum::matches(std::string_view value) const {
 
 void Checksum::store(Fields& record) const {
   if (kind != nullptr)
-    record.add("checksum", fmt::format("{}:{}:{}", kind->name, to_hex(bytes), parts));
+    record.add("checksum",
+               fmt::format("{}:{}:{}", kind->name, to_stored(kind->algorithm, bytes), parts));
 }
 
 std::optional<Checksum> Checksum::load(const Fields& record) {
@@ -76,10 +102,10 @@ std::optional<Checksum> Checksum::load(const Fields& record) {
   const std::vector<std::string_view> words = split(*stored, ':');
   if (words.size() != 3) return {};
   const ChecksumKind* kind = checksum_named(words[0]);
-  const std::optional<std::string> bytes = from_hex(words[1]);
+  if (kind == nullptr) return {};
+  const std::optional<std::string> bytes = from_stored(kind->algorithm, std::string(words[1]));
   const std::optional<std::uint64_t> parts = parse_number(words[2]);
-  if (kind == nullptr || !bytes || !parts || bytes->size() != digest_bytes(kind->algorithm))
-    return {};
+  if (!bytes || !parts || bytes->size() != digest_bytes(kind->algorithm)) return {};
   return Checksum{.kind = kind, .bytes = *bytes, .parts = *parts};
 }
 

@@ -11,7 +11,7 @@ namespace ashlar::s3 {
 
 ContentHasher::ContentHasher(const ChecksumKind* kind, bool needs_sha256) : kind_(kind) {
   digests_.emplace_back(Algorithm::md5);
-  if (kind != nullptr) digests_.emplace_back(kind->algorithm);
+  if (kind != nullptr && kind->algorithm != Algorithm::md5) digests_.emplace_back(kind->algorithm);
   if (needs_sha256 && digests_.back().algorithm() != Algorithm::sha256)
     digests_.emplace_back(Algorithm::sha256);
 }

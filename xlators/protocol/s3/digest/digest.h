@@ -1,4 +1,4 @@
-// Hashes and CRCs behind one interface. All results are raw bytes, and CRCs are big-endian.
+// Hashes and CRCs behind one interface. All results are raw bytes, and CRCs and xxHash are big-endian.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,23 @@
 #include <string_view>
 
 struct evp_md_ctx_st;
+struct XXH3_state_s;
+struct XXH64_state_s;
 
 namespace ashlar::s3 {
 
-enum class Algorithm : std::uint8_t { md5, sha1, sha256, crc32, crc32c, crc64nvme };
+enum class Algorithm : std::uint8_t {
+  md5,
+  sha1,
+  sha256,
+  crc32,
+  crc32c,
+  crc64nvme,
+  sha512,
+  xxh64,
+  xxh3,
+  xxh128
+};
 
 std::size_t digest_bytes(Algorithm algorithm);
 bool is_crc(Algorithm algorithm);
@@ -32,12 +45,16 @@ class Digest {
  private:
   struct FreeContext {
     void operator()(evp_md_ctx_st* context) const;
+    void operator()(XXH3_state_s* state) const;
+    void operator()(XXH64_state_s* state) const;
   };
   void restart();
   void add_here(std::string_view bytes);
 
   Algorithm algorithm_;
   std::unique_ptr<evp_md_ctx_st, FreeContext> context_;
+  std::unique_ptr<XXH3_state_s, FreeContext> xxh3_;
+  std::unique_ptr<XXH64_state_s, FreeContext> xxh64_;
   std::uint64_t crc_ = 0;
 };
 

@@ -29,11 +29,30 @@ Result<Void> Connection::send(std::string_view text, const Payload& data) {
   std::vector<iovec> pieces;
   if (!text.empty()) pieces.push_back({const_cast<char*>(text.data()), text.size()});
   data.append_iovecs(pieces);
-  for (std::span<iovec> rest = pieces; !rest.empty();) {
+  TRY_VOID(send_pieces(pieces));
+  return Void{};
+}
+
+Result<std::size_t> Connection::send_or_release(const Payload& data,
+                                                std::function<void()> release) {
+  std::vector<iovec> pieces;
+  data.append_iovecs(pieces);
+  release_ = std::move(release);
+  release_at_ = lane_.now() + std::chrono::seconds(1);
+  Result<std::size_t> sent = send_pieces(pieces);
+  release_at_ = never;
+  is_released_ = false;
+  return sent;
+}
+
+Result<std::size_t> Connection::send_pieces(std::span<iovec> rest) {
+  std::size_t total = 0;
+  while (!rest.empty() && !is_released_) {
     if (is_closed_) return broken();
     Result<std::size_t> sent = transport_->try_send(rest);
     if (!sent) return broken();
     status_.bytes_sent += *sent;
+    total += *sent;
     if (*sent == 0) {
       begin_wait();
       const Wake wake = transport_->wait_sendable();
@@ -48,7 +67,7 @@ Result<Void> Connection::send(std::string_view text, const Payload& data) {
     rest.front().iov_base = static_cast<char*>(rest.front().iov_base) + *sent;
     rest.front().iov_len -= *sent;
   }
-  return Void{};
+  return total;
 }
 
 void Connection::discard_input() {
@@ -59,7 +78,9 @@ void Connection::discard_input() {
 }
 
 void Connection::close_if_overdue() {
-  if (wait_ends_ != never && lane_.now() >= std::min(wait_ends_, deadline_)) close();
+  if (wait_ends_ == never) return;
+  if (lane_.now() >= release_at_ && !std::exchange(is_released_, true)) release_();
+  if (lane_.now() >= std::min(wait_ends_, deadline_)) close();
 }
 
 void Connection::close() {

@@ -1,6 +1,7 @@
 // One client's connection: its bytes in both directions, and how long the gateway waits for them.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -25,12 +26,18 @@ class Connection final : public Source {
   /// Sends `text` and then `data`. Suspends until the transport has taken all of it.
   /// errors  as read
   Result<Void> send(std::string_view text, const Payload& data = {});
+  /// As send(), but if the client needs more than a second for `data`, the connection calls
+  /// `release`, no longer uses `data`, and returns as soon as the client can take more. The caller
+  /// must continue its stream after the returned number of bytes. That number can exceed the size of
+  /// `data`, because TLS reports bytes of an earlier call when they have left.
+  Result<std::size_t> send_or_release(const Payload& data, std::function<void()> release);
   /// Drops input until the client closes its side, but for two seconds at most. A socket that is
   /// closed with unread input resets the connection, and the client may then miss the reply.
   void discard_input();
 
   /// Until further notice, no wait lasts beyond this lane time.
   void set_deadline(Nanos deadline) { deadline_ = deadline; }
+  /// Also releases the data of a send that has stalled.
   void close_if_overdue();
   /// Makes all waits, now and later, fail.
   void close();
@@ -39,12 +46,16 @@ class Connection final : public Source {
  private:
   void begin_wait() { wait_ends_ = lane_.now() + progress_timeout; }
   std::unexpected<Error> broken();
+  Result<std::size_t> send_pieces(std::span<iovec> rest);
 
   Lane& lane_;
   const std::unique_ptr<Transport> transport_;
   GatewayStatus& status_;
   Nanos deadline_ = never;
   Nanos wait_ends_ = never;  ///< never while the gateway does not wait for the client.
+  std::function<void()> release_;
+  Nanos release_at_ = never;
+  bool is_released_ = false;
   bool is_closed_ = false;
 };
 

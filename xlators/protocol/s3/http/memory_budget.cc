@@ -1,33 +1,23 @@
-// The queue of requests that wait for memory.
+// Reserves memory for blocks and documents.
 #include "xlators/protocol/s3/http/memory_budget.h"
+
+#include <algorithm>
 
 #include "xlators/protocol/s3/errors.h"
 
 namespace ashlar::s3 {
 
-MemoryBudget::Reservation::~Reservation() {
-  if (budget_ == nullptr) return;
-  budget_->used_bytes_ -= bytes_;
-  budget_->wake_first();
+MemoryBudget::Reservation MemoryBudget::reserve_block(std::size_t bytes) const {
+  if (!memory_->has_room(caller_, bytes)) bytes = std::min(bytes, small_block_bytes);
+  return memory_->take(caller_, bytes);
 }
 
-void MemoryBudget::wake_first() {
-  if (!waiters_.empty()) waiters_.front().notify_all();
-}
-
-Result<MemoryBudget::Reservation> MemoryBudget::reserve(std::size_t bytes) {
-  if (bytes >= waiting_bytes_min) {
-    const auto own = waiters_.emplace(waiters_.end());
-    const Wake wake = own->wait_until(
-        [&] { return own == waiters_.begin() && used_bytes_ + bytes <= bytes_max_; },
-        lane_.now() + std::chrono::seconds(60));
-    waiters_.erase(own);
-    wake_first();
-    if (wake != Wake::signaled)
-      return refuse(codes::slow_down, "The gateway has too many transfers. Try again later.");
-  }
-  used_bytes_ += bytes;
-  return Reservation(*this, bytes);
+Result<MemoryBudget::Reservation> MemoryBudget::reserve(std::size_t bytes) const {
+  const Nanos deadline = lane_->now() + std::chrono::seconds(60);
+  if (bytes > small_block_bytes &&
+      memory_->wait_for_room(caller_, bytes, deadline) != Wake::signaled)
+    return refuse(codes::slow_down, "The gateway has too many transfers. Try again later.");
+  return memory_->take(caller_, bytes);
 }
 
 }  // namespace ashlar::s3

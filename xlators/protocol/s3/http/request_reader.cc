@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <limits>
 
 #include "xlators/protocol/s3/errors.h"
@@ -58,6 +59,9 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
     head.headers.combine(lowercase(view(name)), view(value));
     if (head.headers.size() > headers_max) error = boost::beast::http::error::header_limit;
   }
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(boost::beast::http::field, Text, Text, ErrorCode&) override {}
+#endif
   std::size_t on_chunk_body_impl(std::uint64_t, Text body, ErrorCode&) override {
     const std::size_t bytes = view(body).copy(room.data(), room.size());
     room = room.subspan(bytes);

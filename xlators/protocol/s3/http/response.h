@@ -30,7 +30,10 @@ class Response {
   /// Sends the head and the beginning of a body, which send_more() continues. After HEAD it sends
   /// only the head.
   Result<Void> begin_body(int status, std::uint64_t body_bytes, const Payload& first = {});
-  Result<Void> send_more(const Payload& data) { return connection_.send({}, data); }
+  /// See Connection::send_or_release.
+  Result<std::size_t> send_more(const Payload& data, std::function<void()> release) {
+    return connection_.send_or_release(data, std::move(release));
+  }
   /// Sends the error, or closes the connection if it is too late for that.
   void send_error(const Error& error, std::string_view resource);
 

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/listing/directory_reader.h"
 
 #include <dirent.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -61,9 +62,16 @@ Result<std::optional<DirectoryEntries>> DirectoryReader::read_small(const Files&
       entries.files[entry.name] = {.stat = entry.stat, .xattrs = std::move(entry.dict)};
     return ++count <= limits_.small_entries_max;
   };
-  TRY_VOID(files.read_directory(directory.inode, {.xattr = xattrs::metadata}, visit));
+  TRY_VOID(files.read_directory(directory.inode, {.xattrs = {xattrs::metadata, keys::acl_access}},
+                                visit));
   if (count > limits_.small_entries_max) return std::nullopt;
   names->sort();
+  // The attributes of a file are secret if the caller may list its directory but not search it.
+  if (!entries.files.empty() &&
+      (directory.stat.uid != files.call().uid || (directory.stat.mode & S_IXUSR) == 0)) {
+    TRY(const bool is_searchable, files.permits(directory.inode, X_OK));
+    if (!is_searchable) entries.files.clear();
+  }
   return entries;
 }
 

@@ -15,7 +15,7 @@ namespace ashlar::s3 {
 /// of PUTs. A name may have been removed since.
 struct DirectoryEntries {
   std::shared_ptr<const SortedNames> names;
-  /// For a small directory: the attributes and the metadata xattr of most files, without inodes.
+  /// For a small directory: the attributes, metadata and ACLs of most files, without inodes.
   std::unordered_map<std::string, Node> files;
 };
 

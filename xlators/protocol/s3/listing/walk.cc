@@ -7,12 +7,19 @@
 #include "core/name_text.h"
 #include "core/units.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/visibility.h"
 
 namespace ashlar::s3 {
 namespace {
 
 /// Whether the listing leaves out what it failed to read, instead of failing.
 bool is_skipped(const Error& error) { return is_gone(error) || error == Errno::acces; }
+
+bool has_key_name(const SortedNames& names) {
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (temporary_kind(names[i]) == Temporary::none) return true;
+  return false;
+}
 
 class Walk {
  public:
@@ -72,10 +79,14 @@ class Walk {
   }
 
   Result<Void> enter(const Node& directory, const std::string& path) {
-    if (!path.empty() && path.starts_with(query_.prefix))
-      if (auto metadata = metadata_of(directory); metadata && admit(path))
-        items_.push_back({path, std::move(metadata), directory.stat.uid});
-    return push(directory, path, first_name(path));
+    const std::size_t depth = stack_.size();
+    TRY_VOID(push(directory, path, first_name(path)));
+    if (path.empty() || !path.starts_with(query_.prefix) || path <= query_.marker) return Void{};
+    const bool has_keys = stack_.size() > depth && has_key_name(*stack_.back().entries.names);
+    TRY(std::optional<ObjectMetadata> metadata,
+        has_keys ? metadata_of(directory) : directory_object(files_, directory));
+    if (metadata && admit(path)) items_.push_back({path, std::move(metadata), directory.stat.uid});
+    return Void{};
   }
 
   Result<Void> push(const Node& directory, const std::string& path, const std::string& from) {
@@ -120,7 +131,8 @@ class Walk {
       return Void{};
     }
     name.remove_suffix(1);
-    const Result<std::optional<Node>> node = files_.find(parent, name, {xattrs::metadata});
+    const Result<std::optional<Node>> node =
+        files_.find(parent, name, {xattrs::metadata, xattrs::implicit});
     if (!node && !is_skipped(node.error())) return std::unexpected(node.error());
     return node && *node && (*node)->stat.is_dir() ? enter(**node, key) : Void{};
   }
@@ -141,7 +153,7 @@ class Walk {
 
   void add_file(const Cursor& cursor, const std::string& name, const std::string& key) {
     const auto known = cursor.entries.files.find(name);
-    if (known != cursor.entries.files.end()) {
+    if (known != cursor.entries.files.end() && is_surely_readable(files_, known->second)) {
       items_.push_back({key, metadata_of(known->second), known->second.stat.uid});
       return;
     }
@@ -152,13 +164,15 @@ class Walk {
   Result<Void> look_up_pending() {
     TRY_VOID(for_each_in_parallel(pending_.size(), [&](std::size_t i) -> Result<Void> {
       ListItem& item = items_[pending_[i].item];
-      const auto node =
-          files_.find(pending_[i].loc.parent, pending_[i].loc.name, {xattrs::metadata});
+      const auto node = files_.find(pending_[i].loc.parent, pending_[i].loc.name,
+                                    {xattrs::metadata, keys::acl_access});
       if (!node && !is_skipped(node.error())) return std::unexpected(node.error());
-      if (node && *node && (*node)->stat.is_regular())
-        item = {item.key, metadata_of(**node), (*node)->stat.uid};
-      else
+      if (!node || !*node || !(*node)->stat.is_regular()) {
         item.key.clear();
+        return Void{};
+      }
+      TRY(item.object, visible_metadata(files_, **node));
+      item.uid = (*node)->stat.uid;
       return Void{};
     }));
     pending_.clear();

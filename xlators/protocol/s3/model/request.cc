@@ -22,10 +22,25 @@ std::string bucket_in_host(std::string_view host_header, std::string_view domain
   return host;
 }
 
+/// Removes the scheme and the authority from a target in the absolute form. The authority replaces
+/// the Host header (RFC 9112, section 3.2.2).
+std::string to_origin_form(std::string_view target, Fields& headers) {
+  const std::size_t colon = target.find("://");
+  const std::string scheme = lowercase(target.substr(0, colon));
+  if (colon == target.npos || (scheme != "http" && scheme != "https")) return std::string(target);
+  target.remove_prefix(colon + 3);
+  const std::string_view authority = target.substr(0, target.find_first_of("/?"));
+  headers.set("host", authority);
+  target.remove_prefix(authority.size());
+  return std::string(target.starts_with('/') ? "" : "/").append(target);
+}
+
 }  // namespace
 
 Result<Request> Request::from(const RequestHead& head, std::string_view domain) {
-  const auto [raw_path, raw_query] = cut_at(head.target, '?');
+  Fields headers = head.headers;
+  const std::string target = to_origin_form(head.target, headers);
+  const auto [raw_path, raw_query] = cut_at(target, '?');
   std::optional<std::string> path = percent_decode(raw_path);
   std::optional<Fields> query = Fields::parse_query(raw_query);
   if (!raw_path.starts_with('/') || !path || !query)
@@ -36,8 +51,8 @@ Result<Request> Request::from(const RequestHead& head, std::string_view domain) 
                   .raw_path = std::string(raw_path),
                   .path = *std::move(path),
                   .query = *std::move(query),
-                  .headers = head.headers,
-                  .bucket = bucket_in_host(head.headers.get("host"), domain)};
+                  .headers = std::move(headers)};
+  request.bucket = bucket_in_host(request.headers.get("host"), domain);
   const std::string_view rest = std::string_view(request.path).substr(1);
   request.has_bucket_in_host = !request.bucket.empty();
   if (request.has_bucket_in_host) {

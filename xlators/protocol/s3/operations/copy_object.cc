@@ -28,8 +28,8 @@ Result<ContentDigests> copy_data(const Exchange& exchange, const OpenObject& sou
                                  ByteRange range, const BlockWriter& write,
                                  const ChecksumKind* kind) {
   ContentHasher hasher(kind);
-  TRY_VOID(transfer(file_blocks(exchange.shared.budget, exchange.files(), source.fd, range),
-                    &hasher, write));
+  TRY_VOID(
+      transfer(file_blocks(exchange.budget(), exchange.files(), source.fd, range), &hasher, write));
   return hasher.finish();
 }
 

@@ -1,8 +1,6 @@
 // The table of operations, and the checks that all requests pass.
 #include "xlators/protocol/s3/operations/dispatch.h"
 
-#include <algorithm>
-
 #include "core/name_text.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
@@ -82,6 +80,9 @@ constexpr Route routes[] = {
     {"DeleteBucketTagging", "DELETE", Target::bucket, "tagging", delete_tagging},
     {"GetBucketVersioning", "GET", Target::bucket, "versioning", get_bucket_versioning},
     {"PutBucketVersioning", "PUT", Target::bucket, "versioning", refuse_versioning},
+    {"GetBucketConfiguration", "GET", Target::bucket, absent_configuration, get_configuration},
+    {"DeleteBucketConfiguration", "DELETE", Target::bucket, absent_configuration,
+     delete_configuration},
 
     {"ListBuckets", "GET", Target::service, "", list_buckets},
     {unknown_operation, "POST", Target::service, "", refuse_other_service, is_unsigned},
@@ -89,11 +90,16 @@ constexpr Route routes[] = {
 // clang-format on
 constexpr Route preflight_route{"OptionsObject",  "OPTIONS",  Target::object, "",
                                 answer_preflight, is_unsigned};
+constexpr Route health_route{"Health", "GET", Target::service, "", report_health, is_unsigned};
 
 Result<const Route*> find_route(const Request& request) {
+  // No bucket can have this name.
+  if (request.path == "/_health" && !request.has_bucket_in_host &&
+      (request.method == "GET" || request.method == "HEAD"))
+    return &health_route;
   // A browser asks with the URL of the request that it intends to send.
   if (request.method == "OPTIONS") return &preflight_route;
-  TRY(const std::string_view subresource, subresource_of(request.query));
+  TRY(const std::string_view subresource, subresource_of(request));
   const Target target = request.bucket.empty() ? Target::service
                         : request.key.empty()  ? Target::bucket
                                                : Target::object;
@@ -120,8 +126,7 @@ Result<Void> check_worm(const Exchange& exchange, const Route& route) {
 Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
   const AccessKey* key = exchange.authentication.key;
   if (key == nullptr &&
-      ((route.flags & is_public) == 0 ||
-       std::ranges::count(exchange.settings->public_buckets, exchange.request.bucket) == 0))
+      ((route.flags & is_public) == 0 || !exchange.settings->is_public(exchange.request.bucket)))
     return refuse(codes::access_denied,
                   "The request needs a signature. Without one, it can only read and list the "
                   "buckets in s3.public-buckets.");
@@ -149,8 +154,8 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   operation = (*route)->name;
   const int flags = (*route)->flags;
   TRY_VOID(check_permitted(exchange, **route));
-  exchange.on_authenticated();
-  TRY_VOID(check_headers_supported(request.headers, operation));
+  TRY_VOID(exchange.admit(exchange.caller()));
+  TRY_VOID(check_headers_supported(exchange, request.headers, request.key, operation));
   if ((flags & has_document) != 0)
     TRY_VOID(exchange.read_document((flags & has_object_checksum) == 0));
   return (*route)->run(exchange);

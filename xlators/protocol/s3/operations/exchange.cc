@@ -28,6 +28,10 @@ Result<Void> check_expected_owner(const Bucket& bucket, std::optional<std::strin
   return refuse(codes::access_denied, "The bucket does not have the expected owner.");
 }
 
+std::string Exchange::caller() const {
+  return authentication.key != nullptr ? "key " + authentication.key->id : "address " + peer_host;
+}
+
 Result<Bucket> Exchange::bucket(std::initializer_list<KeyName> xattrs) const {
   TRY(Bucket found, Bucket::find(files(), request.bucket, xattrs));
   TRY_VOID(check_expected_owner(found, request.headers.find("x-amz-expected-bucket-owner")));
@@ -53,8 +57,8 @@ Result<ContentDigests> Exchange::receive(RequestBody& body, const BlockWriter& w
                                          const ChecksumKind* kind) {
   TRY_VOID(response.invite_body());
   ContentHasher hasher = body.hasher(kind);
-  TRY_VOID(transfer(stream_blocks(shared.budget, body, body.length(), upload_bytes_max), &hasher,
-                    write));
+  TRY_VOID(
+      transfer(stream_blocks(budget(), body, body.length(), upload_bytes_max), &hasher, write));
   ContentDigests digests = hasher.finish();
   TRY_VOID(body.verify(digests));
   return digests;
@@ -74,7 +78,7 @@ Result<Void> Exchange::read_document(bool has_own_checksum) {
       RequestBody::open(raw_body, head, headers, authentication));
   const std::uint64_t expected_bytes = body->length().value_or(document_bytes_max);
   if (expected_bytes > document_bytes_max) return too_long();
-  TRY(document_memory, shared.budget.reserve(expected_bytes * tree_factor));
+  TRY(document_memory, budget().reserve(expected_bytes * tree_factor));
   TRY_VOID(response.invite_body());
   const IoBuf buffer = IoBuf::allocate(expected_bytes + 1);
   TRY(const std::size_t bytes,

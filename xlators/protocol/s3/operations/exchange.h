@@ -1,6 +1,7 @@
 // One request on its way to a reply, and what all requests of a gateway share.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -20,6 +21,12 @@ struct Settings {
   std::string domain;
   std::vector<std::string> public_buckets;
   bool is_worm = false;
+  /// The volume has storage.require-encryption.
+  bool is_encrypted = false;
+
+  bool is_public(const std::string& bucket) const {
+    return std::ranges::count(public_buckets, bucket) != 0;
+  }
 };
 
 struct SharedState {
@@ -32,7 +39,7 @@ struct SharedState {
   const Log& log;
   std::shared_ptr<const Settings> settings;
   mutable GfidSequence gfids;
-  MemoryBudget budget{gateway.lane(), 256 << 20};
+  SharedLimit body_memory{256 << 20};
   DirectoryReader directories{gateway.lane(), {}};
   RecentMarkers markers{gateway.lane()};
   OpenDataFiles data_files;
@@ -47,8 +54,10 @@ struct Exchange {
   Source& raw_body;
   Response& response;
   const bool is_https;
-  /// Called when the caller has been admitted, which lifts the time limit for unknown clients.
-  const std::function<void()> on_authenticated;
+  const std::string& peer_host;
+  /// Lifts the time limit for unknown clients, and counts the connection as one of the caller's.
+  /// errors  SlowDown
+  const std::function<Result<Void>(const std::string& caller)> admit;
   Request request = {};
   Authentication authentication = {};
   /// For an operation with an XML body: the body, which has been verified.
@@ -57,6 +66,9 @@ struct Exchange {
 
   std::int64_t now_s() const { return shared.gateway.lane().wall_time().sec; }
   Files files() const { return shared.files_of(authentication.key); }
+  /// Names the key, or the address of an unsigned request, for the limits that callers share.
+  std::string caller() const;
+  MemoryBudget budget() const { return {shared.gateway.lane(), shared.body_memory, caller()}; }
   /// Returns the request's bucket with the xattrs. Suspends.
   /// errors  NoSuchBucket · AccessDenied: it has another owner than x-amz-expected-bucket-owner
   Result<Bucket> bucket(std::initializer_list<KeyName> xattrs = {}) const;

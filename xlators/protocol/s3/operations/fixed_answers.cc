@@ -1,6 +1,7 @@
 // The operations that clients use in passing, for features of which the gateway has one setting.
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/unsupported.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -51,6 +52,35 @@ Result<Void> put_acl(Exchange& exchange) {
   const std::uint32_t caller = exchange.authentication.key->uid;
   if (caller != 0 && caller != uid)
     return refuse(codes::access_denied, "Only the owner may set an ACL.");
+  return exchange.response.send_empty(200);
+}
+
+Result<Void> get_configuration(Exchange& exchange) {
+  TRY_VOID(exchange.readable_bucket());
+  if (!exchange.request.query.has("encryption") || !exchange.settings->is_encrypted)
+    return configuration_not_found(exchange.request.query);
+  XmlWriter xml("ServerSideEncryptionConfiguration");
+  xml.open("Rule");
+  xml.open("ApplyServerSideEncryptionByDefault");
+  xml.text("SSEAlgorithm", "AES256");
+  return exchange.response.send_xml(xml.finish());
+}
+
+Result<Void> delete_configuration(Exchange& exchange) {
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY_VOID(bucket.check_owner());
+  // The client would conclude that the bucket is private now.
+  if (exchange.request.query.has("policy") && exchange.settings->is_public(bucket.name()))
+    return unsupported("bucket policies. Remove the bucket from s3.public-buckets instead");
+  return exchange.response.send_empty(204);
+}
+
+// No cache answers STATFS, so a success shows that the gateway reaches bricks.
+Result<Void> report_health(Exchange& exchange) {
+  const Files files = exchange.files().housekeeping();
+  if (const Result<Void> reached = files.perform(Statfs{.loc = Loc::of(files.inodes().root())});
+      !reached)
+    return refuse(codes::service_unavailable, "The gateway cannot reach the bricks of its volume.");
   return exchange.response.send_empty(200);
 }
 

@@ -73,13 +73,21 @@ void add_object_headers(Exchange& exchange, const Object& object) {
 
 Result<Void> send_data(Exchange& exchange, const OpenObject& object, int status, ByteRange range) {
   Response& response = exchange.response;
-  const BlockReader read = file_blocks(exchange.shared.budget, exchange.files(), object.fd, range);
+  const MemoryBudget budget = exchange.budget();
+  const Files files = exchange.files();
   // The head waits for the first block, so that a failure to read can still be reported.
-  for (bool is_first = true;; is_first = false) {
-    TRY(const Block block, read());
-    if (!is_first && block.data.empty()) return Void{};
-    TRY_VOID(is_first ? response.begin_body(status, range.bytes, block.data)
-                      : response.send_more(block.data));
+  TRY(Block block, read_block(budget, files, object.fd, range));
+  if (range.bytes <= small_block_bytes) return response.begin_body(status, range.bytes, block.data);
+  TRY_VOID(response.begin_body(status, range.bytes));
+  // A client that pauses loses its block. Its next blocks are small, so that little is read twice.
+  for (std::size_t next_bytes = block_bytes;;) {
+    TRY(const std::size_t sent, response.send_more(block.data, [&] { block = {}; }));
+    if (sent >= range.bytes) return Void{};
+    range = {range.offset + sent, range.bytes - sent};
+    next_bytes = block.data.empty() ? small_block_bytes : std::min(2 * next_bytes, block_bytes);
+    block = {};
+    TRY(block, read_block(budget, files, object.fd,
+                          {range.offset, std::min<std::uint64_t>(range.bytes, next_bytes)}));
   }
 }
 

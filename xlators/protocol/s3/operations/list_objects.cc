@@ -4,6 +4,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/listing/walk.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -108,12 +109,19 @@ struct UploadItem {
 };
 
 /// Returns up to one item more than the page holds.
-std::vector<UploadItem> select_uploads(const std::vector<ListedUpload>& uploads,
-                                       const ListQuery& query, std::string_view id_marker) {
+Result<std::vector<UploadItem>> select_uploads(const Bucket& bucket,
+                                               const std::vector<ListedUpload>& uploads,
+                                               const ListQuery& query, std::string_view id_marker) {
   std::vector<UploadItem> items;
+  ListableKeys listable(bucket);
   for (const ListedUpload& upload : uploads) {
     const std::string& key = upload.description.key;
     if (!key.starts_with(query.prefix)) continue;
+    if (const std::uint32_t uid = bucket.files().call().uid;
+        uid != upload.description.initiator_uid) {
+      TRY(const bool is_visible, listable.contains(key));
+      if (!is_visible) continue;
+    }
     if (const std::string_view prefix = common_prefix(key, query.prefix, query.delimiter);
         !prefix.empty()) {
       if (prefix > query.marker && (items.empty() || items.back().key != prefix))
@@ -187,7 +195,7 @@ Result<Void> list_multipart_uploads(Exchange& exchange) {
   TRY_VOID(reply.read_parameters("max-uploads", "key-marker"));
   const std::string_view id_marker = exchange.request.query.get("upload-id-marker");
   TRY(const std::vector<ListedUpload> uploads, list_uploads(bucket));
-  std::vector<UploadItem> items = select_uploads(uploads, reply.query, id_marker);
+  TRY(std::vector<UploadItem> items, select_uploads(bucket, uploads, reply.query, id_marker));
   const bool has_more = items.size() > reply.query.items_max;
   if (has_more) items.pop_back();
   const UploadItem last = items.empty() ? UploadItem{} : items.back();

@@ -25,10 +25,9 @@ Result<Void> choose_checksum(const Fields& headers, UploadDescription& upload) {
   upload.has_full_object_checksum =
       algorithm == Algorithm::crc64nvme || (is_crc(algorithm) && type == "FULL_OBJECT");
   if (!type || *type == checksum_type_of(upload)) return Void{};
-  return refuse(
-      codes::invalid_request,
-      "The checksum type must be FULL_OBJECT for CRC64NVME, COMPOSITE for SHA1 and SHA256, "
-      "and one of the two for CRC32 and CRC32C.");
+  return refuse(codes::invalid_request,
+                "The checksum type must be FULL_OBJECT for CRC64NVME, one of the two types for "
+                "CRC32 and CRC32C, and COMPOSITE for all other algorithms.");
 }
 
 Result<std::vector<Completion::Part>> parse_part_list(std::string_view document) {
@@ -142,12 +141,12 @@ Result<Void> upload_part(Exchange& exchange) {
 Result<Void> complete_multipart_upload(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const Completion completion, read_completion(exchange));
-  // A copy may have to wait for the memory that the document has reserved.
+  // The copy of the parts can use the memory that the document has reserved.
   std::string().swap(exchange.document);
   exchange.document_memory = {};
   ObjectMetadata object;
   TRY_VOID(exchange.response.keep_client_waiting([&]() -> Result<Void> {
-    TRY(object, complete_upload(bucket, exchange.shared.budget, completion));
+    TRY(object, complete_upload(bucket, exchange.budget(), completion));
     return Void{};
   }));
   XmlWriter xml("CompleteMultipartUploadResult");

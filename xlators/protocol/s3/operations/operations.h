@@ -16,6 +16,10 @@ Result<Void> get_bucket_location(Exchange& exchange);
 Result<Void> get_bucket_versioning(Exchange& exchange);
 Result<Void> get_acl(Exchange& exchange);
 Result<Void> put_acl(Exchange& exchange);
+Result<Void> get_configuration(Exchange& exchange);
+Result<Void> delete_configuration(Exchange& exchange);
+/// For load balancers. It needs no signature.
+Result<Void> report_health(Exchange& exchange);
 
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);

@@ -38,8 +38,8 @@ Result<FormPolicy> admit_form(Exchange& exchange, Form& form) {
   if (exchange.authentication.key->is_read_only)
     return refuse(codes::access_denied, "The access key is read-only.");
   if (fields.has("acl")) fields.combine("x-amz-acl", std::string(fields.get("acl")));
-  TRY_VOID(check_headers_supported(fields, "PostObject"));
-  TRY_VOID(check_headers_supported(exchange.request.headers, "PostObject"));
+  TRY_VOID(check_headers_supported(exchange, fields, key, "PostObject"));
+  TRY_VOID(check_headers_supported(exchange, exchange.request.headers, key, "PostObject"));
   return policy;
 }
 
@@ -103,7 +103,7 @@ Result<Void> post_object(Exchange& exchange) {
   FormReader reader(exchange.raw_body, *boundary);
   TRY(Form form, reader.read_fields());
   TRY(const FormPolicy policy, admit_form(exchange, form));
-  exchange.on_authenticated();
+  TRY_VOID(exchange.admit(exchange.caller()));
   const Fields& fields = form.fields;
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const Key key, Key::parse(fields.get("key")));
@@ -116,7 +116,7 @@ Result<Void> post_object(Exchange& exchange) {
   const auto receive_file = [&](const BlockWriter& write) -> Result<ContentDigests> {
     ContentHasher hasher(promised.checksum_kind != nullptr ? promised.checksum_kind
                                                            : checksum_kind);
-    TRY_VOID(transfer(stream_blocks(exchange.shared.budget, reader, exchange.head.content_length,
+    TRY_VOID(transfer(stream_blocks(exchange.budget(), reader, exchange.head.content_length,
                                     std::min(policy.file_bytes_max, upload_bytes_max)),
                       &hasher, write));
     ContentDigests digests = hasher.finish();

@@ -2,10 +2,13 @@
 #include "xlators/protocol/s3/operations/unsupported.h"
 
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
 
+#include "core/check.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -14,6 +17,8 @@ namespace {
 struct Subresource {
   std::string_view name;
   std::string_view missing_feature = {};  ///< Empty if the gateway has operations for it.
+  /// The code of the error with which S3 reports that a bucket has no such configuration.
+  std::string_view absence_code = {};
 };
 
 constexpr Subresource subresources[] = {
@@ -26,11 +31,11 @@ constexpr Subresource subresources[] = {
     {"attributes", "GetObjectAttributes"},
     {"cors"},
     {"delete"},
-    {"encryption", "server-side encryption"},
+    {"encryption", "server-side encryption", "ServerSideEncryptionConfigurationNotFoundError"},
     {"intelligent-tiering", "storage classes"},
     {"inventory", "inventories"},
     {"legal-hold", "object lock"},
-    {"lifecycle", "lifecycle rules"},
+    {"lifecycle", "lifecycle rules", "NoSuchLifecycleConfiguration"},
     {"list-type"},
     {"location"},
     {"logging", "access logs"},
@@ -41,13 +46,13 @@ constexpr Subresource subresources[] = {
     {"metadataTable", "metadata tables"},
     {"metrics", "metrics of buckets"},
     {"notification", "notifications"},
-    {"object-lock", "object lock"},
-    {"ownershipControls", "ownership controls"},
-    {"policy", "bucket policies"},
-    {"policyStatus", "bucket policies"},
-    {"publicAccessBlock", "blocks on public access"},
+    {"object-lock", "object lock", "ObjectLockConfigurationNotFoundError"},
+    {"ownershipControls", "ownership controls", "OwnershipControlsNotFoundError"},
+    {"policy", "bucket policies", "NoSuchBucketPolicy"},
+    {"policyStatus", "bucket policies", "NoSuchBucketPolicy"},
+    {"publicAccessBlock", "blocks on public access", "NoSuchPublicAccessBlockConfiguration"},
     {"renameObject", "RenameObject"},
-    {"replication", "replication rules"},
+    {"replication", "replication rules", "ReplicationConfigurationNotFoundError"},
     {"requestPayment", "payment by requesters"},
     {"restore", "storage classes"},
     {"retention", "object lock"},
@@ -60,7 +65,7 @@ constexpr Subresource subresources[] = {
     {"uploads"},
     {"versioning"},
     {"versions"},
-    {"website", "websites"},
+    {"website", "websites", "NoSuchWebsiteConfiguration"},
 };
 
 struct FeatureHeader {
@@ -73,14 +78,13 @@ struct FeatureHeader {
 };
 
 constexpr FeatureHeader feature_headers[] = {
-    {"x-amz-acl", "this canned ACL", "private,bucket-owner-full-control"},
     {"x-amz-bucket-object-lock-enabled", "object lock", "false"},
     {"x-amz-copy-source-server-side-encryption", "server-side encryption"},
     {"x-amz-grant-", "grants"},
     {"x-amz-if-match-initiated-time", "conditions on the age of an upload"},
     {"x-amz-if-match-", "this condition except in DeleteObject", "", "DeleteObject"},
     {"x-amz-mfa", "multi-factor authentication"},
-    {"x-amz-object-lock-", "object lock"},
+    {"x-amz-object-lock-", "object lock", "off"},
     {"x-amz-object-ownership", "ownership controls", "objectwriter"},
     {"x-amz-rename-source", "RenameObject"},
     {"x-amz-security-token", "the temporary credentials of STS"},
@@ -90,39 +94,94 @@ constexpr FeatureHeader feature_headers[] = {
     {"x-amz-write-offset-bytes", "appends"},
 };
 
-Result<Void> check_canned_acl(std::string_view name) {
-  constexpr std::string_view names[] = {
-      "authenticated-read", "aws-exec-read",      "bucket-owner-full-control",
-      "bucket-owner-read",  "log-delivery-write", "private",
-      "public-read",        "public-read-write"};
-  if (name.empty() || std::ranges::count(names, lowercase(name)) != 0) return Void{};
+Result<Void> check_public_read(const Exchange& exchange, std::string_view key) {
+  const std::string& name = exchange.request.bucket;
+  if (!exchange.settings->is_public(name))
+    return unsupported(
+        "the ACL public-read in a private bucket. Add the bucket to the volume option "
+        "s3.public-buckets, or send no x-amz-acl");
+  TRY(const Bucket bucket,
+      Bucket::find(exchange.shared.files_of(nullptr), name, {keys::acl_default}));
+  Result<bool> is_readable = false;
+  if (key.empty()) {
+    is_readable = bucket.files().permits(bucket.node().inode, R_OK | X_OK);
+  } else {
+    TRY(const Key parsed, Key::parse(key));
+    is_readable = may_read_after_upload(bucket, parsed);
+  }
+  if (!is_readable) return std::unexpected(is_readable.error());
+  if (*is_readable) return Void{};
+  return unsupported(
+      "the ACL public-read where permissions keep other users out. The bucket is in "
+      "s3.public-buckets, so change the modes through a mount");
+}
+
+Result<Void> check_canned_acl(const Exchange& exchange, std::string_view key,
+                              const std::string& name) {
+  constexpr std::string_view unsupported_names[] = {"authenticated-read", "aws-exec-read",
+                                                    "bucket-owner-read", "log-delivery-write",
+                                                    "public-read-write"};
+  if (name.empty() || name == "private" || name == "bucket-owner-full-control") return Void{};
+  if (name == "public-read") return check_public_read(exchange, key);
+  if (std::ranges::count(unsupported_names, name) != 0)
+    return unsupported("this canned ACL (x-amz-acl)");
   return refuse(codes::invalid_argument,
-                "x-amz-acl is not the name of a canned ACL. This gateway accepts private and "
-                "bucket-owner-full-control.");
+                "x-amz-acl is not the name of a canned ACL. This gateway accepts private, "
+                "bucket-owner-full-control and public-read.");
+}
+
+/// AES256 asks for encryption at rest with keys that the server manages.
+Result<Void> check_encryption(Exchange& exchange, const Field& header) {
+  if (header.value != "AES256" || !exchange.settings->is_encrypted)
+    return unsupported(
+        "server-side encryption (x-amz-server-side-encryption), except AES256 on a volume with "
+        "storage.require-encryption");
+  exchange.response.headers.set(header.name, header.value);
+  return Void{};
 }
 
 }  // namespace
 
-Result<std::string_view> subresource_of(const Fields& query) {
+Result<std::string_view> subresource_of(const Request& request) {
+  const bool may_ask_for_absence =
+      request.key.empty() && (request.method == "GET" || request.method == "DELETE");
   std::string_view chosen;
   bool is_ambiguous = false;
-  for (const Field& parameter : query) {
+  for (const Field& parameter : request.query) {
     const auto* const row = std::ranges::find(subresources, parameter.name, &Subresource::name);
     if (row == std::end(subresources)) continue;
-    if (!row->missing_feature.empty())
+    const bool is_absent = may_ask_for_absence && !row->absence_code.empty();
+    if (!row->missing_feature.empty() && !is_absent)
       return unsupported(fmt::format("{} (?{})", row->missing_feature, row->name));
-    is_ambiguous |= !chosen.empty() && chosen != row->name;
-    chosen = row->name;
+    const std::string_view name = is_absent ? absent_configuration : row->name;
+    is_ambiguous |= !chosen.empty() && chosen != name;
+    chosen = name;
   }
   if (is_ambiguous)
     return refuse(codes::invalid_argument, "The query selects more than one operation.");
   return chosen;
 }
 
-Result<Void> check_headers_supported(const Fields& headers, std::string_view operation) {
-  TRY_VOID(check_canned_acl(headers.get("x-amz-acl")));
+std::unexpected<Error> configuration_not_found(const Fields& query) {
+  const auto* const row = std::ranges::find_if(subresources, [&](const Subresource& one) {
+    return !one.absence_code.empty() && query.has(one.name);
+  });
+  check(row != std::end(subresources), "subresource_of has found a configuration in the query");
+  return refuse(
+      {row->absence_code, 404},
+      fmt::format("The bucket has no such configuration, because this gateway does not support {}.",
+                  row->missing_feature));
+}
+
+Result<Void> check_headers_supported(Exchange& exchange, const Fields& headers,
+                                     std::string_view key, std::string_view operation) {
+  TRY_VOID(check_canned_acl(exchange, key, lowercase(headers.get("x-amz-acl"))));
   for (const Field& header : headers) {
     if (!header.name.starts_with("x-amz-") || header.value.empty()) continue;
+    if (header.name == "x-amz-server-side-encryption") {
+      TRY_VOID(check_encryption(exchange, header));
+      continue;
+    }
     for (const FeatureHeader& row : feature_headers)
       if (header.name.starts_with(row.prefix) && row.supported_by != operation &&
           std::ranges::count(list_items(row.harmless_values), lowercase(header.value)) == 0)

@@ -3,15 +3,23 @@
 #pragma once
 
 #include "core/result.h"
-#include "xlators/protocol/s3/text/fields.h"
+#include "xlators/protocol/s3/operations/exchange.h"
 
 namespace ashlar::s3 {
 
+/// Stands for the subresource in a GET or DELETE of a configuration that no bucket has.
+inline constexpr std::string_view absent_configuration = "(absent)";
+
 /// Returns the subresource in the query that selects the operation, or an empty text.
 /// errors  NotImplemented · InvalidArgument: there are several
-Result<std::string_view> subresource_of(const Fields& query);
+Result<std::string_view> subresource_of(const Request& request);
+/// Returns S3's error for a GET of the absent configuration that the query names.
+std::unexpected<Error> configuration_not_found(const Fields& query);
 
+/// Accepts a header that asks for what holds anyway for the key, or for the bucket if the key is
+/// empty. May suspend.
 /// errors  NotImplemented · InvalidArgument: S3 has no such canned ACL
-Result<Void> check_headers_supported(const Fields& headers, std::string_view operation);
+Result<Void> check_headers_supported(Exchange& exchange, const Fields& headers,
+                                     std::string_view key, std::string_view operation);
 
 }  // namespace ashlar::s3

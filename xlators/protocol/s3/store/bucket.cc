@@ -8,6 +8,7 @@
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"
+#include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -30,6 +31,24 @@ Result<bool> is_empty_directory(const Files& files, const InodePtr& directory) {
 
 std::optional<ObjectMetadata> metadata_of(const Node& node) {
   return ObjectMetadata::of(node.stat, node.xattrs.get_bytes(xattrs::metadata));
+}
+
+Result<std::optional<ObjectMetadata>> directory_object(const Files& files, const Node& directory) {
+  std::optional<ObjectMetadata> stored = metadata_of(directory);
+  if (stored || directory.xattrs.contains(xattrs::implicit)) return stored;
+  bool has_keys = false;
+  const Result<Void> read =
+      files.read_directory(directory.inode, {.batch_bytes = 2048}, [&](DirEntry& entry) {
+        const bool is_listed =
+            !entry.stat.is_valid() || entry.stat.is_dir() || entry.stat.is_regular();
+        has_keys = is_listed && is_key_component(entry.name);
+        return !has_keys;
+      });
+  if (!read && !is_gone(read.error()) && read.error() != Errno::acces)
+    return std::unexpected(read.error());
+  if (!read || has_keys) return std::nullopt;
+  return ObjectMetadata{.mtime = directory.stat.mtime,
+                        .etag = to_hex(digest_of(Algorithm::md5, ""))};
 }
 
 std::vector<std::string> full_path(const Key& key) {
@@ -60,7 +79,7 @@ Result<Void> Bucket::check_exists() const {
 Result<std::optional<Node>> Bucket::find_directory(Path path) const {
   std::optional<Node> node = node_;
   for (const std::string& name : path) {
-    TRY(node, files_.find(node->inode, name, {xattrs::metadata}));
+    TRY(node, files_.find(node->inode, name, {xattrs::metadata, xattrs::implicit}));
     if (!node || !node->stat.is_dir()) return std::nullopt;
   }
   return node;
@@ -68,9 +87,10 @@ Result<std::optional<Node>> Bucket::find_directory(Path path) const {
 
 Result<std::optional<Object>> Bucket::object_in(const InodePtr& directory, const Key& key) const {
   TRY(std::optional<Node> node,
-      files_.find(directory, key.name(), {xattrs::metadata, xattrs::tags}));
+      files_.find(directory, key.name(), {xattrs::metadata, xattrs::tags, xattrs::implicit}));
   if (!node || node->stat.is_dir() != key.is_directory()) return std::nullopt;
-  std::optional<ObjectMetadata> metadata = metadata_of(*node);
+  TRY(std::optional<ObjectMetadata> metadata,
+      key.is_directory() ? directory_object(files_, *node) : metadata_of(*node));
   if (!metadata) return std::nullopt;
   return Object{*std::move(node), *std::move(metadata)};
 }

@@ -40,7 +40,7 @@ class Bucket {
   /// errors  NoSuchBucket: the bucket has been deleted since it was found
   Result<Void> check_exists() const;
 
-  /// Returns the directory with its metadata xattr, or nothing if the path leads to none.
+  /// Returns the directory with the xattrs `metadata` and `implicit`, if the path leads to one.
   Result<std::optional<Node>> find_directory(Path path) const;
   /// Returns the object of this key, whose directory the caller has found.
   Result<std::optional<Object>> object_in(const InodePtr& directory, const Key& key) const;
@@ -75,6 +75,10 @@ class Bucket {
 
 /// Returns the metadata, or nothing if the node is not an object.
 std::optional<ObjectMetadata> metadata_of(const Node& node);
+/// Returns the metadata of the object `DIRECTORY/`, if there is one. A directory that a mount has
+/// made is such an object while it has no keys below it, because S3 has no other way to show it.
+/// The node needs the xattrs `metadata` and `implicit`. Suspends.
+Result<std::optional<ObjectMetadata>> directory_object(const Files& files, const Node& directory);
 /// Returns the key's components including its name.
 std::vector<std::string> full_path(const Key& key);
 

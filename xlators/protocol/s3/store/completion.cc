@@ -109,7 +109,8 @@ Result<NewObject> describe_object(const Upload& upload, const Completion& comple
 class Assembly {
  public:
   /// files  the caller's view, for the data. Only the final name depends on the upload's lock.
-  Assembly(const Upload& upload, const Files& files, MemoryBudget& budget, const ChosenParts& parts)
+  Assembly(const Upload& upload, const Files& files, const MemoryBudget& budget,
+           const ChosenParts& parts)
       : upload_(upload), files_(files), budget_(budget), parts_(parts) {}
 
   Result<Void> publish_as(NewObject& object, const Upload::Parts& stored) {
@@ -187,7 +188,7 @@ class Assembly {
 
   const Upload& upload_;
   const Files& files_;
-  MemoryBudget& budget_;
+  const MemoryBudget& budget_;
   const ChosenParts& parts_;
   InodePtr directory_;
   DataFileRecord layout_;
@@ -204,8 +205,8 @@ Result<std::optional<ObjectMetadata>> earlier_result(const Bucket& bucket,
   return std::move(object->metadata);
 }
 
-Result<ObjectMetadata> assemble(const Upload& upload, const Bucket& bucket, MemoryBudget& budget,
-                                const Completion& completion) {
+Result<ObjectMetadata> assemble(const Upload& upload, const Bucket& bucket,
+                                const MemoryBudget& budget, const Completion& completion) {
   TRY(std::optional<ObjectMetadata> earlier, earlier_result(bucket, completion));
   if (earlier) {
     // The upload still exists, so that request may have failed before the name was durable.
@@ -223,7 +224,7 @@ Result<ObjectMetadata> assemble(const Upload& upload, const Bucket& bucket, Memo
 
 }  // namespace
 
-Result<ObjectMetadata> complete_upload(const Bucket& bucket, MemoryBudget& budget,
+Result<ObjectMetadata> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
                                        const Completion& completion) {
   std::optional<ObjectMetadata> metadata;
   const Result<Void> outcome = Upload::with(

@@ -28,7 +28,7 @@ struct Completion {
 /// Publishes the object and removes the upload. If an earlier request has done so, it returns the
 /// same metadata. After a failure, the upload can be completed again. Suspends.
 /// errors  InvalidPart, EntityTooSmall, BadDigest, InvalidRequest · as Upload::with and publish
-Result<ObjectMetadata> complete_upload(const Bucket& bucket, MemoryBudget& budget,
+Result<ObjectMetadata> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
                                        const Completion& completion);
 
 }  // namespace ashlar::s3

@@ -65,6 +65,13 @@ Result<Void> Files::check_readable(const InodePtr& inode) const {
   return perform(Access{.loc = Loc::of(inode), .mask = R_OK});
 }
 
+Result<bool> Files::permits(const InodePtr& inode, std::uint32_t mask) const {
+  const Result<Void> outcome = perform(Access{.loc = Loc::of(inode), .mask = mask});
+  if (!outcome && outcome.error() != Errno::acces && !is_gone(outcome.error()))
+    return std::unexpected(outcome.error());
+  return outcome.has_value();
+}
+
 Result<Node> Files::make_directory(const InodePtr& parent, std::string_view name,
                                    std::uint32_t mode, Dict xattrs) const {
   TRY(const Mkdir::Reply reply, send(Mkdir{.loc = Loc::of(parent, name),
@@ -149,7 +156,7 @@ Result<Void> Files::read_directory(const InodePtr& directory, const ReadOptions&
                                    const std::function<Result<bool>(DirEntry&)>& visit) const {
   Dict xdata;
   if (options.is_plain) xdata.set_int(s3_keys::plain_names, 1);
-  if (options.xattr) xdata.set_int(*options.xattr, 0);
+  for (const KeyName xattr : options.xattrs) xdata.set_int(xattr, 0);
   const auto visit_unless_stopping = [&](DirEntry& entry) -> Result<bool> {
     if (this_fiber::stopping()) return fail(Errno::canceled, "s3");
     return visit(entry);

@@ -4,6 +4,7 @@
 #include <functional>
 #include <initializer_list>
 #include <optional>
+#include <vector>
 
 #include "protocol/fops/file_client.h"
 #include "protocol/names/gfid_sequence.h"
@@ -39,6 +40,8 @@ class Files : public FileClient {
                                    std::initializer_list<KeyName> xattrs = {}) const;
   /// errors  acces
   Result<Void> check_readable(const InodePtr& inode) const;
+  /// Returns false also if the file is gone. mask  as for access(2)
+  Result<bool> permits(const InodePtr& inode, std::uint32_t mask) const;
 
   /// The directory's default ACL, if it has one, replaces the umask of 022.
   Result<Node> make_directory(const InodePtr& parent, std::string_view name, std::uint32_t mode,
@@ -71,7 +74,7 @@ class Files : public FileClient {
   struct ReadOptions {
     /// Return only names and types, possibly twice; see s3_keys::plain_names.
     bool is_plain = false;
-    std::optional<KeyName> xattr = {};
+    std::vector<KeyName> xattrs = {};
     std::uint32_t batch_bytes = listing_bytes;
   };
   /// Calls `visit` for each entry except "." and "..", until it returns false.

@@ -6,6 +6,7 @@
 #include "protocol/s3/keys.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/replaced_rights.h"
+#include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -29,9 +30,13 @@ void remove_temporary_name(const Files& files, const TemporaryFile& file) {
 /// Returns the gfid of the file for which the condition holds; the null gfid if the name is free.
 Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key& key,
                         const WriteCondition& condition) {
-  TRY(const std::optional<Node> node, files.find(directory, key.name(), {xattrs::metadata}));
+  TRY(const std::optional<Node> node,
+      files.find(directory, key.name(), {xattrs::metadata, keys::acl_access}));
   if (node && node->stat.is_dir() && !key.is_directory()) return key_is_directory();
-  const std::optional<ObjectMetadata> current = node ? metadata_of(*node) : std::nullopt;
+  std::optional<ObjectMetadata> current;
+  if (node && condition.is_set()) {
+    TRY(current, visible_metadata(files, *node));
+  }
   TRY_VOID(condition.check(current ? &*current : nullptr));
   return node ? node->stat.gfid : Gfid::null();
 }

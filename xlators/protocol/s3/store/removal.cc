@@ -4,6 +4,7 @@
 #include "protocol/entry_keys.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/upload.h"
+#include "xlators/protocol/s3/store/visibility.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -21,10 +22,10 @@ Result<Void> drop_directory_object(const Files& files, const Node& directory) {
 Result<Void> remove_in(const Files& files, const InodePtr& directory, const Key& key,
                        const DeleteCondition& condition) {
   TRY(const std::optional<Node> node,
-      files.find(directory, key.name(), {xattrs::metadata, xattrs::implicit}));
+      files.find(directory, key.name(), {xattrs::metadata, xattrs::implicit, keys::acl_access}));
   if (!node || node->stat.type() != (key.is_directory() ? S_IFDIR : S_IFREG)) return Void{};
   if (condition.is_set()) {
-    const std::optional<ObjectMetadata> metadata = metadata_of(*node);
+    TRY(const std::optional<ObjectMetadata> metadata, visible_metadata(files, *node));
     if (!metadata) return Void{};
     TRY_VOID(condition.check(*metadata));
   }

@@ -12,15 +12,16 @@ std::unexpected<Error> upload_too_large() {
                 "The upload is larger than allowed. A single request may carry 5 GiB at most.");
 }
 
-BlockReader stream_blocks(MemoryBudget& budget, Source& source,
+BlockReader stream_blocks(const MemoryBudget& budget, Source& source,
                           std::optional<std::uint64_t> expected_bytes, std::uint64_t bytes_max) {
-  return [&budget, &source, expected_bytes, bytes_max,
+  return [budget, &source, expected_bytes, bytes_max,
           done = std::uint64_t{0}]() mutable -> Result<Block> {
     // After the last byte, one more read lets the source verify its end.
     const std::uint64_t left =
         expected_bytes ? *expected_bytes - std::min(done, *expected_bytes) : block_bytes;
-    const std::size_t room = std::clamp<std::uint64_t>(left, 1, block_bytes);
-    TRY(MemoryBudget::Reservation reservation, budget.reserve(room));
+    MemoryBudget::Reservation reservation =
+        budget.reserve_block(std::clamp<std::uint64_t>(left, 1, block_bytes));
+    const std::size_t room = reservation.amount();
     const IoBuf buffer = IoBuf::allocate(room);
     TRY(const std::size_t bytes, source.read_fully({reinterpret_cast<char*>(buffer.data()), room}));
     done += bytes;
@@ -30,17 +31,23 @@ BlockReader stream_blocks(MemoryBudget& budget, Source& source,
   };
 }
 
-BlockReader file_blocks(MemoryBudget& budget, const Files& files, const FdPtr& fd,
+Result<Block> read_block(const MemoryBudget& budget, const Files& files, const FdPtr& fd,
+                         ByteRange range) {
+  if (range.bytes == 0) return Block{};
+  MemoryBudget::Reservation reservation =
+      budget.reserve_block(std::min<std::uint64_t>(range.bytes, block_bytes));
+  TRY(Payload data, files.read(fd, range.offset, reservation.amount()));
+  if (data.size() < reservation.amount())
+    return fail(Errno::stale, "s3", "the file was truncated during a read");
+  return Block{std::move(data), std::move(reservation)};
+}
+
+BlockReader file_blocks(const MemoryBudget& budget, const Files& files, const FdPtr& fd,
                         ByteRange range) {
-  return [&budget, files, fd, range]() mutable -> Result<Block> {
-    const std::size_t bytes = std::min<std::uint64_t>(range.bytes, block_bytes);
-    if (bytes == 0) return Block{};
-    TRY(MemoryBudget::Reservation reservation, budget.reserve(bytes));
-    TRY(Payload data, files.read(fd, range.offset, bytes));
-    if (data.size() < bytes)
-      return fail(Errno::stale, "s3", "the file was truncated during a read");
-    range = {range.offset + bytes, range.bytes - bytes};
-    return Block{std::move(data), std::move(reservation)};
+  return [budget, files, fd, range]() mutable -> Result<Block> {
+    TRY(Block block, read_block(budget, files, fd, range));
+    range = {range.offset + block.data.size(), range.bytes - block.data.size()};
+    return block;
   };
 }
 

@@ -26,10 +26,14 @@ using BlockReader = std::function<Result<Block>()>;
 using BlockWriter = std::function<Result<Void>(std::uint64_t offset, const Payload& data)>;
 
 /// expected_bytes  saves memory for a short stream · bytes_max  more gives EntityTooLarge
-BlockReader stream_blocks(MemoryBudget& budget, Source& source,
+BlockReader stream_blocks(const MemoryBudget& budget, Source& source,
                           std::optional<std::uint64_t> expected_bytes, std::uint64_t bytes_max);
-/// The reader fails with ESTALE if the file ends within the range.
-BlockReader file_blocks(MemoryBudget& budget, const Files& files, const FdPtr& fd, ByteRange range);
+/// Reads the first block of the range. Suspends. errors  stale: the file ends within the block
+Result<Block> read_block(const MemoryBudget& budget, const Files& files, const FdPtr& fd,
+                         ByteRange range);
+/// The reader fails as read_block does.
+BlockReader file_blocks(const MemoryBudget& budget, const Files& files, const FdPtr& fd,
+                        ByteRange range);
 BlockWriter file_writer(const Files& files, const FdPtr& fd, std::uint64_t start = 0);
 
 /// Hashes and writes each block while the next ones are read. It holds at most four blocks.

@@ -7,6 +7,7 @@
 
 #include "core/lane.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -24,7 +25,7 @@ class XmlTreeBuilder {
     handler.serror = [](void*, auto) {};  // instead of a message on standard error
     parser_ = xmlCreatePushParserCtxt(&handler, this, nullptr, 0, nullptr);
     if (parser_ == nullptr) return {};
-    xmlCtxtUseOptions(parser_, XML_PARSE_NONET);
+    xmlCtxtUseOptions(parser_, XML_PARSE_NONET | XML_PARSE_IGNORE_ENC);
     const int status =
         xmlParseChunk(parser_, document.data(), static_cast<int>(document.size()), 1);
     const bool is_good = status == 0 && parser_->wellFormed != 0 && !is_refused_;
@@ -70,6 +71,20 @@ class XmlTreeBuilder {
   bool is_refused_ = false;
 };
 
+/// The limit on attributes reads bytes, so it holds only if libxml2 reads them as UTF-8. libxml2
+/// recognizes UTF-16, UTF-32 and EBCDIC by their first bytes, and other encodings by their names.
+bool is_utf8_document(std::string_view document) {
+  if (document.contains('\0') || !utf8_length(document)) return false;
+  if (document.starts_with("\xEF\xBB\xBF")) document.remove_prefix(3);
+  if (!document.starts_with("<?xml")) return true;
+  const std::string_view declaration = document.substr(0, document.find("?>"));
+  const std::size_t quote = declaration.find_first_of("\"'", declaration.find("encoding"));
+  if (quote == std::string_view::npos) return true;
+  const std::string_view rest = declaration.substr(quote + 1);
+  const std::string name = lowercase(rest.substr(0, rest.find(declaration[quote])));
+  return name == "utf-8" || name == "utf8" || name == "us-ascii";
+}
+
 /// libxml2 compares each attribute of an element with all earlier ones before it reports the
 /// element, so the limit must be checked first. Each attribute has `=` and then a quote.
 bool has_too_many_attributes(std::string_view document) {
@@ -102,7 +117,8 @@ Result<XmlElement> parse_xml(std::string_view document, std::string_view root) {
   xmlInitParser();  // its first call must not run on two threads at once
   std::optional<XmlElement> tree;
   const auto build = [&] {
-    if (!has_too_many_attributes(document)) tree = XmlTreeBuilder().build(document);
+    if (is_utf8_document(document) && !has_too_many_attributes(document))
+      tree = XmlTreeBuilder().build(document);
   };
   if (this_fiber::exists())
     offload(build);
@@ -110,7 +126,7 @@ Result<XmlElement> parse_xml(std::string_view document, std::string_view root) {
     build();
   if (!tree || tree->name != root)
     return refuse(codes::malformed_xml,
-                  fmt::format("Send a well-formed {} document without a DOCTYPE.", root));
+                  fmt::format("Send a well-formed {} document in UTF-8, without a DOCTYPE.", root));
   return *std::move(tree);
 }
 

@@ -49,7 +49,15 @@ TEST(S3Digest, ComparesWhatTheClientHasPromised) {
   EXPECT_EQ(code(outcome(fields({{"x-amz-checksum-sha1", "bad"}}))), "BadDigest");
   EXPECT_EQ(code(outcome(fields({{"x-amz-checksum-sha1", ""}, {"x-amz-checksum-crc32", ""}}))),
             "InvalidRequest");
-  EXPECT_EQ(code(outcome(fields({{"x-amz-checksum-sha512", "AA=="}}))), "NotImplemented");
+  EXPECT_EQ(code(outcome(fields({{"x-amz-checksum-blake3", "AA=="}}))), "NotImplemented");
+  for (const auto& [name, hex] : std::initializer_list<std::pair<std::string, std::string_view>>{
+           {"md5", "25f9e794323b453885f5181f1b624d0b"},
+           {"xxhash64", "8cb841db40e6ae83"},
+           {"xxhash3", "72dcb18b67a17dff"},
+           {"xxhash128", "33119477ede5dcd5e9716427681d5860"}})
+    EXPECT_EQ(code(outcome(fields({{"x-amz-checksum-" + name, to_base64(from_hex(hex).value())}}))),
+              "ok")
+        << name;
 }
 
 TEST(S3Text, ReadsDatesAndEncodings) {
@@ -108,6 +116,10 @@ TEST(S3Request, DecodesThePathOnce) {
   EXPECT_EQ(target_of("My.Photos.s3.test:9000", "/b/k"), "my.photos|b/k");
   EXPECT_EQ(target_of("nots3.test", "/b/"), "b|");
   EXPECT_EQ(target_of("h", "//k"), "InvalidURI");
+  EXPECT_EQ(target_of("h", "HTTP://photos.s3.test:9000/k?x"), "photos|k");
+  EXPECT_EQ(target_of("h", "https://s3.test?x"), "|");
+  EXPECT_EQ(target_of("h", "/b/http://k"), "b|http://k");
+  EXPECT_EQ(target_of("h", "ftp://h/b"), "InvalidURI");
   EXPECT_EQ(CopySource::parse("/b/a%3Fb?versionId=null").value().key, "a?b");
   for (const char* text : {"b", "b/", "b/k?versionId=1", "b/k?x", "b/%"})
     EXPECT_EQ(code(CopySource::parse(text)), "InvalidArgument") << text;
