@@ -44,6 +44,16 @@ if get_option('b_sanitize') == 'none'
   # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
   add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
 endif
+# A release is hardened. A build with tests keeps the flags that its compiler cache knows.
+if get_option('optimization') in ['2', '3'] and not get_option('tests')
+  hardening = ['-fstack-protector-strong', '-fstack-clash-protection']
+  # A distribution's flags or its compiler may have chosen a level.
+  if not ' '.join(get_option('cpp_args')).contains('_FORTIFY_SOURCE') and cpp.get_define('_FORTIFY_SOURCE', args: '-O2') == ''
+    hardening += '-D_FORTIFY_SOURCE=2'
+  endif
+  add_project_arguments(hardening, language: 'cpp')
+  add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'cpp')
+endif
 if cpp.get_id() == 'clang'
   # libstdc++ 12 shows std::expected only to compilers that announce concepts of C++20's final text.
   # Its stable_sort uses what the standard has deprecated, which only clang reports from here.

@@ -93,7 +93,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
     '-DASHLAR_XLATOR_DIR="@0@"'.format(get_option('prefix') / xlator_dir),
   ],
   dependencies: [glusterd_dep, rpc_dep, cli11_dep, dependency('openssl', version: '>=3.0'),
-    dependency('libcurl', version: '>=7.85')])
+    dependency('libcurl', version: '>=7.74')])
 glusterd_daemon_dep = declare_dependency(link_with: glusterd_daemon_lib,
   dependencies: [glusterd_dep, rpc_dep])
 

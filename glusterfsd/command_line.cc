@@ -285,6 +285,7 @@ const std::vector<Row>& rows() {
       {"read-only", 0, none, "", "Mount read-only", flag(&MountOptions::read_only)},
       {"immutable", 0, maybe, "BOOL", "Open the files of a read-only mount without a request",
        flag(&MountOptions::immutable)},
+      {"idmap", 0, none, "", "Allow ID-mapped mounts; implies --acl", flag(&MountOptions::idmap)},
       {"resolve-gids", 0, none, "", "Groups from the user database",
        flag(&MountOptions::resolve_gids)},
       {"use-readdirp", 0, maybe, "BOOL", "Read directories with attributes",
@@ -420,6 +421,16 @@ Result<Void> apply_immutable(Arguments& arguments, const std::set<std::string_vi
   return Void{};
 }
 
+Result<Void> apply_idmap(MountOptions& mount) {
+  if (!mount.idmap) return Void{};
+  if (mount.aux_gfid_mount)
+    return fail(Errno::inval, {},
+                "with the option idmap only the kernel checks permissions, and aux-gfid-mount "
+                "bypasses the directories that it checks: remove one of the two options");
+  mount.acl = true;  // the bricks cannot check the ACLs, so the kernel must
+  return Void{};
+}
+
 /// A process that takes a mount over has the options of the mount's first client.
 Result<Void> check_takeover(const Arguments& arguments, std::set<std::string_view> given) {
   const bool resumes = given.erase("resume") > 0;
@@ -491,6 +502,7 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   if (optind < argc) arguments.mount_point = argv[optind];
   TRY_VOID(check_together(arguments, given));
   TRY_VOID(apply_immutable(arguments, given));
+  TRY_VOID(apply_idmap(arguments.mount));
   return arguments;
 }
 

@@ -11,6 +11,8 @@
 #include <sstream>
 #include <thread>
 
+#include "protocol/mount_calls.h"
+
 namespace ashlar::csi {
 namespace {
 
@@ -70,14 +72,14 @@ Outcome<Descriptor> open_in_volume(const std::string& mount_point, const std::st
 
 Outcome<Void> bind_directory(int directory, const std::string& target, std::uint64_t attributes) {
   const Descriptor tree(
-      ::open_tree(directory, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH));
+      mount_calls::open_tree(directory, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH));
   mount_attr wanted{};
   wanted.attr_set = attributes;
   wanted.attr_clr = MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID | MOUNT_ATTR__ATIME;
   // What a pod mounts in its claim must not appear in the mount of the whole volume.
   wanted.propagation = MS_PRIVATE;
-  if (tree && ::mount_setattr(tree.get(), "", AT_EMPTY_PATH, &wanted, sizeof wanted) == 0 &&
-      ::move_mount(tree.get(), "", AT_FDCWD, target.c_str(), MOVE_MOUNT_F_EMPTY_PATH) == 0)
+  if (tree && mount_calls::mount_setattr(tree.get(), "", AT_EMPTY_PATH, wanted) == 0 &&
+      mount_calls::move_mount(tree.get(), target.c_str()) == 0)
     return Void{};
   if (errno == ENOSYS)
     return refuse(Code::failed_precondition, "the driver needs Linux 5.12 or later on its nodes");

@@ -164,10 +164,11 @@ HttpReply Console::web_file(std::string_view name) const {
   if (type == nullptr) return no_such_resource();
   // The page is installed beside the option groups.
   const std::string path =
-      name == "chart.min.js"
-          ? "/usr/share/javascript/chart.js/chart.min.js"
-          : fmt::format("{}/../console/{}", services_.settings.groups_directory, name);
+      fmt::format("{}/../console/{}", services_.settings.groups_directory, name);
   Result<std::string> content = offload([&] { return read_file(path); });
+  // Debian has a package of Chart.js. On other systems, the administrator puts it beside the page.
+  if (!content && name == "chart.min.js")
+    content = offload([] { return read_file("/usr/share/javascript/chart.js/chart.min.js"); });
   if (content) return {.type = type, .body = *std::move(content)};
   return api_error(content.error() == Errno::noent ? 404 : 503, describe(content.error()));
 }

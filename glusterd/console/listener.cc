@@ -91,13 +91,13 @@ Result<Void> ConsoleListener::follow_settings() {
 // The key and the certificate share a file, so that no crash or renewal can separate them.
 Result<Void> ConsoleListener::create_certificate() const {
   const std::string path = console_certificate_path(services_.settings);
-  const bool is_missing = offload_brief([&] {
-    struct stat status{};
-    return ::lstat(path.c_str(), &status) != 0 && errno == ENOENT;
-  });
-  if (!is_missing) return Void{};
-  const std::vector<std::string> hosts = console_host_names(services_);
   const std::string name = "Ashlar console " + services_.cluster.state().node.text();
+  const bool is_needed = offload_brief([&] {
+    struct stat status{};
+    return ::lstat(path.c_str(), &status) == 0 ? needs_renewal(path, name) : errno == ENOENT;
+  });
+  if (!is_needed) return Void{};
+  const std::vector<std::string> hosts = console_host_names(services_);
   return offload([&]() -> Result<Void> {
     TRY(const TlsIdentity identity, make_https_identity(name, hosts));
     DiskOps disk;

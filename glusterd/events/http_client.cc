@@ -106,7 +106,11 @@ Result<Void> HttpClient::perform(const HttpPost& request) {
     if (code == CURLE_OK) code = curl_easy_setopt(handle, option, value);
   };
   set(CURLOPT_URL, request.url.c_str());
+#if LIBCURL_VERSION_NUM >= 0x075500
   set(CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+  set(CURLOPT_PROTOCOLS, long{CURLPROTO_HTTP | CURLPROTO_HTTPS});
+#endif
   set(CURLOPT_FOLLOWLOCATION, 0L);
   set(CURLOPT_PROXY, settings_.proxy.c_str());
   set(CURLOPT_NOPROXY, settings_.no_proxy.c_str());

@@ -22,6 +22,9 @@ inline constexpr KeyName is_known{"ashlar.clone.known"};
 inline constexpr std::uint32_t support_ipc = 0x41534301;
 inline constexpr KeyName source_key{"ashlar.clone.source"};
 inline constexpr KeyName support_key{"ashlar.clone.support"};
+/// In that reply, and in a request that admit() has accepted: the size of the blocks that the
+/// bricks share, if it exceeds block_bytes.
+inline constexpr KeyName block_key{"ashlar.clone.block-size"};
 
 /// In a request that admit() has accepted: 1 if the bricks are expected to share extents, else 0.
 inline constexpr KeyName shares_key{"ashlar.clone.shares"};
@@ -48,8 +51,14 @@ enum class Support : std::uint8_t {
 
 inline bool is_query(const Ipc& op) { return op.op == support_ipc; }
 
-inline Ipc::Reply answer(Support support) {
+inline std::uint64_t block_bytes_in(const Dict& xdata) {
+  return static_cast<std::uint64_t>(std::clamp<std::int64_t>(xdata.get_int(block_key).value_or(0),
+                                                             block_bytes, copied_bytes_max));
+}
+
+inline Ipc::Reply answer(Support support, std::uint64_t block = block_bytes) {
   Ipc::Reply reply;
+  if (block > block_bytes) reply.xdata.set_int(block_key, static_cast<std::int64_t>(block));
   reply.xdata.set_int(support_key, static_cast<std::int64_t>(support));
   return reply;
 }
@@ -62,10 +71,14 @@ inline Support support_in(const Result<Ipc::Reply>& reply) {
 
 /// Asks a translator what its bricks can do. Suspends.
 /// cost  1 round trip
-inline Support ask(Xlator& bricks, Call call, const Gfid& source = Gfid::null()) {
+inline Result<Ipc::Reply> query(Xlator& bricks, Call call, const Gfid& source = Gfid::null()) {
   Ipc op{.op = support_ipc};
   if (!source.is_null()) op.xdata.set_gfid(source_key, source);
-  return support_in(bricks.fop(call, op));
+  return bricks.fop(call, op);
+}
+
+inline Support ask(Xlator& bricks, const Call& call, const Gfid& source = Gfid::null()) {
+  return support_in(query(bricks, call, source));
 }
 
 /// Whether the file may be a linkto file or an end of a migration, which all have the sticky bit.
@@ -101,10 +114,13 @@ inline void expect_copying(CopyFileRange& op) {
 inline Result<Void> admit(Xlator& bricks, const Call& call, CopyFileRange& op) {
   TRY_VOID(check_request(op, bricks.name()));
   if (op.xdata.contains(shares_key)) return Void{};
-  const Support support = ask(bricks, call, op.from->gfid());
+  const Result<Ipc::Reply> reply = query(bricks, call, op.from->gfid());
+  const Support support = support_in(reply);
   if (support == Support::none) return fail(Errno::xdev, bricks.name());
   op.xdata.set_int(shares_key, 1);
-  if (support == Support::copies || op.off_in % block_bytes != 0 || op.off_out % block_bytes != 0)
+  const std::uint64_t block = block_bytes_in(reply->xdata);
+  if (block > block_bytes) op.xdata.set_int(block_key, static_cast<std::int64_t>(block));
+  if (support == Support::copies || op.off_in % block != 0 || op.off_out % block != 0)
     expect_copying(op);
   return Void{};
 }

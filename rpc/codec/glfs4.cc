@@ -1,24 +1,59 @@
 // Encodes and decodes the requests and replies of all fops.
 #include "rpc/codec/glfs4.h"
 
+#include <fcntl.h>
+
+#include <array>
+
 #include "rpc/codec/glfs4_layout.h"
 
 namespace ashlar::glfs4 {
 namespace {
 
-// O_SYNC travels as the bit that O_DSYNC has on Linux and means full O_SYNC at the other end
-//.
+// O_SYNC travels as the bit that O_DSYNC has on Linux and means full O_SYNC at the other end.
 constexpr std::uint32_t wire_sync = 010000;
 constexpr std::uint32_t wire_flags_known = 03 | 040 | 03700 | 04000 | 010000 | 020000 | 040000 |
                                            0100000 | 0200000 | 0400000 | 01000000 | 02000000;
 
+// The protocol has the values of x86. ARM and PowerPC give the same four bits other meanings.
+struct MovedFlag {
+  std::uint32_t host, wire;
+};
+constexpr std::uint32_t moved_flags_mask = 0740000;
+constexpr std::array<MovedFlag, 4> moved_flags{{
+    {O_DIRECT, 040000},
+    {O_DIRECTORY, 0200000},
+    {O_NOFOLLOW, 0400000},
+    // This is the kernel's O_LARGEFILE, which glibc defines as 0 on 64-bit hosts.
+    {moved_flags_mask & ~(O_DIRECT | O_DIRECTORY | O_NOFOLLOW), 0100000},
+}};
+static_assert(((O_DIRECT | O_DIRECTORY | O_NOFOLLOW) & ~moved_flags_mask) == 0 && O_CREAT == 0100 &&
+                  O_NONBLOCK == 04000 && O_DSYNC == wire_sync,
+              "the other flags of open(2) have the values of x86");
+
+constexpr std::uint32_t move_flags(std::uint32_t flags, std::uint32_t MovedFlag::* from,
+                                   std::uint32_t MovedFlag::* to) {
+  std::uint32_t moved = flags & ~moved_flags_mask;
+  for (const MovedFlag& flag : moved_flags)
+    if ((flags & flag.*from) != 0) moved |= flag.*to;
+  return moved;
+}
+std::uint32_t to_wire_bits(std::uint32_t flags) {
+  return move_flags(flags, &MovedFlag::host, &MovedFlag::wire);
+}
+std::uint32_t from_wire_bits(std::uint32_t wire) {
+  return move_flags(wire, &MovedFlag::wire, &MovedFlag::host);
+}
+
 std::uint32_t to_wire_flags(std::int32_t flags) {
-  auto wire = static_cast<std::uint32_t>(flags) & wire_flags_known & ~wire_sync;
+  const std::uint32_t wire =
+      to_wire_bits(static_cast<std::uint32_t>(flags)) & wire_flags_known & ~wire_sync;
   return flags & O_SYNC ? wire | wire_sync : wire;
 }
 
 std::int32_t from_wire_flags(std::uint32_t wire) {
-  const auto flags = static_cast<std::int32_t>(wire & wire_flags_known & ~wire_sync);
+  const auto flags =
+      static_cast<std::int32_t>(from_wire_bits(wire) & wire_flags_known & ~wire_sync);
   return wire & wire_sync ? flags | O_SYNC : flags;
 }
 
@@ -30,6 +65,7 @@ class RequestWriting : public xdr::Writing {
   void name(const Loc& loc) { stream().bytes(loc.name); }
   void unused_u32() { stream().u32(0); }
   void open_flags(std::int32_t flags) { stream().u32(to_wire_flags(flags)); }
+  void io_flags(std::uint32_t flags) { stream().u32(to_wire_bits(flags)); }
   void bulk_size(const Payload& data) { stream().u32(static_cast<std::uint32_t>(data.size())); }
   void flagged_name(const std::string& name) {
     stream().u32(name.empty() ? 0 : static_cast<std::uint32_t>(name.size()));
@@ -68,6 +104,7 @@ class RequestReading : public xdr::Reading {
   void name(Loc& loc) { loc.name = stream().text(); }
   void unused_u32() { stream().u32(); }
   void open_flags(std::int32_t& flags) { flags = from_wire_flags(stream().u32()); }
+  void io_flags(std::uint32_t& flags) { flags = from_wire_bits(stream().u32()); }
   void bulk_size(Payload& data) {
     if (stream().u32() != bulk_.size()) return stream().fail();
     data = std::move(bulk_);

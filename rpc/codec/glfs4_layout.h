@@ -29,7 +29,7 @@ void request(auto& x, IsA<Symlink> auto& op) { x.parent(op.loc); x.name(op.loc);
 void request(auto& x, IsA<Rename> auto& op) { x.parent(op.from); x.parent(op.to); x.name(op.from); x.name(op.to); x(op.xdata); }
 void request(auto& x, IsA<Link> auto& op) { x.inode(op.from); x.parent(op.to); x.name(op.to); x(op.xdata); }
 void request(auto& x, IsA<Create> auto& op) { x.parent(op.loc); x.open_flags(op.flags); x(op.mode, op.umask); x.name(op.loc); x(op.xdata); }
-void request(auto& x, IsA<Put> auto& op) { x.parent(op.loc); x.name(op.loc); x(op.mode, op.umask, op.flag, op.offset); x.bulk_size(op.data); x(op.xattr, op.xdata); }
+void request(auto& x, IsA<Put> auto& op) { x.parent(op.loc); x.name(op.loc); x(op.mode, op.umask); x.io_flags(op.flag); x(op.offset); x.bulk_size(op.data); x(op.xattr, op.xdata); }
 void request(auto& x, IsA<Icreate> auto& op) { x.inode(op.loc); x(op.mode, op.xdata); }
 void request(auto& x, IsA<Namelink> auto& op) { x.parent(op.loc); x.name(op.loc); x(op.xdata); }
 void request(auto& x, IsA<Stat> auto& op) { x.inode(op.loc); x(op.xdata); }
@@ -49,8 +49,8 @@ void request(auto& x, IsA<Entrylk> auto& op) { x.inode(op.loc); x(op.cmd, op.typ
 void request(auto& x, IsA<Lease> auto& op) { x.inode(op.loc); layout(x, op.lease); x(op.xdata); }
 void request(auto& x, IsA<Getactivelk> auto& op) { x.inode(op.loc); x(op.xdata); }
 void request(auto& x, IsA<Setactivelk> auto& op) { x.inode(op.loc); x(op.locks, op.xdata); }
-void request(auto& x, IsA<Read> auto& op) { x.fd(op.fd); x(op.offset, op.size, op.flag, op.xdata); }
-void request(auto& x, IsA<Write> auto& op) { x.fd(op.fd); x(op.offset); x.bulk_size(op.data); x(op.flag, op.xdata); }
+void request(auto& x, IsA<Read> auto& op) { x.fd(op.fd); x(op.offset, op.size); x.io_flags(op.flag); x(op.xdata); }
+void request(auto& x, IsA<Write> auto& op) { x.fd(op.fd); x(op.offset); x.bulk_size(op.data); x.io_flags(op.flag); x(op.xdata); }
 void request(auto& x, IsA<Flush> auto& op) { x.fd(op.fd); x(op.xdata); }
 void request(auto& x, IsA<Fsync> auto& op) { x.fd(op.fd); x(op.datasync, op.xdata); }
 void request(auto& x, IsA<Fsyncdir> auto& op) { x.fd(op.fd); x(op.datasync, op.xdata); }

@@ -101,6 +101,11 @@ bool prepare_for_https(X509* certificate, const std::vector<std::string>& hosts)
         X509V3_EXT_conf_nid(nullptr, nullptr, id, value));
     return made != nullptr && X509_add_ext(certificate, made.get(), -1) == 1;
   };
+  // Apple's systems refuse a server certificate of more than 825 days, even if the user trusts it.
+  constexpr int days_before = 7, days_after = 800;
+  if (X509_time_adj_ex(X509_getm_notBefore(certificate), -days_before, 0, nullptr) == nullptr ||
+      X509_time_adj_ex(X509_getm_notAfter(certificate), days_after, 0, nullptr) == nullptr)
+    return false;
   std::uint64_t serial = 0;
   return RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1 &&
          ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) == 1 &&
@@ -144,6 +149,22 @@ Result<TlsIdentity> make_tls_identity(const std::string& name) { return make_ide
 Result<TlsIdentity> make_https_identity(const std::string& name,
                                         const std::vector<std::string>& hosts) {
   return make_identity(name, hosts);
+}
+
+bool needs_renewal(const std::string& path, const std::string& name) {
+  constexpr int days_left_min = 60;
+  const tls::BioPtr file(BIO_new_file(path.c_str(), "r"));
+  const tls::CertificatePtr certificate(
+      file == nullptr ? nullptr : PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr));
+  ERR_clear_error();
+  if (certificate == nullptr) return false;
+  std::array<char, 128> issuer{};
+  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate.get()), NID_commonName, issuer.data(),
+                            issuer.size());
+  int days = 0, seconds = 0;
+  return name == issuer.data() &&
+         ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate.get())) == 1 &&
+         days < days_left_min;
 }
 
 Result<std::string> certificate_fingerprint(const std::string& path) {

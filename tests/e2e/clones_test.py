@@ -10,12 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from e2e.monitoring_test import metrics
 from lib import bitrot, qos, quota, rebalance, snapshots
-from lib.case import expect_errno, only_ashlar, quick, timeout
+from lib.case import Skipped, expect_errno, only_ashlar, quick, timeout
 from lib.clones import clone, used_bytes
 from lib.disks import FORMS, SHARDS, DiskVolume, LoopDisk
 from lib.gfapi_client import as_uid
 from lib.kinds import for_kinds
-from lib.shell import wait_for
+from lib.shell import has_linux, wait_for
 
 MIB = 1 << 20
 USER = 1000
@@ -32,7 +32,8 @@ def start(box, kind, options=(), file_system="xfs"):
     form, bricks = ALL_FORMS[kind.removeprefix("sharded-")]
     options = (*options, *(SHARDS if kind.startswith("sharded-") else ()))
     node = box.node()
-    store = LoopDisk(box, "btrfs", 1000).path if file_system == "btrfs" else box.new_store(kind=file_system)
+    needs_own_disk = file_system in ("btrfs", "xfs-64k")
+    store = LoopDisk(box, file_system, 1000).path if needs_own_disk else box.new_store(kind=file_system)
     volume = DiskVolume.create(node, store=store, form=form, bricks=bricks, options=options)
     only_ashlar(volume, "has no clones")
     mount = node.mount(node, volume.name)
@@ -138,6 +139,19 @@ def test_btrfs_shares_extents_too(box):
         cp(mount, "source", name)
     assert used_bytes(volume) - before < MIB
     assert_content(mount, names, SMALLER)
+
+
+@for_kinds("replica3", "disperse")
+def a_range_inside_a_large_block_counts_as_a_copy(box, kind):
+    if not has_linux(6, 12):
+        raise Skipped("XFS with blocks of 64 KiB needs Linux 6.12")
+    _, mount = start(box, kind, file_system="xfs-64k")
+    write(mount / "source", DATA)
+    for offset, is_shared in (8192, False), (128 << 10, True):
+        with open(mount / "source", "rb") as source, open(mount / f"copy{offset}", "wb") as copy:
+            copied = os.copy_file_range(source.fileno(), copy.fileno(), len(DATA), offset, 0)
+        assert copied == (len(DATA) - offset if is_shared else 16 * MIB), offset
+        assert_content(mount, [f"copy{offset}"], DATA[offset:offset + copied])
 
 
 @for_kinds("distribute", "sharded-distribute")

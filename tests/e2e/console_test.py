@@ -16,7 +16,7 @@ from lib.console import PORT, Console
 from lib.pool import PoolVolume, kill_host, make_pool
 from lib.pool_faults import health
 from lib.quota import quota
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 from lib.snapshots import names, snapshot
 from lib.volume import Volume
 
@@ -138,6 +138,23 @@ def test_a_busy_port_is_reported_and_a_certificate_can_be_replaced(box):
     (node.state / "console.pem").unlink()
     wait_for("a new certificate", lambda: ssl.get_server_certificate((node.address, PORT)) not in (before, certificate),
              poll_s=0.5)
+
+
+def test_the_own_certificate_suits_apple_and_is_renewed(box):
+    node = box.node()
+    node.gluster("console", "enable")
+    Console([node], {}).wait_until_online()
+    path = node.state / "console.pem"
+
+    def valid_days():
+        dates = run(["openssl", "x509", "-noout", "-dates", "-in", path]).stdout.splitlines()
+        start, end = (ssl.cert_time_to_seconds(line.split("=")[1]) for line in dates)
+        return (end - start) // 86400
+
+    assert 365 < valid_days() <= 825
+    shortened = run(["openssl", "x509", "-in", path, "-signkey", path, "-days", "10"]).stdout
+    path.write_text(shortened + run(["openssl", "pkey", "-in", path]).stdout)
+    wait_for("the renewal", lambda: valid_days() > 365, poll_s=0.5)
 
 
 @timeout(300)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from lib.case import timeout
 from lib.mount import Mount
+from lib.product import MULTIARCH
 from lib.shell import CommandFailed
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples/xlator"
@@ -37,7 +38,7 @@ class Workshop:
         self.brick = box.new_store() / "brick"
         self.brick.mkdir()
         prefix = self.node.product.prefix
-        self.pkgconfig = f"PKG_CONFIG_PATH={prefix}/lib/x86_64-linux-gnu/pkgconfig:{prefix}/lib/pkgconfig"
+        self.pkgconfig = f"PKG_CONFIG_PATH={prefix}/lib/{MULTIARCH}/pkgconfig:{prefix}/lib/pkgconfig"
 
     def build(self, replacement=None):
         """Builds examples/xlator as its README says; gives the directory to load modules from."""

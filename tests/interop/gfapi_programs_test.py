@@ -9,10 +9,11 @@ from pathlib import Path
 
 from lib import gfapi
 from lib.case import timeout
+from lib.product import MULTIARCH
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
-LIBRARIES = Path("/usr/lib/x86_64-linux-gnu")
+LIBRARIES = Path("/usr/lib") / MULTIARCH
 DEBIANS = LIBRARIES / "libgfapi.so.0"
 QEMU_BLOCK = LIBRARIES / "qemu/block-gluster.so"
 SAMBA_MODULE = LIBRARIES / "samba/vfs/glusterfs.so"
@@ -66,7 +67,7 @@ def _symbols(library):
 
 
 def test_every_symbol_has_debians_versions(box):
-    ours = box.ours.installed() / "lib/x86_64-linux-gnu/libgfapi.so.0"
+    ours = box.ours.installed() / f"lib/{MULTIARCH}/libgfapi.so.0"
     missing = _symbols(DEBIANS) - _symbols(ours)
     assert not missing, f"not exported: {sorted(missing)}"
     extra = {name for name in _symbols(ours) - _symbols(DEBIANS) if "GFAPI_11" not in name}

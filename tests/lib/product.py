@@ -3,6 +3,9 @@
 import os
 from pathlib import Path
 
+# The name of the directory below lib/ that has the libraries of this architecture on Debian.
+MULTIARCH = f"{os.uname().machine}-linux-gnu"
+
 
 class Product:
     """Names the programs of one product.
@@ -47,7 +50,7 @@ class Product:
         if not self.image:
             return {"PATH": bins}
         # The loader's cache belongs to the host, which knows nothing of the image.
-        libs = f"{self.prefix}/lib/x86_64-linux-gnu:{self.prefix}/lib"
+        libs = f"{self.prefix}/lib/{MULTIARCH}:{self.prefix}/lib"
         return {"PATH": bins, "LD_LIBRARY_PATH": libs}
 
 

@@ -84,3 +84,8 @@ def is_alive(pid):
             return stat.read().rpartition(")")[2].split()[0] not in ("Z", "X")
     except (FileNotFoundError, ProcessLookupError):
         return False
+
+
+def has_linux(major, minor):
+    """Whether the kernel has this version or a later one."""
+    return tuple(map(int, os.uname().release.split("-")[0].split(".")[:2])) >= (major, minor)

@@ -12,9 +12,12 @@ inline Ipc::Reply weakest_clone_support(ChildGroup& group, Call& call, const Ipc
   if (group.up() != group.all()) return clones::answer(clones::Support::none);
   const Answers<Ipc> answers = group.wind_all(group.all(), call, query);
   clones::Support weakest = clones::Support::shares;
-  for (const auto& answer : answers)
+  std::uint64_t block = clones::block_bytes;
+  for (const auto& answer : answers) {
     weakest = std::min(weakest, answer ? clones::support_in(*answer) : clones::Support::none);
-  return clones::answer(weakest);
+    if (answer && *answer) block = std::max(block, clones::block_bytes_in((*answer)->xdata));
+  }
+  return clones::answer(weakest, block);
 }
 
 /// The call for a copy that the bricks make under locks which have just been granted. A request

@@ -17,7 +17,8 @@ bool is_on_all_bricks(const HeldLock& held) {
 /// ends at a block of the fragments, so that the next request can share extents too.
 std::uint64_t copied_bytes(const Group& group, const CopyFileRange& op, std::uint64_t source_size) {
   const std::uint64_t rest = source_size - op.off_in;
-  return op.size >= rest ? rest : op.size - op.size % (clones::block_bytes * group.needed());
+  return op.size >= rest ? rest
+                         : op.size - op.size % (clones::block_bytes_in(op.xdata) * group.needed());
 }
 
 /// Appends the range to the fragments of the destination. Returns one fragment's reply.
@@ -55,7 +56,8 @@ Result<CopyFileRange::Reply> Disperse::fop(Call& call, CopyFileRange& op) {
     return copy.off_in % unit == 0 && copy.off_out % unit == 0;
   };
   if (!is_aligned(group_.stripe_bytes()) || group_.up() != group_.all()) return raise(Errno::xdev);
-  if (!is_aligned(clones::block_bytes * group_.needed())) clones::expect_copying(copy);
+  if (!is_aligned(clones::block_bytes_in(copy.xdata) * group_.needed()))
+    clones::expect_copying(copy);
   const Shield shield;
   // All clients lock in the order of the gfids, so that opposite copies do not deadlock.
   const bool is_source_first = copy.from->gfid() < copy.to->gfid();

@@ -132,12 +132,17 @@ std::optional<Child> Clones::take_place(Call& call, Mknod& op) {
 }
 
 Ipc::Reply Clones::best_support(const Call& call) {
-  const auto answers = parallel(all_, [&](Child child) -> Result<clones::Support> {
-    return is_up_[child] ? clones::ask(subvolume(child), call) : clones::Support::none;
+  const auto answers = parallel(all_, [&](Child child) -> Result<Ipc::Reply> {
+    return is_up_[child] ? clones::query(subvolume(child), call)
+                         : clones::answer(clones::Support::none);
   });
   clones::Support best = clones::Support::none;
-  for (const auto& answer : answers) best = std::max(best, answer.value_or(best));
-  return clones::answer(best);
+  std::uint64_t block = clones::block_bytes;
+  for (const auto& answer : answers) {
+    best = std::max(best, clones::support_in(answer));
+    if (answer) block = std::max(block, clones::block_bytes_in(answer->xdata));
+  }
+  return clones::answer(best, block);
 }
 
 }  // namespace ashlar::distribute

@@ -1,12 +1,11 @@
 // Parses the access-time mount options and applies them with mount_setattr(2).
 #include "xlators/mount/fuse/atime_flags.h"
 
-#include <fcntl.h>
-#include <sys/mount.h>
-
 #include <algorithm>
 #include <array>
 #include <string_view>
+
+#include "protocol/mount_calls.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -55,7 +54,7 @@ AtimeFlags AtimeFlags::take_from(std::string& options) {
 Errno AtimeFlags::apply(const std::string& mount_point) const {
   if (set == 0 && clear == 0) return Errno::ok;
   mount_attr change{.attr_set = set, .attr_clr = clear, .propagation = 0, .userns_fd = 0};
-  const int status = ::mount_setattr(AT_FDCWD, mount_point.c_str(), 0, &change, sizeof change);
+  const int status = mount_calls::mount_setattr(AT_FDCWD, mount_point.c_str(), 0, change);
   return status == 0 ? Errno::ok : last_errno();
 }
 

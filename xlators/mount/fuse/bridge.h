@@ -203,7 +203,8 @@ class Bridge {
   Result<Void> open_session();
   Result<Void> connect_session();
   Result<Void> begin();
-  void complete_init_reply(std::span<iovec> segments);
+  Result<std::string> process_init(const std::string& request);
+  void answer_init(const IoBuf& request);
   void serve(IoBuf bytes);
   void count_open(Handle& handle);
   Result<InodePtr> find_root(Graph& graph);
@@ -217,10 +218,7 @@ class Bridge {
   std::string mount_point_;
   int attached_fd_ = -1;
   bool is_initialised_ = false;
-  bool has_init_reply_ = false;
-  bool replays_init_ = false;  ///< The kernel has had its reply from an earlier client.
   FuseHandshake handshake_;
-  bool has_parallel_dirops_ = false;
   /// The kernel drops pages of a file whose attributes changed.
   bool drops_changed_pages_ = false;
   bool is_over_ = true;

@@ -1,5 +1,5 @@
 # A library, not a translator: the glusterfs program links it and runs it above the graph.
-fuse3_dep = dependency('fuse3', version: '>=3.13')
+fuse3_dep = dependency('fuse3', version: '>=3.10')
 fuse_bridge_lib = static_library('ashlar-fuse-bridge',
   files('atime_flags.cc', 'fuse_bridge.cc', 'graph_switch.cc', 'node_table.cc', 'request.cc', 'session.cc',
     'implicit_opens.cc', 'request_reader.cc',
@@ -10,7 +10,7 @@ fuse_bridge_lib = static_library('ashlar-fuse-bridge',
     'ops/attr.cc', 'ops/dir.cc', 'ops/entry.cc', 'ops/file.cc', 'ops/lock.cc', 'ops/open.cc', 'ops/range.cc',
     'ops/xattr.cc',
     'restart/device.cc', 'restart/pause.cc', 'restart/recorder.cc', 'restart/reopen.cc', 'restart/stop_state.cc',
-    'restart/table_file.cc', 'restart/takeover.cc', 'reopener.cc'),
+    'restart/table_file.cc', 'restart/takeover.cc', 'reopener.cc', 'handshake.cc'),
   include_directories: root_inc, override_options: jumbo,
   dependencies: [core_dep, front_dep, fuse3_dep])
 fuse_bridge_dep = declare_dependency(link_with: fuse_bridge_lib, include_directories: root_inc,

@@ -29,6 +29,8 @@ struct MountOptions {
   bool read_only = false;
   /// The kernel opens and locks files without asking the mount. Needs `read_only` and `acl`.
   bool immutable = false;
+  /// Allows ID-mapped mounts, for which only the kernel checks permissions. Needs `acl`.
+  bool idmap = false;
   bool enable_ino32 = false;
   /// Whether the kernel keeps its pages of a file that is opened. automatic: unless the file may
   /// have changed, see PageVersion; GlusterFS drops them each time. on: always; off: never.

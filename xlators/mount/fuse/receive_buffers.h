@@ -20,6 +20,7 @@ class ReceiveBuffers {
   /// `request_bytes_max` is the size of the largest request that the kernel may send.
   explicit ReceiveBuffers(std::size_t request_bytes_max) : request_bytes_max_(request_bytes_max) {}
 
+  std::size_t request_bytes_max() const { return request_bytes_max_; }
   /// Returns the address for the next request, with request_bytes_max bytes of room.
   std::byte* space() {
     if (!block_.empty() && block_.is_only_reference()) used_ = 0;

@@ -100,7 +100,7 @@ class Request {
   Dict new_gfid_xdata() const;
 
   /// Clears set-user-ID and set-group-ID before the file's data changes, unless the caller has
-  /// CAP_FSETID. The kernel leaves this to the mount; see Bridge::complete_init_reply. Suspends.
+  /// CAP_FSETID. The kernel leaves this to the mount; see Bridge::process_init. Suspends.
   /// cost  nothing for files without these bits
   Result<Void> drop_setid(fuse_ino_t id);
 

@@ -2,6 +2,9 @@
 #include "xlators/mount/fuse/request_reader.h"
 
 #include <poll.h>
+#include <unistd.h>
+
+#include <cerrno>
 
 #include "core/network_transfers.h"
 #include "core/transfer.h"
@@ -26,15 +29,17 @@ void RequestReader::read_queued() {
   while (Result<IoBuf> request = receive()) serve_(*std::move(request));
 }
 
+// libfuse's own function would offer the kernel more room than the buffer has.
 Result<IoBuf> RequestReader::receive() {
-  // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the flags are a bit set
-  fuse_buf buffer{};
-  buffer.mem = buffers_.space();
-  int got = -EINTR;
-  while (got == -EINTR && !fuse_session_exited(session_))
-    got = fuse_session_receive_buf(session_, &buffer);
-  if (got > 0) return buffers_.take(static_cast<std::size_t>(got));
-  return fail(got == -EAGAIN ? Errno::again : Errno::notconn);
+  while (!fuse_session_exited(session_)) {
+    const ssize_t got =
+        ::read(fuse_session_fd(session_), buffers_.space(), buffers_.request_bytes_max());
+    if (got > 0) return buffers_.take(static_cast<std::size_t>(got));
+    if (got < 0 && errno == EAGAIN) return fail(Errno::again);
+    // ENOENT means that the request was interrupted while it was being read.
+    if (got == 0 || (errno != EINTR && errno != ENOENT)) break;
+  }
+  return fail(Errno::notconn);
 }
 
 /// Returns true when a stream begins, and false at the end of the session.

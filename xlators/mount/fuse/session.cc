@@ -3,7 +3,6 @@
 #include <linux/fuse.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include "core/check.h"
 #include "xlators/mount/fuse/atime_flags.h"
 #include "xlators/mount/fuse/bridge.h"
+#include "xlators/mount/fuse/handshake.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/request.h"
 #include "xlators/mount/fuse/request_reader.h"
@@ -138,18 +138,35 @@ Result<Void> Bridge::attach(int fd) {
   return begin();
 }
 
-/// Sets two flags that libfuse does not expose before 3.17. Without FUSE_PARALLEL_DIROPS the kernel
-/// sends one lookup per directory at a time. Without FUSE_HANDLE_KILLPRIV_V2 it reads
-/// security.capability before every write, which doubles the number of requests. With that flag,
-/// the bricks' file systems drop capabilities on a write and set-ID bits on a chown, and
-/// Request::drop_setid does the rest.
-void Bridge::complete_init_reply(std::span<iovec> segments) {
-  if (segments.size() < 2 || segments[1].iov_len < sizeof(fuse_init_out)) return;
-  has_init_reply_ = true;
-  auto* reply = static_cast<fuse_init_out*>(segments[1].iov_base);
-  reply->flags |= FUSE_HANDLE_KILLPRIV_V2;
-  if (has_parallel_dirops_) reply->flags |= FUSE_PARALLEL_DIROPS;
-  handshake_.reply.assign(static_cast<const char*>(segments[1].iov_base), segments[1].iov_len);
+/// Returns libfuse's reply with its header, and with the flags that libfuse does not expose before
+/// 3.17. Without FUSE_PARALLEL_DIROPS the kernel sends one lookup per directory at a time. Without
+/// FUSE_HANDLE_KILLPRIV_V2 it reads security.capability before every write, which doubles the
+/// number of requests. With that flag, the bricks' file systems drop capabilities on a write and
+/// set-ID bits on a chown, and Request::drop_setid does the rest.
+Result<std::string> Bridge::process_init(const std::string& request) {
+  TRY(const std::string whole, capture_init_reply(session_, request));
+  std::string body = whole.substr(sizeof(fuse_out_header));
+  if (!is_initialised_ || body.size() < sizeof(fuse_init_out)) return whole;
+  const std::uint64_t wanted =
+      FUSE_PARALLEL_DIROPS | (options_.idmap ? init_flags::allow_idmap : 0);
+  const std::uint64_t offered = flags_of_init_request(request);
+  if (options_.idmap && (offered & init_flags::allow_idmap) == 0)
+    log_.warning("the option idmap needs Linux 6.12 or later; this mount cannot be ID-mapped");
+  set_flags_of_init_reply(body,
+                          flags_of_init_reply(body) | FUSE_HANDLE_KILLPRIV_V2 | (wanted & offered));
+  handshake_ = {.request = request, .reply = body};
+  return whole.substr(0, sizeof(fuse_out_header)) + body;
+}
+
+void Bridge::answer_init(const IoBuf& request) {
+  Result<std::string> reply = process_init(std::string(request.text()));
+  if (reply && ::write(device(), reply->data(), reply->size()) < 0)
+    reply = fail(last_errno(), "fuse", "the kernel refuses the reply to its first request");
+  if (reply) return;
+  log_.error("{}", describe(reply.error()));
+  is_initialised_ = false;
+  is_over_ = true;
+  changed_.notify_all();
 }
 
 Result<Void> Bridge::adopt(int fd, const FuseHandshake& first) {
@@ -157,13 +174,8 @@ Result<Void> Bridge::adopt(int fd, const FuseHandshake& first) {
   TRY_VOID(open_session());
   TRY_VOID(connect_session());
   // libfuse answers every request with EIO until it has seen an INIT.
-  TRY(std::string init, init_request_to_replay(first));
-  fuse_buf buffer{};
-  buffer.mem = init.data();
-  buffer.size = init.size();
-  replays_init_ = true;
-  fuse_session_process_buf(session_, &buffer);
-  replays_init_ = false;
+  TRY(const std::string init, init_request_to_replay(first));
+  TRY_VOID(process_init(init));
   TRY_VOID(check_same_features(first, handshake_));
   handshake_ = first;
   return Void{};
@@ -172,26 +184,12 @@ Result<Void> Bridge::adopt(int fd, const FuseHandshake& first) {
 bool Bridge::uses_resend() const { return options_.uses_resend && can_resend(handshake_); }
 
 Result<Void> Bridge::connect_session() {
-  static const fuse_custom_io io = {
-      .writev = [](int to, iovec* segments, int count, void* userdata) -> ssize_t {
-        Bridge& bridge = bridge_of(userdata);
-        if (bridge.is_initialised_ && !bridge.has_init_reply_)
-          bridge.complete_init_reply({segments, static_cast<std::size_t>(count)});
-        if (bridge.replays_init_) return 0;
-        return ::writev(to, segments, count);
-      },
-      .read = [](int from, void* space, std::size_t size, void*) -> ssize_t {
-        return ::read(from, space, std::min(size, request_bytes_max));
-      },
-      .splice_receive = nullptr,
-      .splice_send = nullptr,
-  };
-  const int fd = attached_fd_ < 0 ? fuse_session_fd(session_) : attached_fd_;
-  check(fuse_session_custom_io(session_, &io, fd) == 0, "libfuse takes a descriptor");
+  if (attached_fd_ >= 0) TRY_VOID(use_descriptor(session_, attached_fd_));
+  const int fd = device();
   if (::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK) != 0)
     return fail(static_cast<Errno>(errno), "fuse", "cannot make /dev/fuse non-blocking");
   ::fcntl(fd, F_SETFD, FD_CLOEXEC);
-  is_initialised_ = has_init_reply_ = false;
+  is_initialised_ = false;
   return Void{};
 }
 
@@ -258,7 +256,6 @@ void Bridge::on_init(fuse_conn_info& connection) {
   connection.congestion_threshold = options_.congestion_threshold;
   connection.time_gran = std::max(options_.attr_times_granularity_ns, 1u);
   invalidator_.set_can_expire(connection.proto_minor >= 38);
-  has_parallel_dirops_ = (connection.want & FUSE_CAP_PARALLEL_DIROPS) != 0;
   log_.info("the kernel uses FUSE protocol {}.{}", connection.proto_major, connection.proto_minor);
   is_initialised_ = true;
   changed_.notify_all();
@@ -267,8 +264,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
 // libfuse processes each request on its own fiber, so an operation can suspend anywhere while its
 // arguments stay in the receive buffer.
 void Bridge::serve(IoBuf bytes) {
-  if (handshake_.request.empty())
-    handshake_.request.assign(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+  if (!is_initialised_) return answer_init(bytes);
   if (refuse_if_repeated(device(), bytes.bytes())) return;
   requests_.spawn([this, request = std::move(bytes)] {
     fuse_buf one{};

@@ -20,17 +20,26 @@ Result<Stat::Reply> current_attributes(Xlator& top, const Call& caller, Inode& i
 }  // namespace
 
 void Caller::identify(std::int32_t pid) {
+  constexpr std::uint32_t no_id = UINT32_MAX;
   pid_ = pid;
+  if (options_.idmap && call_.uid == no_id) {
+    const FileSystemIds ids = ids_of_process(pid);
+    call_.uid = ids.uid;
+    call_.gid = ids.gid;
+  }
   use(cache_.get(pid, call_.uid, call_.gid));
 }
 
 void Caller::use(CredentialsPtr credentials) {
   credentials_ = std::move(credentials);
   call_.groups = credentials_->groups;
+  // The kernel has mapped the uid and the gid of this request, but the groups are those of the host.
+  if (options_.idmap && !credentials_->is_known) call_.groups.clear();
   call_.time_flags &= ~caller_flags::privileges;
   if (call_.uid == 0 || relies_on_bricks_) return;
   // With its writeback cache the kernel reads write-only files, and sets times for any writer.
-  if (!credentials_->is_ordinary() || options_.kernel_writeback_cache) rely_on_kernel();
+  if (!credentials_->is_ordinary() || options_.kernel_writeback_cache || options_.idmap)
+    rely_on_kernel();
   if (credentials_->has(CAP_FSETID)) call_.time_flags |= caller_flags::keeps_setgid;
   if (credentials_->has(CAP_SYS_ADMIN)) call_.time_flags |= caller_flags::sees_trusted;
 }

@@ -6,6 +6,11 @@
 // not, so the mount tells them which checks the kernel has made (protocol/caller_flags.h). Without
 // the mount option `acl` the kernel knows no ACLs; the bricks then enforce them for every process,
 // and the mount repeats a refused request if the process has the capability to override them.
+//
+// With the mount option `idmap`, the kernel sends ids only with the requests that create an object,
+// and the ids of a process say nothing about its permissions. The bricks then rely on the kernel
+// for every process. They still get the process's own ids, so that what they reserve for root stays
+// reserved.
 #pragma once
 
 #include <linux/capability.h>
@@ -14,6 +19,7 @@
 #include <array>
 
 #include "core/xlator.h"
+#include "protocol/caller_flags.h"
 #include "xlators/mount/fuse/identity/credentials.h"
 #include "xlators/mount/fuse/mount_options.h"
 
@@ -37,6 +43,12 @@ class Caller {
     if (call_.uid == 0) return;
     // The rule for hard links depends on a sysctl of this host, fs.protected_hardlinks.
     if constexpr (std::same_as<F, Link>) rely_on_kernel();
+    if (options_.idmap) {
+      // In these requests the kernel has cleared set-group-ID if the process may not keep it.
+      if constexpr (AnyOf<F, Create, Mknod, Setattr, Fsetattr>)
+        if (!relies_on_bricks_) call_.time_flags |= caller_flags::keeps_setgid;
+      return;
+    }
     if (may_clear_setgid(op)) refresh();
     if (changes_permissions(op) && credentials_->user_namespace)
       limit_to_namespace(top, target_inode(op));

@@ -73,6 +73,15 @@ std::vector<std::uint32_t> groups_of_user(std::uint32_t uid, std::uint32_t gid) 
 
 }  // namespace
 
+FileSystemIds ids_of_process(std::int32_t pid) {
+  if (pid <= 0) return {};
+  const std::string status = offload_brief([=] { return read_proc_file(pid, "status"); });
+  const auto uids = numbers_in<std::uint32_t>(status_field(status, "\nUid:"));
+  const auto gids = numbers_in<std::uint32_t>(status_field(status, "\nGid:"));
+  if (uids.empty() || gids.empty()) return {};
+  return {.uid = uids.back(), .gid = gids.back()};
+}
+
 IdMap IdMap::parse(std::string_view text) {
   // Each line has the first id inside of the namespace, the first id outside, and a count.
   const auto numbers = numbers_in<std::uint32_t>(text);

@@ -54,6 +54,14 @@ struct Credentials {
   }
 };
 
+struct FileSystemIds {
+  std::uint32_t uid = 65534, gid = 65534;
+};
+
+/// Reads the ids with which a process accesses files. It returns those of nobody if /proc does not
+/// show the process. Suspends.
+FileSystemIds ids_of_process(std::int32_t pid);
+
 using CredentialsPtr = std::shared_ptr<const Credentials>;
 
 /// Reads the credentials of the processes that make requests, and caches them.

@@ -7,10 +7,11 @@
 #include <algorithm>
 #include <cstring>
 
+#include "xlators/mount/fuse/handshake.h"
+
 namespace ashlar::fuse {
 namespace {
 
-constexpr std::uint32_t has_resend_in_flags2 = 1u << (39 - 32);
 constexpr std::int32_t notify_resend = 7;
 constexpr std::uint64_t unique_resent = std::uint64_t{1} << 63;
 
@@ -69,8 +70,7 @@ Result<Descriptor> clone_device(int device) {
 }
 
 bool can_resend(const FuseHandshake& handshake) {
-  const auto init = structure_at<fuse_init_in>(handshake.request, sizeof(fuse_in_header));
-  return (init.flags & FUSE_INIT_EXT) != 0 && (init.flags2 & has_resend_in_flags2) != 0;
+  return (flags_of_init_request(handshake.request) & init_flags::has_resend) != 0;
 }
 
 Result<Void> request_resend(int device) {
@@ -89,27 +89,24 @@ bool refuse_if_repeated(int device, std::span<const std::byte> request) {
 
 Result<std::string> init_request_to_replay(const FuseHandshake& first) {
   // The kernel announces these, and the reply does not confirm them.
-  constexpr std::uint32_t announced =
-      FUSE_NO_OPEN_SUPPORT | FUSE_NO_OPENDIR_SUPPORT | FUSE_INIT_EXT;
+  constexpr std::uint64_t announced =
+      FUSE_NO_OPEN_SUPPORT | FUSE_NO_OPENDIR_SUPPORT | init_flags::extended;
   constexpr std::size_t body = sizeof(fuse_in_header);
   if (first.request.size() <= body || first.reply.size() < sizeof(fuse_init_out) ||
       structure_at<fuse_in_header>(first.request, 0).opcode != FUSE_INIT)
     return fail(Errno::proto, "fuse", "the saved handshake with the kernel is damaged");
-  const auto reply = structure_at<fuse_init_out>(first.reply, 0);
-  auto init = structure_at<fuse_init_in>(first.request, body);
-  init.flags &= reply.flags | announced;
-  init.flags2 &= reply.flags2;
   std::string request = first.request;
-  std::memcpy(request.data() + body, &init, std::min(sizeof init, request.size() - body));
+  set_flags_of_init_request(
+      request, flags_of_init_request(request) & (flags_of_init_reply(first.reply) | announced));
   return request;
 }
 
 Result<Void> check_same_features(const FuseHandshake& first, const FuseHandshake& own) {
   const auto chosen = structure_at<fuse_init_out>(first.reply, 0);
   const auto offered = structure_at<fuse_init_out>(own.reply, 0);
-  if ((chosen.flags & ~offered.flags & ~FUSE_INIT_EXT) == 0 &&
-      (chosen.flags2 & ~offered.flags2) == 0 && chosen.max_write <= offered.max_write)
-    return Void{};
+  const std::uint64_t missing =
+      flags_of_init_reply(first.reply) & ~flags_of_init_reply(own.reply) & ~init_flags::extended;
+  if (missing == 0 && chosen.max_write <= offered.max_write) return Void{};
   return fail(Errno::proto, "fuse",
               "this release lacks a feature that the mount has agreed on with the kernel; unmount "
               "the volume and mount it again");

@@ -1,4 +1,4 @@
-// Hashes and CRCs behind one interface. All results are raw bytes, and CRCs and xxHash are big-endian.
+// Hashes and CRCs behind one interface. Results are raw bytes; CRCs and xxHash are big-endian.
 #pragma once
 
 #include <cstdint>

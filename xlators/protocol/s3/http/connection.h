@@ -28,8 +28,8 @@ class Connection final : public Source {
   Result<Void> send(std::string_view text, const Payload& data = {});
   /// As send(), but if the client needs more than a second for `data`, the connection calls
   /// `release`, no longer uses `data`, and returns as soon as the client can take more. The caller
-  /// must continue its stream after the returned number of bytes. That number can exceed the size of
-  /// `data`, because TLS reports bytes of an earlier call when they have left.
+  /// must continue its stream after the returned number of bytes. That number can exceed the
+  /// size of `data`, because TLS reports bytes of an earlier call when they have left.
   Result<std::size_t> send_or_release(const Payload& data, std::function<void()> release);
   /// Drops input until the client closes its side, but for two seconds at most. A socket that is
   /// closed with unread input resets the connection, and the client may then miss the reply.

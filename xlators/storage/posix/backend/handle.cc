@@ -69,9 +69,9 @@ std::string Brick::handle_path(const Gfid& gfid) const {
 }
 
 Descriptor Brick::open_file(const Gfid& gfid, int flags) const {
-  const int fd = ::openat(first_level(gfid), HandleName(gfid).c_str(), flags);
+  const int fd = ::openat(first_level(gfid), HandleName(gfid).c_str(), flags, 0);
   if (fd >= 0 || errno != ENOENT) return Descriptor(fd);
-  return Descriptor(::openat(unlink_dir(), gfid.text().c_str(), flags));
+  return Descriptor(::openat(unlink_dir(), gfid.text().c_str(), flags, 0));
 }
 
 Node Brick::unlinked(const Gfid& gfid) const {

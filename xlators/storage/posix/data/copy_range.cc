@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -143,7 +144,7 @@ Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
   return reply;
 }
 
-/// cost  0; 5 syscalls the first time. May suspend.
+/// cost  1 syscall, and 5 more the first time. May suspend.
 Ipc::Reply Posix::report_clone_support(const Call& call, const Ipc& op) {
   using clones::Support;
   if (writeback_errors_.may_have_lost(op.xdata.get_gfid(clones::source_key).value_or(Gfid::null())))
@@ -151,7 +152,14 @@ Ipc::Reply Posix::report_clone_support(const Call& call, const Ipc& op) {
   if (brick_->checksums().epochs().is_enabled()) return clones::answer(Support::copies);
   if (!shares_extents_)
     shares_extents_ = offload([this] { return try_sharing(*brick_); }, call.priority);
-  return clones::answer(shares_extents_.value_or(false) ? Support::shares : Support::copies);
+  if (!shares_extents_.value_or(false)) return clones::answer(Support::copies);
+  // XFS reports its block size here, and ZFS its record size.
+  return clones::answer(Support::shares, offload_brief([this] {
+                          struct statfs found{};
+                          return ::fstatfs(brick_->private_dir(), &found) == 0
+                                     ? static_cast<std::uint64_t>(found.f_bsize)
+                                     : clones::block_bytes;
+                        }));
 }
 
 }  // namespace ashlar::posix
