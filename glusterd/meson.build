@@ -117,3 +117,7 @@ configure_file(input: 'hooks/mounts.in', output: 'mounts',
   configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir'),
     'RUN_DIR': get_option('localstatedir') / 'run' / 'gluster'},
   install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
+configure_file(input: 'hooks/ganesha.in', output: 'ganesha',
+  configuration: {'RUN_DIR': get_option('localstatedir') / 'run' / 'gluster'},
+  install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
+install_data('firewalld/glusterfs.xml', install_dir: get_option('datadir') / 'ashlar' / 'firewalld')

@@ -11,7 +11,7 @@
 #include <sstream>
 #include <thread>
 
-#include "protocol/mount_calls.h"
+#include "protocol/mount/system_calls.h"
 
 namespace ashlar::csi {
 namespace {

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <type_traits>
 
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/quota/classic.h"
@@ -37,6 +38,28 @@ void check_classic_options(const Volume& volume, Findings& findings) {
                      fmt::format("Ashlar keeps these options, but does not know them: {}",
                                  fmt::join(unknown, ", ")),
                      "Check that you do not depend on them");
+}
+
+void check_classic_changelog(const Volume& volume, Findings& findings) {
+  if (!is_enabled(volume, "changelog.changelog")) return;
+  findings.warning(volume.name,
+                   "the bricks will keep Ashlar's change journal instead of changelog files, so "
+                   "programs that use libgfchangelog will get no more changes",
+                   "Let such programs read their last changelogs before the move. Each session of "
+                   "glusterfind needs one full backup afterwards");
+}
+
+/// Before 10.4 and 11.1, GlusterFS's hash of a name depended on whether `char` is signed.
+void check_classic_hashes(const Volume& volume, Findings& findings) {
+  if (std::is_signed_v<char> || volume.bricks.size() <= group_size(volume)) return;
+  findings.warning(
+      volume.name,
+      "on this architecture, GlusterFS before 10.4 and 11.1 has put some files whose names end "
+      "with a character outside ASCII on other subvolumes than Ashlar expects",
+      fmt::format("If such a release has written to the volume, run 'gluster volume set {0} "
+                  "cluster.lookup-optimize off' before the move, and keep it until 'gluster volume "
+                  "rebalance {0} start' has completed under Ashlar",
+                  volume.name));
 }
 
 void check_unfinished_work(const std::string& directory, const Gfid& node, const Volume& volume,
@@ -78,6 +101,8 @@ void check_classic_volume(const std::string& directory, const ClusterState& stat
                 "the pool. " +
                     thin_arbiter_advice(volume));
   check_classic_options(volume, own);
+  check_classic_changelog(volume, own);
+  check_classic_hashes(volume, own);
   check_inherited_features(state, record, volume.name, own);
   check_unfinished_work(directory, state.node, volume, own);
   check_classic_quota(directory, state.node, volume, own);

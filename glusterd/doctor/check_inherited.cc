@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "volfiles/option_support.h"
+#include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -17,6 +18,10 @@ void warn_if_ignored(const VolumeOption& option, const std::string& value,
       fmt::format("{} is {} for {}, but Ashlar ignores it. {}", option.key, value,
                   volume == "all" ? "the pool" : "volume " + volume, option.reason),
       fmt::format("'gluster volume reset {} {} force' removes the option", volume, option.key));
+}
+
+bool enables_simple_quota(const std::string& key, const std::string& value) {
+  return key == "features.simple-quota-pass-through" && parse_boolean(value) == false;
 }
 
 // GlusterFS mounts the bricks of a restored or cloned snapshot itself whenever it starts.
@@ -54,6 +59,15 @@ void check_inherited_features(const ClusterState& state, const VolumeRecord& rec
   Findings findings = all.about(volume.name);
   for (const auto& [key, value] : volume.options) {
     if (is_user_key(key)) continue;
+    // An unknown option cannot be reset, so enabling quota ends the warning.
+    if (enables_simple_quota(key, value) && !is_enabled(volume, "features.quota"))
+      findings.warning(coded("feature-inherited").in_topic(topic),
+                       fmt::format("volume {} has the simple quota of GlusterFS 11, whose limits "
+                                   "Ashlar does not enforce",
+                                   volume.name),
+                       fmt::format("Set the limits again with 'gluster volume quota {0} enable' "
+                                   "and 'gluster volume quota {0} limit-usage PATH SIZE'",
+                                   volume.name));
     if (const VolumeOption* option = find_option(key))
       warn_if_ignored(*option, value, volume.name, topic, findings);
   }

@@ -1,4 +1,4 @@
-// Handlers of volume set, volume reset and volume set help, and of option groups.
+// Handlers of volume set, volume reset, volume set help and nfs-ganesha, and of option groups.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -102,13 +102,15 @@ Json notes_on(const ClusterState& state, const SetOptions& command) {
   return notes;
 }
 
-Outcome<Json> set_option(Services& services, const Fields& fields) {
-  SetOptions command;
-  TRY(command.volume, fields.text("volname"));
-  TRY(const KeyValues typed, fields.pairs("options"));
+Outcome<Json> set_options(Services& services, const std::string& volume, const KeyValues& typed) {
+  SetOptions command{.volume = volume, .options = {}};
   std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
   for (const auto& [key, value] : typed) {
     TRY(OptionSetting setting, admit_setting(key, value));
+    // NFS-Ganesha caches attributes until the bricks tell it of a change.
+    if (find_option(setting.key) == find_option("ganesha.enable") &&
+        parse_boolean(setting.value) == true)
+      command.options.emplace_back("features.cache-invalidation", "on");
     arguments.push_back(fmt::format("{}={}", setting.key, setting.value));
     command.options.emplace_back(std::move(setting.key), std::move(setting.value));
   }
@@ -122,6 +124,25 @@ Outcome<Json> set_option(Services& services, const Fields& fields) {
   if (Json notes = notes_on(services.cluster.state(), command); !notes.empty())
     data["notes"] = std::move(notes);
   return data;
+}
+
+Outcome<Json> set_option(Services& services, const Fields& fields) {
+  TRY(const std::string volume, fields.text("volname"));
+  TRY(const KeyValues typed, fields.pairs("options"));
+  return set_options(services, volume, typed);
+}
+
+/// The script hooks/ganesha adds and removes the exports on each node.
+Outcome<Json> switch_ganesha(Services& services, const Fields& fields) {
+  TRY(const bool enable, fields.boolean("enable"));
+  const KeyValues setting = {{"nfs-ganesha", enable ? "enable" : "disable"}};
+  TRY_VOID(services.cluster.preview(SetOptions{.volume = "all", .options = setting}));
+  std::vector<std::string> exported;
+  for (const auto& [name, record] : services.cluster.state().volumes)
+    if (!enable && is_enabled(record.volume, "ganesha.enable")) exported.push_back(name);
+  for (const std::string& name : exported)
+    TRY_VOID(set_options(services, name, {{"ganesha.enable", "off"}}));
+  return set_options(services, "all", setting);
 }
 
 /// `quota enable` turns this option on, so that is its default for as long as quota is enabled.
@@ -196,6 +217,7 @@ std::span<const Operation> volume_option_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_set, set_option, Access::change, true},
       {cli_protocol::op::volume_reset, reset_option, Access::change, true},
+      {cli_protocol::op::nfs_ganesha, switch_ganesha, Access::change, true},
       {cli_protocol::op::volume_set_help, set_help, Access::read, false},
       {cli_protocol::op::option_group, option_group, Access::read, false},
   };

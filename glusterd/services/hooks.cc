@@ -60,7 +60,7 @@ void Hooks::run_queued() {
 void Hooks::run(const Job& job) const {
   std::vector<std::vector<std::string>> commands;
   offload([&] {
-    for (const char* name : {"/mounts", "/samba"})
+    for (const char* name : {"/mounts", "/samba", "/ganesha"})
       if (!shipped_.empty() && is_executable_file(shipped_ + name))
         commands.push_back({shipped_ + name, job.event, job.phase});
     for (const std::string& script : hook_scripts(directory_ + "/" + job.event + "/" + job.phase))

@@ -16,9 +16,7 @@ bool is_on(std::string_view value) { return parse_boolean(value).value_or(false)
 
 // Rejects options that enable a feature this release lacks: accepting them would have no effect.
 Outcome<Void> check_is_served(const OptionSetting& setting) {
-  static constexpr std::string_view daemons[] = {"config.gfproxyd", "cluster.brick-multiplex"};
-  if (std::ranges::find(daemons, setting.key) == std::end(daemons)) return Void{};
-  if (!is_on(setting.value)) return Void{};
+  if (setting.key != "config.gfproxyd" || !is_on(setting.value)) return Void{};
   return refuse(fmt::format("{} {} is not supported by this version of glusterd yet", setting.key,
                             setting.value),
                 cli_protocol::op_errno::not_supported);
@@ -33,10 +31,18 @@ Outcome<Void> check_option_version(const ClusterState& state, const OptionSettin
       setting.key, option->op_version, state.op_version));
 }
 
-Outcome<Void> check_ganesha(const OptionSetting& setting) {
-  if (setting.key == "ganesha.enable" && is_on(setting.value)) {
+Outcome<Void> check_ganesha(const KeyValues& pool_options, const OptionSetting& setting) {
+  const auto pool_has = [&](std::string_view key) {
+    const std::string* value = find_value(pool_options, key);
+    return value != nullptr && is_on(*value);
+  };
+  if (!is_on(setting.value)) return Void{};
+  if (setting.key == "ganesha.enable" && !pool_has("nfs-ganesha"))
     return refuse("The option nfs-ganesha should be enabled before setting ganesha.enable.");
-  }
+  if (setting.key == "nfs-ganesha" && !pool_has("cluster.enable-shared-storage"))
+    return refuse(
+        "The exports of NFS-Ganesha are kept on the shared storage volume. Run 'gluster volume set "
+        "all cluster.enable-shared-storage enable' first.");
   return Void{};
 }
 
@@ -110,7 +116,7 @@ Outcome<Change> set_cluster_options(ClusterState& state, const SetOptions& comma
     }
     TRY(OptionSetting setting, or_refuse(validate_cluster_setting(key, value)));
     TRY_VOID(check_brick_limit(next.options, setting));
-    TRY_VOID(check_is_served(setting));
+    TRY_VOID(check_ganesha(next.options, setting));
     set_newest_first(next.options, setting.key, setting.value);
   }
   ++next.options_version;
@@ -181,7 +187,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
     TRY(OptionSetting setting, or_refuse(validate_volume_setting(next.volume, key, value)));
     TRY_VOID(check_option_version(state, setting));
     TRY_VOID(check_is_served(setting));
-    TRY_VOID(check_ganesha(setting));
+    TRY_VOID(check_ganesha(state.options, setting));
     if (setting.key == "config.transport") {
       set_transport(next.volume, setting.value);
       continue;

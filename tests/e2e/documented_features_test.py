@@ -11,7 +11,6 @@ ROOT = Path(__file__).resolve().parents[2]
 
 # Arguments that pass the CLI's syntax check, by the leading words of a command.
 ARGUMENTS = {
-    "nfs-ganesha": "enable",
     "system:: copy": "file /", "system:: execute": "x", "system:: mount": "label x", "system:: umount": "/x",
 }
 

@@ -15,6 +15,7 @@ RESTRICTED = {
     "server.allow-insecure": ["on"], "config.transport": ["tcp"], "transport.address-family": ["inet", "inet-sdp"],
     "features.barrier": ["off"], "features.worm": ["off"], "debug.error-failure": ["0"],
     "delay-gen.delay-duration": ["1"], "cluster.op-version": [], "cluster.enable-shared-storage": ["disable"],
+    "ganesha.enable": ["off"], "nfs-ganesha": ["disable"], "cluster.brick-multiplex": ["on"],
     "diagnostics.trace-url": [],
 }
 # Values that the type alone does not suggest.
@@ -120,4 +121,7 @@ def test_invalid_values_and_unbuilt_features_are_refused_and_change_nothing(box)
     assert volume.info() == before
     for key, value in (("nfs.disable", "on"), ("cluster.halo-enabled", "no"), ("diagnostics.fop-sample-interval", "0")):
         volume.set(key, value)
-    node.gluster("volume", "set", "all", "cluster.brick-multiplex", "off")
+    for key, value in ("cluster.brick-multiplex", "on"), ("cluster.max-bricks-per-process", "10"):
+        done = node.gluster("volume", "set", "all", key, value)
+        assert f"{key} has no effect" in done.stdout + done.stderr
+    assert "multiplex" not in node.gluster("doctor", check=False).stdout

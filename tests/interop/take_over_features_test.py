@@ -96,7 +96,7 @@ def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     assert listing() == before, "the check wrote to the directory"
     blocked = {topic for topic, findings in found.items() if any(state == "problem" for state, _ in findings)}
     assert status == 1 and blocked == {"compression"}, found
-    for topic, word in (("halo", "halo"), ("snapv", "snapshots"), ("options", "multiplex"),
+    for topic, word in (("halo", "halo"), ("snapv", "snapshots"), ("changelog", "libgfchangelog"),
                         ("over", "volume quota over limit-usage /")):
         assert any(state == "warning" and word in text for state, text in found[topic]), found[topic]
     assert "carries over" in found["plain"][0][1], found["plain"]

@@ -247,14 +247,15 @@ TEST_F(Operations, TopEnforcesTheBoundsOfTheCommandLine) {
 
 TEST_F(Operations, WhatIsNotKnownOrNotWellFormedIsRefused) {
   with_daemon([&] {
-    const Reply unknown = ask(op::nfs_ganesha, {{"volname", "v"}});
+    const Reply unknown = ask("system-mount", {{"volname", "v"}});
     EXPECT_EQ(unknown.op_errno, cli_protocol::op_errno::not_supported);
     EXPECT_NE(unknown.op_errstr.find("not supported"), std::string::npos);
     EXPECT_NE(error(op::volume_start, {{"volname", 3}}).find("\"volname\""), std::string::npos);
     EXPECT_NE(error(op::volume_create, {{"volname", "v"}}).find("\"bricks\""), std::string::npos);
   });
   const std::string history = text_of(settings_.log_directory + "/cmd_history.log");
-  EXPECT_NE(history.find("nfs-ganesha : FAILED : nfs-ganesha is not supported"), std::string::npos);
+  EXPECT_NE(history.find("system-mount : FAILED : system-mount is not supported"),
+            std::string::npos);
 }
 
 TEST_F(Operations, TheNodeKnowsItselfAndNoPeers) {

@@ -81,8 +81,9 @@ std::vector<Case> refusals() {
       {"all_max_bricks", set("all", "cluster.max-bricks-per-process", "10"),
        "Brick-multiplexing is not enabled. Please enable brick multiplexing before trying to set "
        "this option."},
-      {"all_multiplex", set("all", "cluster.brick-multiplex", "on"),
-       "cluster.brick-multiplex on is not supported by this version of glusterd yet", 30801},
+      {"all_ganesha", set("all", "nfs-ganesha", "enable"),
+       "The exports of NFS-Ganesha are kept on the shared storage volume. Run 'gluster volume set "
+       "all cluster.enable-shared-storage enable' first."},
       {"reset_unknown", ResetOptions{"rep3", "no.such"},
        "Option no.such does not exist\nDid you mean nfs.acl or ...drc?"},
       {"reset_quota", ResetOptions{"rep3", "features.quota", true},

@@ -5,7 +5,7 @@
 #include <array>
 #include <string_view>
 
-#include "protocol/mount_calls.h"
+#include "protocol/mount/system_calls.h"
 
 namespace ashlar::fuse {
 namespace {

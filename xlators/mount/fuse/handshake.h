@@ -10,8 +10,8 @@
 
 namespace ashlar::fuse {
 
-/// Feature flags of INIT that the linux/fuse.h of some supported systems lacks. Flags from bit 32 on
-/// count only together with `extended`.
+/// Feature flags of INIT that older versions of linux/fuse.h lack. Flags from bit 32 on count only
+/// together with `extended`.
 namespace init_flags {
 inline constexpr std::uint64_t extended = std::uint64_t{1} << 30;
 inline constexpr std::uint64_t has_resend = std::uint64_t{1} << 39;

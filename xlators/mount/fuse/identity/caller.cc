@@ -33,7 +33,7 @@ void Caller::identify(std::int32_t pid) {
 void Caller::use(CredentialsPtr credentials) {
   credentials_ = std::move(credentials);
   call_.groups = credentials_->groups;
-  // The kernel has mapped the uid and the gid of this request, but the groups are those of the host.
+  // The kernel has mapped the uid and the gid of this request, but the groups are the host's.
   if (options_.idmap && !credentials_->is_known) call_.groups.clear();
   call_.time_flags &= ~caller_flags::privileges;
   if (call_.uid == 0 || relies_on_bricks_) return;

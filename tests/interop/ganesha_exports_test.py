@@ -1,0 +1,72 @@
+"""ganesha.enable adds and removes the exports of a running NFS-Ganesha."""
+
+import re
+import shutil
+
+from lib.case import Skipped, timeout
+from lib.pool import make_pool
+from lib.reexport import Ganesha
+from lib.shell import wait_for
+from lib.volume import Volume
+
+STORAGE = "/run/gluster/shared_storage"
+BUS = """<busconfig><type>system</type><listen>unix:path=/run/dbus/system_bus_socket</listen>
+<policy context="default"><allow user="*"/><allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/>
+</policy></busconfig>"""
+
+
+def exported(node):
+    reply = node.run(["dbus-send", "--system", "--print-reply", "--dest=org.ganesha.nfsd",
+                      "/org/ganesha/nfsd/ExportMgr", "org.ganesha.nfsd.exportmgr.ShowExports"]).stdout
+    return set(re.findall(r'string "/(first|second)"', reply))
+
+
+def included(node):
+    config = node.run(["cat", f"{STORAGE}/nfs-ganesha/ganesha.conf"], check=False).stdout
+    return set(re.findall(r'^%include ".*/export\.(\w+)\.conf"$', config, re.M))
+
+
+@timeout(300)
+def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
+    if not shutil.which("dbus-daemon"):
+        raise Skipped("dbus is not installed: tools/install-deps --deep")
+    nodes = make_pool(box, 2)
+    admin, server = nodes
+    volumes = [Volume.create(admin, name, store=box.new_store(kind="dir")) for name in ("first", "second")]
+    assert "should be enabled" in admin.gluster("volume", "set", "first", "ganesha.enable", "on", check=False).stderr
+    refused = admin.gluster("nfs-ganesha", "enable", check=False)
+    assert refused.returncode != 0 and "cluster.enable-shared-storage" in refused.stdout + refused.stderr
+    admin.gluster("volume", "set", "all", "cluster.enable-shared-storage", "enable")
+    admin.gluster("nfs-ganesha", "enable")
+
+    def expect(*names):
+        wait_for(f"the exports {names}", lambda: exported(server) == included(server) == set(names), poll_s=0.3)
+
+    server.file("/run/dbus").mkdir(exist_ok=True)
+    server.file("/run/dbus/bus.conf").write_text(BUS)
+    server.run(["dbus-daemon", "--config-file=/run/dbus/bus.conf", "--fork"])
+    # Ganesha's helper waits for an export of its own.
+    Volume.create(admin, "own", store=box.new_store(kind="dir"))
+    ganesha = Ganesha(box, server, '"/"', 'FSAL { Name = GLUSTER; Hostname = "localhost"; Volume = "own"; }')
+    try:
+        for volume in volumes:
+            volume.set("ganesha.enable", "on")
+        expect("first", "second")
+        assert "features.cache-invalidation: on" in admin.gluster("volume", "info", "second").stdout
+        (admin.mount(admin, "second") / "file").write_text("through NFS")
+        assert admin.run(["nfs-cat", f"nfs://{server.address}/second/file?version=4"]).stdout == "through NFS"
+
+        admin.gluster("volume", "stop", "second")
+        expect("first")
+        admin.gluster("volume", "start", "second")
+        expect("first", "second")
+        admin.gluster("volume", "reset", "second", "ganesha.enable")
+        expect("first")
+        admin.gluster("nfs-ganesha", "disable")
+        expect()
+        admin.gluster("volume", "stop", "second")
+        admin.gluster("volume", "delete", "second")
+        wait_for("the removal of the file",
+                 lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout == "export.first.conf\n")
+    finally:
+        ganesha.stop()
