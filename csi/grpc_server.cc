@@ -298,4 +298,15 @@ Outcome<Void> serve_registration(const std::string& socket, const std::string& n
   return listen_on(socket, {new RegistrationService(node_socket, std::move(on_refusal))});
 }
 
+Outcome<Void> probe(const std::string& socket) {
+  const auto identity = wire::Identity::NewStub(
+      grpc::CreateChannel("unix:" + socket, grpc::InsecureChannelCredentials()));
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(10));
+  wire::ProbeReply reply;
+  const grpc::Status status = identity->Probe(&context, {}, &reply);
+  if (status.ok()) return Void{};
+  return refuse(Code::unavailable, socket + " does not answer: " + status.error_message());
+}
+
 }  // namespace ashlar::csi

@@ -18,4 +18,7 @@ Outcome<Void> serve_node(const std::string& socket, Node& node, const std::strin
 Outcome<Void> serve_registration(const std::string& socket, const std::string& node_socket,
                                  std::function<void(const std::string&)> on_refusal);
 
+/// Fails unless the server on the socket answers CSI's Probe within ten seconds, ready or not.
+Outcome<Void> probe(const std::string& socket);
+
 }  // namespace ashlar::csi

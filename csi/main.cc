@@ -23,7 +23,8 @@ constexpr char usage_text[] =
     "Usage: ashlar-csi controller --endpoint unix://PATH --config FILE\n"
     "       ashlar-csi node --endpoint unix://PATH --config FILE --node-id NAME --state-dir DIR\n"
     "                       [--registration-dir DIR] [--ready-file FILE]\n"
-    "       ashlar-csi mounter --state-dir DIR [--ready-file FILE]\n";
+    "       ashlar-csi mounter --state-dir DIR [--ready-file FILE]\n"
+    "       ashlar-csi probe --endpoint unix://PATH\n";
 
 using Options = std::map<std::string, std::string>;
 
@@ -56,11 +57,15 @@ Outcome<Void> create_parent(const std::string& path) {
   return Void{};
 }
 
-Outcome<std::string> prepare_socket(const std::string& endpoint) {
+Outcome<std::string> socket_of(const std::string& endpoint) {
   constexpr std::string_view scheme = "unix://";
   if (!endpoint.starts_with("unix:///"))
     return refuse(Code::invalid_argument, "--endpoint must be unix:// and an absolute path");
-  std::string path = endpoint.substr(scheme.size());
+  return endpoint.substr(scheme.size());
+}
+
+Outcome<std::string> prepare_socket(const std::string& endpoint) {
+  TRY(std::string path, socket_of(endpoint));
   TRY_VOID(create_parent(path));
   return path;
 }
@@ -117,6 +122,11 @@ Outcome<Void> run_mounter_role(Options& options) {
       [&] { return report_ready(options["ready-file"]); });
 }
 
+Outcome<Void> run_probe_role(Options& options) {
+  TRY(const std::string socket, socket_of(options["endpoint"]));
+  return probe(socket);
+}
+
 /// Accepts "--NAME VALUE" and "--NAME=VALUE".
 Outcome<Options> parse_options(const Role& role, std::span<const std::string> words) {
   Options options;
@@ -143,10 +153,12 @@ Outcome<Void> run_role(std::span<const std::string> words) {
        {"registration-dir", "ready-file"},
        run_node_role},
       {"mounter", {"state-dir"}, {"ready-file"}, run_mounter_role},
+      {"probe", {"endpoint"}, {}, run_probe_role},
   };
   const auto* const role = std::ranges::find(roles, words.empty() ? "" : words[0], &Role::name);
   if (role == std::end(roles))
-    return refuse(Code::invalid_argument, "the first word must be controller, node or mounter");
+    return refuse(Code::invalid_argument,
+                  "the first word must be controller, node, mounter or probe");
   TRY(Options options, parse_options(*role, words.subspan(1)));
   const std::string ready_file = options["ready-file"];
   if (!ready_file.empty() && ::unlink(ready_file.c_str()) != 0 && errno != ENOENT)

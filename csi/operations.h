@@ -26,27 +26,26 @@ using Deadline = Clock::time_point;
 template <class T>
 class Operations {
  public:
-  /// Lets an operation give a preliminary answer to callers that cannot wait for its end.
+  /// Lets an operation give a preliminary answer, which its callers get at once.
   class Progress {
    public:
+    explicit Progress(Operations& all) : all_(all) {}
+
     void offer(T answer) {
-      const std::lock_guard lock(mutex_);
+      const std::lock_guard lock(all_.mutex_);
       offered_ = std::move(answer);
+      all_.changed_.notify_all();
     }
     /// Ends the offer, and returns whether a caller has received it.
     bool withdraw() {
-      const std::lock_guard lock(mutex_);
+      const std::lock_guard lock(all_.mutex_);
       offered_.reset();
       return was_taken_;
     }
-    std::optional<T> take() {
-      const std::lock_guard lock(mutex_);
-      was_taken_ = was_taken_ || offered_.has_value();
-      return offered_;
-    }
 
    private:
-    std::mutex mutex_;
+    friend class Operations;
+    Operations& all_;
     std::optional<T> offered_;
     bool was_taken_ = false;
   };
@@ -65,21 +64,27 @@ class Operations {
         slot = start(key, request, std::exchange(work, nullptr));
       const std::shared_ptr<Operation> operation = slot;
       const bool is_ours = operation->request == request;
-      const bool has_ended =
-          ended_.wait_until(lock, deadline, [&] { return operation->outcome.has_value(); });
+      Progress& progress = operation->progress;
+      changed_.wait_until(lock, deadline,
+                          [&] { return operation->outcome || (is_ours && progress.offered_); });
+      const bool has_ended = operation->outcome.has_value();
       if (has_ended && !is_ours) continue;
       if (has_ended) {
         forget(key, *operation);
         return *operation->outcome;
       }
-      if (std::optional<T> offered = is_ours ? operation->progress.take() : std::nullopt)
-        return *std::move(offered);
+      if (is_ours && progress.offered_) {
+        progress.was_taken_ = true;
+        return *progress.offered_;
+      }
       return refuse(Code::aborted, "an operation on " + key + " is still running; repeat the call");
     }
   }
 
  private:
   struct Operation {
+    explicit Operation(Operations& all) : progress(all) {}
+
     std::string request;
     Progress progress;
     std::optional<Outcome<T>> outcome;
@@ -87,7 +92,7 @@ class Operations {
   };
 
   std::shared_ptr<Operation> start(const std::string& key, const std::string& request, Work work) {
-    auto operation = std::make_shared<Operation>();
+    auto operation = std::make_shared<Operation>(*this);
     operation->request = request;
     std::thread([this, key, operation, work = std::move(work)] {
       Outcome<T> outcome = work(operation->progress);
@@ -97,7 +102,7 @@ class Operations {
       if (outcome) forget(key, *operation);
       operation->expiry = Clock::now() + std::chrono::minutes(10);
       operation->outcome = std::move(outcome);
-      ended_.notify_all();
+      changed_.notify_all();
     }).detach();
     return operation;
   }
@@ -108,7 +113,7 @@ class Operations {
   }
 
   std::mutex mutex_;
-  std::condition_variable ended_;
+  std::condition_variable changed_;
   std::map<std::string, std::shared_ptr<Operation>> operations_;
 };
 

@@ -149,9 +149,22 @@ class Controller::Parts {
                           });
   }
 
+  /// Refuses an identifier that may be the driver's own, on a volume that the configuration lacks.
+  /// If its deletion succeeded, Kubernetes would forget data that still exists.
+  Outcome<Void> check_configured(const std::string& text, Kind kind) {
+    const Outcome<Identifier> id = Identifier::parse(text);
+    if (!id || !id->entry_name(kind) || config.current().choose(id->pool, id->volume))
+      return Void{};
+    return refuse(Code::failed_precondition,
+                  fmt::format("cannot delete {}, because the driver's configuration has no token "
+                              "for volume {} of pool {}; add it to the chart's values",
+                              text, id->volume, id->pool));
+  }
+
   Outcome<Void> remove(const std::string& id, Kind kind, Deadline deadline) {
     if (id.empty()) return invalid("the identifier is missing");
     const std::optional<Entry> entry = own_entry(id, kind);
+    if (!entry) TRY_VOID(check_configured(id, kind));
     const auto work = [this, entry](Entries::Progress&) -> Outcome<Description> {
       TRY_VOID(entries.remove(*entry));
       return Description{};

@@ -94,6 +94,19 @@ Outcome<Description> fill_snapshot(const Entry& snapshot, Record record, const E
   return describe_entry(snapshot, record);
 }
 
+/// For a failed snapshot of which nothing remains. The sidecar assumes after these codes that the
+/// snapshot may exist, and then lets nobody delete the VolumeSnapshot or its claim.
+std::unexpected<Status> without_snapshot(Status cause) {
+  if (cause.is_temporary() || cause == Code::resource_exhausted)
+    cause.code = Code::failed_precondition;
+  return std::unexpected(std::move(cause));
+}
+
+std::unexpected<Status> abandon_snapshot(const Entry& snapshot, const Status& cause) {
+  std::unexpected<Status> outcome = abandon(snapshot, cause);
+  return outcome.error().is_temporary() ? outcome : without_snapshot(outcome.error());
+}
+
 /// A caller relies on the instant that it was told, so the name must not stand for a later one.
 std::unexpected<Status> mark_failed(const Entry& snapshot, Record record, const Status& cause) {
   if (cause.is_temporary()) return std::unexpected(cause);
@@ -216,19 +229,23 @@ Outcome<Description> Entries::create_snapshot(const Entry& snapshot,
 
   TRY(const Reservation reservation, reserve_for_copy(claim));
   TRY(const Record original, claim.read_ready());
-  TRY(const VolumeSnapshots::InstantPtr instant, snapshot.snapshots->take(snapshot.store));
+  if (const Outcome<Void> room = claim.store.check_room_for_copy(claim.name, original.bytes); !room)
+    return without_snapshot(room.error());
+  const Outcome<VolumeSnapshots::InstantPtr> taken = snapshot.snapshots->take(snapshot.store);
+  if (!taken) return without_snapshot(taken.error());
+  const VolumeSnapshots::InstantPtr& instant = *taken;
   const Record record{.name = requested_name,
                       .bytes = original.bytes,
                       .source = {.kind = Kind::claim, .id = claim.id()},
                       .volume_snapshot = instant->snapshot.uuid,
                       .created_s = instant->snapshot.created_s};
   if (const auto created = snapshot.store.create(snapshot.kind, snapshot.name, record); !created)
-    return abandon(snapshot, created.error());
+    return abandon_snapshot(snapshot, created.error());
   progress.offer(describe_entry(snapshot, record));
   Outcome<Description> filled = fill_snapshot(snapshot, record, claim, *instant);
   if (filled) return filled;
   return progress.withdraw() ? mark_failed(snapshot, record, filled.error())
-                             : abandon(snapshot, filled.error());
+                             : abandon_snapshot(snapshot, filled.error());
 }
 
 Outcome<Description> Entries::finish_snapshot(const Entry& snapshot, const Entry& claim,

@@ -86,6 +86,12 @@ Outcome<Management> Store::log_in() const {
 }
 
 Outcome<std::shared_ptr<Volume>> Store::connect() const {
+  TRY(std::shared_ptr<Volume> volume, open_volume());
+  TRY_VOID(shared_->directory_lock.hold(volume, path_of("controller.lock")));
+  return volume;
+}
+
+Outcome<std::shared_ptr<Volume>> Store::open_volume() const {
   if (const std::lock_guard lock(shared_->mutex); shared_->volume) return shared_->volume;
   TRY(const std::shared_ptr<Volume> volume,
       Volume::open(with_last_server_first().servers, place_.volume));
@@ -98,6 +104,25 @@ void Store::disconnect() const {
   std::shared_ptr<Volume> volume;  // closing it may block, so it outlives the lock
   const std::lock_guard lock(shared_->mutex);
   volume.swap(shared_->volume);
+}
+
+Outcome<Void> Store::check_room_for_copy(const std::string& claim, std::int64_t claim_bytes) const {
+  TRY(const std::shared_ptr<Volume> volume, connect());
+  const std::string source = data_path(Kind::claim, claim);
+  struct statvfs of_claim{}, of_directory{};
+  if (::glfs_statvfs(volume->get(), source.c_str(), &of_claim) != 0 ||
+      ::glfs_statvfs(volume->get(), place_.directory.c_str(), &of_directory) != 0)
+    return cannot("find the free space for a copy of", source);
+  // Without features.quota-deem-statfs, the numbers are those of the whole volume.
+  if (of_claim.f_blocks * of_claim.f_frsize > static_cast<std::uint64_t>(claim_bytes))
+    return Void{};
+  const std::uint64_t used = (of_claim.f_blocks - of_claim.f_bfree) * of_claim.f_frsize;
+  const std::uint64_t room = of_directory.f_bavail * of_directory.f_frsize;
+  if (used <= room) return Void{};
+  return refuse(Code::resource_exhausted,
+                fmt::format("a copy of {} needs {} bytes, but {} has room for {}; delete claims or "
+                            "snapshots, add bricks, or raise its quota",
+                            source, used, place_.directory, room));
 }
 
 // --- Records ------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "csi/controller/directory_lock.h"
 #include "csi/controller/management.h"
 #include "csi/names.h"
 #include "csi/volume.h"
@@ -52,6 +53,7 @@ class Store {
   struct Shared {
     std::mutex mutex;
     std::shared_ptr<Volume> volume;
+    DirectoryLock directory_lock;
     std::string last_server;  ///< The one that has answered last.
     std::condition_variable woken;
     bool has_garbage = false;
@@ -65,10 +67,15 @@ class Store {
   std::string id_of(Kind kind, const std::string& entry) const;
 
   Outcome<Management> log_in() const;
+  /// Every access begins here, so it also checks that this is the directory's only controller.
   Outcome<std::shared_ptr<Volume>> connect() const;
   /// Makes the next call connect again. A connection stays bound to the volume that it first
   /// reached, so it never recovers from the restore of a snapshot.
   void disconnect() const;
+
+  /// errors  resource_exhausted: the claim has more data than fits into the directory
+  /// claim_bytes  the claim's size
+  Outcome<Void> check_room_for_copy(const std::string& claim, std::int64_t claim_bytes) const;
 
   Outcome<std::vector<std::string>> entries(Kind kind) const;
   /// Returns nothing if the entry does not exist.
@@ -89,6 +96,7 @@ class Store {
  private:
   std::string path_of(std::string_view name) const;
   std::string entry_path(Kind kind, const std::string& entry) const;
+  Outcome<std::shared_ptr<Volume>> open_volume() const;
   ProvisionedVolume with_last_server_first() const;
   Outcome<Void> move_to_deleted(const Volume& volume, const std::string& path,
                                 const std::string& entry) const;

@@ -86,7 +86,7 @@ def test_invalid_requests_are_refused_without_the_pool(box):
         refusal("INVALID_ARGUMENT", controller.call, method, volume_id="main/vol")
     refusal("INVALID_ARGUMENT", controller.snapshot, "snapshot", "")
     refusal("INVALID_ARGUMENT", controller.snapshot, "snapshot", "main/vol", parameters={"a": "b"})
-    assert os.listdir(site.root) == []
+    assert set(os.listdir(site.root)) <= {"controller.lock"}  # the background work may have taken the lock
 
 
 def test_unknown_and_static_identifiers(box):
@@ -137,7 +137,8 @@ def test_a_wrong_token_changes_nothing_and_a_new_one_needs_no_restart(box):
     assert "/k8s/missing" in refusal("NOT_FOUND", controller.create, "other")
     csi.write_config(controller.config, site.servers, {"vol": ("/k8s", token), "second": ("/k8s", token)})
     assert "several volumes" in refusal("INVALID_ARGUMENT", controller.create, "other")
-    assert os.listdir(site.root) == ["volumes"] and site.entries() == ["claim"] and site.limits() == {"claim": 8}
+    assert sorted(os.listdir(site.root)) == ["controller.lock", "volumes"]
+    assert site.entries() == ["claim"] and site.limits() == {"claim": 8}
 
     csi.write_config(controller.config, site.servers, {"vol": ("/k8s", f"Token: {token}\n")})
     assert controller.expand(claim, 16) == 16
@@ -147,10 +148,33 @@ def test_a_wrong_token_changes_nothing_and_a_new_one_needs_no_restart(box):
     assert "previous configuration" in log and token not in log and site.token not in log
 
 
+def test_nothing_counts_as_deleted_while_its_pool_is_missing_from_the_configuration(box):
+    site = new_site(box)
+    controller = site.controller
+    claim = controller.create("claim")
+    snapshot = controller.snapshot("snapshot", claim)["snapshot_id"]
+    whole = controller.config.read_text()
+    for text in whole.replace('"main"', '"other"'), whole.replace('"vol"', '"other"'):
+        controller.config.write_text(text)
+        assert "configuration" in refusal("FAILED_PRECONDITION", controller.delete, claim)
+        assert "configuration" in refusal("FAILED_PRECONDITION", controller.delete_snapshot, snapshot)
+    controller.config.write_text(whole)
+    controller.delete(claim)
+    assert site.entries() == []
+
+
+def test_the_probe_succeeds_while_the_server_answers(box):
+    controller = new_site(box).controller
+    probe = [controller.host.product.program("ashlar-csi"), "probe", f"--endpoint=unix://{controller.socket}"]
+    controller.host.run(probe)
+    controller.stop()
+    assert "does not answer" in controller.host.run(probe, check=False).stderr
+
+
 def test_a_volume_without_quota_names_the_command(box):
     site = new_site(box, has_quota=False)
     assert "gluster volume quota vol enable" in refusal("FAILED_PRECONDITION", site.controller.create, "claim")
-    assert os.listdir(site.root) == []
+    assert os.listdir(site.root) == ["controller.lock"]
     quota.quota(site.volume, "enable")
     claim = site.controller.create("claim")
     quota.quota(site.volume, "disable")
@@ -230,7 +254,7 @@ def test_a_bad_command_line_or_configuration_is_named(box):
     config = box.scratch / "pools.json"
     start = ["controller", "--endpoint", "unix:///run/csi.sock", "--config", config]
     for words, text, status, cause in (
-            ([], "", 2, "controller, node or mounter"), (["mounter"], "", 2, "--state-dir is missing"),
+            ([], "", 2, "controller, node, mounter or probe"), (["mounter"], "", 2, "--state-dir is missing"),
             ([*start, "--colour=red"], "{}", 2, "--colour"), ([*start, "--endpoint=tcp://x"], "{}", 2, "unix://"),
             (start, "[", 1, "JSON"), (start, '{"main": {"servers": []}}', 1, "'servers'"),
             (start, '{"main": {"server": ["a"]}}', 1, "'server'"),

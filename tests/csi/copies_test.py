@@ -101,9 +101,18 @@ def test_a_refused_copy_leaves_nothing(box):
 
     quota.quota(site.volume, "limit-usage", "/k8s", "14MB")
     assert "quota" in refusal("RESOURCE_EXHAUSTED", controller.create, "copy", restore=snapshot)
-    assert "quota" in refusal("RESOURCE_EXHAUSTED", controller.snapshot, "second", claim)
+    assert "quota" in refusal("FAILED_PRECONDITION", controller.begin_snapshot, "second", claim)
     assert (site.entries(), site.entries("snapshots")) == (["claim", "other"], ["snapshot"])
     assert snapshots.names(site.volume.node) == []
+
+
+def test_a_snapshot_that_glusterd_refuses_has_a_final_error(box):
+    site = Site(Volume.create(box.node()))
+    claim = site.controller.create("claim")
+    snapshots.snapshot(site.volume.node, "config", "vol", "snap-max-hard-limit", "1")
+    snapshots.take(site.volume, "other")
+    assert "limit" in refusal("FAILED_PRECONDITION", site.controller.begin_snapshot, "snapshot", claim)
+    assert site.entries("snapshots") == []
 
 
 def test_a_claim_is_cloned_to_another_volume(box):
@@ -128,7 +137,7 @@ def interrupted_snapshot(box):
     write_synced(site.path(claim) / "large", bytes(32 * MIB))
     write_synced(site.path(claim) / "state", b"before")
     with ThreadPoolExecutor(1) as threads:
-        first = threads.submit(repeated, site.controller.snapshot, "snapshot", claim, timeout_s=2)
+        first = threads.submit(repeated, site.controller.begin_snapshot, "snapshot", claim)
         wait_for("the copy", (site.volume.brick / "k8s/snapshots/snapshot/data").exists, timeout_s=60, poll_s=0.002)
         brick, = set(site.volume.node.pids("glusterfsd")) - {site.volume.brick_pid()}
         os.kill(brick, signal.SIGSTOP)
@@ -149,6 +158,43 @@ def test_a_restarted_controller_finishes_a_snapshot_from_the_same_instant(box):
     wait_for("the copy without a call", lambda: not snapshots.names(site.volume.node), timeout_s=90, poll_s=0.5)
     assert controller.snapshot("snapshot", claim) == {**snapshot, "ready_to_use": True}
     assert (site.path(snapshot["snapshot_id"]) / "state").read_text() == "before"
+
+
+@timeout(300)
+def test_a_second_controller_changes_nothing_until_the_first_has_ended(box):
+    site, claim, snapshot, brick = interrupted_snapshot(box)
+    data = site.path(snapshot["snapshot_id"])
+    before = data.stat().st_ino
+    second = csi.Controller(box.node(glusterd=False), site.servers, {"vol": ("/k8s", site.token)})
+    for call, arguments in ((second.begin_snapshot, ["snapshot", claim]), (second.create, ["new"]),
+                            (second.delete, [claim])):
+        assert "another controller" in refusal("UNAVAILABLE", call, *arguments)
+    assert data.stat().st_ino == before and len(snapshots.names(site.volume.node)) == 1
+    site.controller.stop()
+    os.kill(brick, signal.SIGCONT)
+    assert repeated(second.snapshot, "snapshot", claim) == {**snapshot, "ready_to_use": True}
+    assert (data / "state").read_text() == "before"
+
+
+@timeout(300)
+def test_a_controller_ends_if_another_has_had_its_lock(box):
+    site = Site(Volume.create(box.node()))
+    first = site.controller
+    first.create("first")
+    first.process.send_signal(signal.SIGSTOP)
+    site.volume.kill_brick()
+    site.volume.restart_brick()
+    second = csi.Controller(box.node(glusterd=False), site.servers, {"vol": ("/k8s", site.token)})
+    repeated(second.create, "second")
+    second.stop()
+    first.process.send_signal(signal.SIGCONT)
+
+    def has_ended():
+        refusal("UNAVAILABLE", first.create, "third")
+        return first.process.poll() is not None
+
+    wait_for("the end of the first controller", has_ended, timeout_s=90, poll_s=0.3)
+    assert "another controller has had" in first.log.read_text() and site.entries() == ["first", "second"]
 
 
 @timeout(300)

@@ -7,10 +7,11 @@ import signal
 import stat
 from pathlib import Path
 
+from e2e.idmap_test import IN_POD
 from lib import csi, kinds, quota
-from lib.case import as_user, expect_errno, timeout
+from lib.case import Skipped, as_user, expect_errno, timeout
 from lib.csi import MIB, Site, Worker, capability, refusal
-from lib.shell import run, wait_for
+from lib.shell import has_linux, run, wait_for
 from lib.volume import Volume
 
 
@@ -219,3 +220,12 @@ def test_a_volume_of_glusterfs_is_a_static_claim(box):
     assert (mount / "old/new").read_text() == "from a pod"
     assert worker.statistics("main/vol")["usage"][0]["total"] > 0
     refusal("NOT_FOUND", worker.publish, "main/none", "other")
+
+
+def test_a_claim_with_the_option_idmap_serves_a_pod_in_a_user_namespace(box):
+    if not has_linux(6, 12):
+        raise Skipped("ID-mapped FUSE mounts need Linux 6.12")
+    site = Site(Volume.create(box.node()))
+    claim, worker = site.controller.create("claim"), site.worker()
+    worker.host.run(["python3", "-c", IN_POD, worker.publish(claim, flags=["idmap"]), "0", "touch file"])
+    assert (site.path(claim) / "file").stat().st_uid == 0

@@ -121,8 +121,16 @@ class ControllerCalls:
     def delete(self, claim, **more):
         self.call("DeleteVolume", volume_id=claim, **more)
 
-    def snapshot(self, name, claim, **more):
+    def begin_snapshot(self, name, claim, **more):
         return self.call("CreateSnapshot", name=name, source_volume_id=claim, **more)["snapshot"]
+
+    def snapshot(self, name, claim, **more):
+        """Repeats the call as the sidecar does, until the snapshot is ready."""
+        def if_ready():
+            snapshot = self.begin_snapshot(name, claim, **more)
+            return snapshot["ready_to_use"] and snapshot
+
+        return wait_for(f"the copy of {claim}", if_ready, timeout_s=130, poll_s=0.05)
 
     def delete_snapshot(self, snapshot):
         self.call("DeleteSnapshot", snapshot_id=snapshot)

@@ -14,12 +14,14 @@ image:
   tag: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
+  # Those that the image was built for. The driver's pods avoid other nodes. An empty list allows all.
+  architectures: [amd64]
 
-# A sidecar without an image is left out.
+# A sidecar without an image is left out. Before Kubernetes 1.34, use csi-provisioner v5.3.0 and csi-resizer v1.14.0.
 sidecars:
-  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
-  resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
-  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.3.0
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v2.2.1
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.6.0
 
 kubeletDir: /var/lib/kubelet
 
@@ -49,9 +51,11 @@ controller:
   tolerations: []
   resources: {}
 
-# The selector also applies to the mounter.
+# The selector and the tolerations also apply to the mounter.
 node:
   nodeSelector: {}
+  tolerations:
+    - operator: Exists
   resources: {}
 
 # Its container runs the clients of all volumes on the node, so a memory limit must allow for their caches.

@@ -15,6 +15,25 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 hostNetwork: true
 dnsPolicy: Default
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+{{- with .Values.image.architectures }}
+affinity:
+  nodeAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      nodeSelectorTerms:
+        - matchExpressions:
+            - {key: kubernetes.io/arch, operator: In, values: {{ toJson . }}}
+{{- end }}
+{{- end }}
+
+{{/* The argument is the endpoint. A probe over HTTP would need a port of the host. */}}
+{{- define "ashlar.livenessProbe" -}}
+livenessProbe:
+  exec:
+    command: [ashlar-csi, probe, "--endpoint={{ . }}"]
+  initialDelaySeconds: 10
+  periodSeconds: 30
+  timeoutSeconds: 15
+  failureThreshold: 4
 {{- end }}
 
 {{/* Without hostPID, a client could not read the groups of its callers. */}}
@@ -25,8 +44,8 @@ priorityClassName: system-node-critical
 serviceAccountName: {{ .Release.Name }}-node
 automountServiceAccountToken: false
 nodeSelector: {{ toJson (merge (dict "kubernetes.io/os" "linux") .Values.node.nodeSelector) }}
-tolerations:
-  - operator: Exists
+{{- /* An upgrade with --reuse-values from an earlier chart has no such value. */}}
+tolerations: {{ toJson (dig "tolerations" (list (dict "operator" "Exists")) .Values.node) }}
 {{- end }}
 
 {{- define "ashlar.nodeContainer" -}}

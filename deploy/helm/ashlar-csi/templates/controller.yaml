@@ -1,4 +1,4 @@
-# Only one controller may work in a provisioner's directory, so the old pod ends before the new one starts.
+# A controller holds a lock on each provisioner's directory, so a new pod could do nothing until the old one has ended.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -25,6 +25,7 @@ spec:
         - name: controller
           {{- include "ashlar.image" . | nindent 10 }}
           args: [controller, "--endpoint=unix:///csi/csi.sock", --config=/etc/ashlar-csi/pools.json]
+          {{- include "ashlar.livenessProbe" "unix:///csi/csi.sock" | nindent 10 }}
           resources: {{ toJson .Values.controller.resources }}
           securityContext:
             allowPrivilegeEscalation: false

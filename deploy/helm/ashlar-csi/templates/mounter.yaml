@@ -1,4 +1,5 @@
 # A new mounter starts beside the old one, and is ready when it has taken over all mounts of the node.
+# It has no liveness probe, because a restart of its container would kill clients that may be working.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -25,6 +25,7 @@ spec:
             - --node-id=$(NODE_NAME)
             - --state-dir=/run/ashlar-csi
             - --ready-file=/tmp/ready
+          {{- include "ashlar.livenessProbe" (printf "unix://%s/plugins/ashlar.csi/csi.sock" .Values.kubeletDir) | nindent 10 }}
           env:
             - name: NODE_NAME
               valueFrom:
