@@ -93,7 +93,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
     '-DASHLAR_XLATOR_DIR="@0@"'.format(get_option('prefix') / xlator_dir),
   ],
   dependencies: [glusterd_dep, rpc_dep, cli11_dep, dependency('openssl', version: '>=3.0'),
-    dependency('libcurl', version: '>=7.85')])
+    dependency('libcurl', version: '>=7.74')])
 glusterd_daemon_dep = declare_dependency(link_with: glusterd_daemon_lib,
   dependencies: [glusterd_dep, rpc_dep])
 
@@ -118,3 +118,7 @@ configure_file(input: 'hooks/mounts.in', output: 'mounts',
   configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir'),
     'RUN_DIR': get_option('localstatedir') / 'run' / 'gluster'},
   install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
+configure_file(input: 'hooks/ganesha.in', output: 'ganesha',
+  configuration: {'RUN_DIR': get_option('localstatedir') / 'run' / 'gluster'},
+  install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
+install_data('firewalld/glusterfs.xml', install_dir: get_option('datadir') / 'ashlar' / 'firewalld')
