@@ -114,14 +114,19 @@ std::vector<std::pair<int, int>> reserved_ports() {
   return ranges;
 }
 
-/// Binds to the highest free port below the limit; if none is free, the system picks one.
-/// Returns whether it has bound the socket.
-bool bind_local_port(const Socket& socket, SocketAddress address,
+/// Binds to a free port below the rule's limit; if none is free, the system picks one. Returns
+/// whether it has bound the socket.
+bool bind_local_port(Lane& lane, const Socket& socket, SocketAddress address,
                      TransportOptions::LocalPort rule) {
   if (rule == TransportOptions::LocalPort::any) return false;
   const auto reserved = reserved_ports();
-  const int limit = rule == TransportOptions::LocalPort::privileged ? 1024 : 49152;
-  for (int port = limit - 1; port > 0; --port) {
+  const bool is_privileged = rule == TransportOptions::LocalPort::privileged;
+  const int limit = is_privileged ? 1024 : 49152;
+  // Services rarely listen at the ports from 32768 on, so those come first, in a random rotation.
+  const int rotated = is_privileged ? 1 : limit - 32768;
+  const auto first = static_cast<int>(lane.random() % static_cast<std::uint64_t>(rotated));
+  for (int tried = 0; tried < limit - 1; ++tried) {
+    const int port = limit - 1 - (tried < rotated ? (first + tried) % rotated : tried);
     if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
       continue;
     address.set_port(static_cast<std::uint16_t>(port));
@@ -132,19 +137,19 @@ bool bind_local_port(const Socket& socket, SocketAddress address,
 }
 
 /// Binds an outgoing socket to the first of `sources` that has its family, if there is one.
-Errno bind_source(const Socket& socket, int family, const std::vector<SocketAddress>& sources,
-                  TransportOptions::LocalPort rule) {
+Errno bind_source(Lane& lane, const Socket& socket, int family,
+                  const std::vector<SocketAddress>& sources, TransportOptions::LocalPort rule) {
   if (family == AF_UNIX) return Errno::ok;
   for (const SocketAddress& source : sources) {
     if (source.storage.ss_family != family) continue;
-    if (bind_local_port(socket, source, rule)) return Errno::ok;
+    if (bind_local_port(lane, socket, source, rule)) return Errno::ok;
     set_option(socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
     return ::bind(socket.fd(), source.get(), source.size) == 0 ? Errno::ok : last_errno();
   }
   SocketAddress any;
   any.storage.ss_family = static_cast<sa_family_t>(family);
   any.size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  bind_local_port(socket, any, rule);
+  bind_local_port(lane, socket, any, rule);
   return Errno::ok;
 }
 
@@ -156,7 +161,7 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
   Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
   tune(socket, family, options);
-  if (const Errno code = bind_source(socket, family, sources, options.local_port);
+  if (const Errno code = bind_source(lane, socket, family, sources, options.local_port);
       code != Errno::ok)
     return socket_failed(code, "bind the socket for", endpoint);
   if (::connect(socket.fd(), address.get(), address.size) != 0) {
