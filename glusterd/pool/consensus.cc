@@ -335,11 +335,14 @@ void Consensus::apply_committed() {
       .state = cluster_.state(), .done = std::move(done_), .forgotten = forgotten_};
   std::map<Gfid, Outcome<Change>> answers;
   for (const auto& one : steps) {
-    const Result<Void> taken =
-        std::visit([&](const auto& what) { return machine.apply(what, self_); }, one);
+    // Decoding a large snapshot takes longer than the lane may stall.
+    const auto* snapshot = std::get_if<raft::Snapshot>(&one);
+    const Result<Void> taken = snapshot != nullptr
+                                   ? offload([&] { return machine.apply(*snapshot, self_); })
+                                   : machine.apply(std::get<raft::Entry>(one), self_);
     if (taken) {
       last_applied_ = std::visit([](const auto& what) { return what.index; }, one);
-      collect_answers(machine, std::holds_alternative<raft::Snapshot>(one), answers);
+      collect_answers(machine, snapshot != nullptr, answers);
       continue;
     }
     log_.error(
@@ -375,8 +378,11 @@ void Consensus::collect_answers(const StateMachine& machine, bool is_snapshot,
 }
 
 void Consensus::compact_if_long(const StateMachine& machine) {
+  if (raft_->length() <= entries_max) return;
+  // The caller holds applying_, so the core delivers no further entry meanwhile.
+  std::string state = offload([&] { return machine.snapshot(); });
   const std::lock_guard lock(busy_);
-  if (raft_ != nullptr && raft_->length() > entries_max) raft_->compact(machine.snapshot());
+  raft_->compact(std::move(state));
 }
 
 void Consensus::close() {

@@ -27,14 +27,17 @@ NLOHMANN_JSON_SERIALIZE_ENUM(Message::Kind, {{Message::Kind::pre_vote_request, "
                                              {Message::Kind::vote_reply, "vote-reply"},
                                              {Message::Kind::append, "append"},
                                              {Message::Kind::appended, "appended"},
-                                             {Message::Kind::snapshot, "snapshot"}})
+                                             {Message::Kind::snapshot, "snapshot"},
+                                             {Message::Kind::piece, "piece"},
+                                             {Message::Kind::piece_reply, "piece-reply"}})
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Member, id, role, about)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Members, generation, list)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Entry, index, term, kind, command, members)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, index, term, members, state)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Ballot, term, vote)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Message, kind, from, to, term, index, index_term,
-                                                committed, is_ok, entries, snapshot)
+                                                committed, is_ok, entries, snapshot, offset,
+                                                takes_pieces)
 
 namespace {
 
@@ -91,7 +94,15 @@ Result<Void> take_record(PersistentState& saved, const Json& json) {
 
 }  // namespace
 
-std::string encode(const Message& message) { return text_of_value(message); }
+// Most messages are heartbeats. A reader uses defaults for the fields that are left out.
+std::string encode(const Message& message) {
+  Json json = message;
+  if (message.entries.empty()) json.erase("entries");
+  if (message.snapshot.index == 0) json.erase("snapshot");
+  if (message.offset == 0) json.erase("offset");
+  if (!message.takes_pieces) json.erase("takes_pieces");
+  return json_bytes::encode(json);
+}
 
 Result<Message> decode_message(std::string_view text) {
   return value_of_text<Message>(text, "message of a peer");

@@ -162,7 +162,11 @@ void Raft::receive(const Message& message) {
       on_appended(message);
       break;
     case Kind::snapshot:
+    case Kind::piece:
       on_snapshot(message);
+      break;
+    case Kind::piece_reply:
+      on_piece_reply(message);
       break;
   }
   flush();
@@ -201,7 +205,7 @@ void Raft::become_follower(std::uint64_t term, const Gfid& leader) {
 }
 
 void Raft::on_append(const Message& message) {
-  Message reply{.kind = Message::Kind::appended, .term = term()};
+  Message reply{.kind = Message::Kind::appended, .term = term(), .takes_pieces = true};
   if (message.term < term()) return queue(std::move(reply), message.from);
   if (state_ == State::leader) return;  // a term has only one leader
   become_follower(message.term, message.from);
@@ -231,30 +235,45 @@ void Raft::on_append(const Message& message) {
 }
 
 void Raft::on_snapshot(const Message& message) {
-  Message reply{.kind = Message::Kind::appended, .term = term()};
+  Message reply{.kind = Message::Kind::appended, .term = term(), .takes_pieces = true};
   if (message.term < term()) return queue(std::move(reply), message.from);
   if (state_ == State::leader) return;
   become_follower(message.term, message.from);
   leader_heard_ = environment_.now();
   set_election_timer();
-  const Snapshot& snapshot = message.snapshot;
-  if (snapshot.index > saved_.committed) {
-    PersistentState next = saved_;
-    // Keep the entries after a matching one, because this node may have acknowledged them.
-    const bool keeps_suffix = term_at(snapshot.index) == snapshot.term;
-    std::erase_if(next.entries, [&](const Entry& entry) {
-      return !keeps_suffix || entry.index <= snapshot.index;
-    });
-    next.snapshot = snapshot;
-    next.committed = snapshot.index;
-    write(environment_.replace(next));
-    if (failure_) return;
-    saved_ = std::move(next);
-    refresh_members();
+  reply.index = message.snapshot.index;
+  if (reply.index > saved_.committed) {
+    Snapshot snapshot = message.snapshot;
+    if (message.kind == Message::Kind::piece) {
+      if (pieces_.term != message.term || pieces_.index != snapshot.index)
+        pieces_ = {.term = message.term, .index = snapshot.index};
+      const bool is_next = message.offset == pieces_.state.size();
+      if (is_next) pieces_.state += snapshot.state;
+      if (!is_next || !message.is_ok) {
+        reply.kind = Message::Kind::piece_reply;
+        reply.offset = pieces_.state.size();
+        return queue(std::move(reply), message.from);
+      }
+      snapshot.state = std::exchange(pieces_, {}).state;
+    }
+    install(std::move(snapshot));
   }
   reply.is_ok = true;
-  reply.index = snapshot.index;
   queue(std::move(reply), message.from);
+}
+
+void Raft::install(Snapshot snapshot) {
+  PersistentState next = saved_;
+  // Keep the entries after a matching one, because this node may have acknowledged them.
+  const bool keeps_suffix = term_at(snapshot.index) == snapshot.term;
+  std::erase_if(next.entries,
+                [&](const Entry& entry) { return !keeps_suffix || entry.index <= snapshot.index; });
+  next.committed = snapshot.index;
+  next.snapshot = std::move(snapshot);
+  write(environment_.replace(next));
+  if (failure_) return;
+  saved_ = std::move(next);
+  refresh_members();
 }
 
 }  // namespace ashlar::raft

@@ -55,7 +55,9 @@ inline constexpr std::size_t voters_max = 9;
 /// Only one fiber may use it at a time, because the Environment may suspend.
 class Raft {
  public:
-  Raft(Environment& environment, Timing timing) : environment_(environment), timing_(timing) {}
+  /// piece_bytes  how much of a snapshot one message carries
+  Raft(Environment& environment, Timing timing, std::size_t piece_bytes = std::size_t{1} << 20)
+      : environment_(environment), timing_(timing), piece_bytes_(piece_bytes) {}
 
   /// Loads the journal. errors  as Environment::load
   Result<Void> start();
@@ -110,6 +112,8 @@ class Raft {
     std::uint64_t matched = 0;
     Nanos heard{};
     Nanos snapshot_sent{};
+    std::optional<bool> takes_pieces = {};  // unknown until the node has replied
+    std::uint64_t snapshot_offset = 0;
   };
 
   void on_vote_request(const Message& message);
@@ -117,6 +121,8 @@ class Raft {
   void on_append(const Message& message);
   void on_appended(const Message& message);
   void on_snapshot(const Message& message);
+  void on_piece_reply(const Message& message);
+  void install(Snapshot snapshot);
 
   void become_follower(std::uint64_t term, const Gfid& leader);
   void campaign(bool is_pre_vote);
@@ -142,17 +148,26 @@ class Raft {
 
   void broadcast();
   void replicate_to(const Gfid& node);
+  void send_snapshot(const Gfid& node);
   void queue(Message message, const Gfid& to);
   void write(const Result<Void>& written);
   void flush();
 
   Environment& environment_;
   const Timing timing_;
+  const std::size_t piece_bytes_;
   PersistentState saved_;       // as it will be on the disk after the next sync
   bool is_dirty_ = false;       // records need a sync
   bool has_unwritten_ = false;  // records need a write, but no sync
   std::optional<Error> failure_;
   std::vector<Message> outbox_;
+  /// The pieces of a snapshot that have arrived. Two leaders may encode the same state differently,
+  /// so the pieces belong to one term.
+  struct Pieces {
+    std::uint64_t term = 0;
+    std::uint64_t index = 0;
+    std::string state = {};
+  } pieces_;
 
   State state_ = State::follower;
   Gfid leader_;

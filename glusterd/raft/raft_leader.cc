@@ -128,15 +128,10 @@ void Raft::replicate_to(const Gfid& node) {
   const Snapshot& snapshot = saved_.snapshot;
   Message message{.term = term(), .committed = saved_.committed};
   if (progress.next <= snapshot.index) {
-    const Nanos now = environment_.now();
-    if (progress.snapshot_sent == Nanos{} ||
-        now >= progress.snapshot_sent + timing_.snapshot_retry) {
-      progress.snapshot_sent = now;
-      message.kind = Message::Kind::snapshot;
-      message.snapshot = snapshot;
-      return queue(std::move(message), node);
-    }
-    // The follower is still installing the snapshot, so send only a heartbeat.
+    const bool is_due = progress.snapshot_sent == Nanos{} ||
+                        environment_.now() >= progress.snapshot_sent + timing_.snapshot_retry;
+    if (is_due && progress.takes_pieces.has_value()) return send_snapshot(node);
+    // The follower has not replied yet or is busy with the snapshot, so send only a heartbeat.
     message.index = 0;
     return queue(std::move(message), node);
   }
@@ -153,15 +148,50 @@ void Raft::replicate_to(const Gfid& node) {
   queue(std::move(message), node);
 }
 
+// Sends the next piece, or the whole snapshot to a node of an earlier release.
+void Raft::send_snapshot(const Gfid& node) {
+  Progress& progress = progress_[node];
+  const Snapshot& whole = saved_.snapshot;
+  progress.snapshot_sent = environment_.now();
+  Message message{.kind = Message::Kind::snapshot, .term = term(), .committed = saved_.committed};
+  if (progress.takes_pieces == true) {
+    message.kind = Message::Kind::piece;
+    message.offset = std::min<std::uint64_t>(progress.snapshot_offset, whole.state.size());
+    message.is_ok = whole.state.size() - message.offset <= piece_bytes_;
+    message.snapshot = {.index = whole.index,
+                        .term = whole.term,
+                        .members = whole.members,
+                        .state = whole.state.substr(message.offset, piece_bytes_)};
+  } else {
+    message.snapshot = whole;
+  }
+  queue(std::move(message), node);
+}
+
+void Raft::on_piece_reply(const Message& message) {
+  if (state_ != State::leader || message.term != term()) return;
+  Progress& progress = progress_[message.from];
+  progress.heard = environment_.now();
+  if (progress.next > saved_.snapshot.index) return;
+  // After a compaction, the follower starts over with the new snapshot.
+  const std::uint64_t offset = message.index == saved_.snapshot.index ? message.offset : 0;
+  // A duplicate must not start a second sequence of pieces.
+  if (std::exchange(progress.snapshot_offset, offset) != offset) send_snapshot(message.from);
+}
+
 void Raft::on_appended(const Message& message) {
   if (state_ != State::leader || message.term != term()) return;
   Progress& progress = progress_[message.from];
   progress.heard = environment_.now();
+  progress.takes_pieces = message.takes_pieces;
   if (message.index > last_index()) return;  // malformed reply
   if (message.is_ok) {
     progress.matched = std::max(progress.matched, message.index);
     progress.next = std::max(progress.next, progress.matched + 1);
-    if (progress.matched >= saved_.snapshot.index) progress.snapshot_sent = Nanos{};
+    if (message.index > 0) {
+      progress.snapshot_sent = Nanos{};
+      progress.snapshot_offset = 0;
+    }
     if (message.index > 0 && progress.next <= last_index()) replicate_to(message.from);
     return;
   }

@@ -81,7 +81,11 @@ struct PersistentState {
 ///            commit index.
 /// appended   With `is_ok`, the sender's log matches the leader's up to `index`. Otherwise the
 ///            leader should retry with the entries after `index`.
+///            With `takes_pieces`, the sender understands the last two kinds.
 /// snapshot   `snapshot` stands for entries that the leader has compacted.
+/// piece      As snapshot, but `snapshot.state` has only the bytes from `offset` on. With `is_ok`,
+///            they are the last ones.
+/// piece_reply  The sender has `offset` bytes of the snapshot with `index`.
 struct Message {
   enum class Kind : std::uint8_t {
     pre_vote_request,
@@ -90,7 +94,9 @@ struct Message {
     vote_reply,
     append,
     appended,
-    snapshot
+    snapshot,
+    piece,
+    piece_reply
   };
   Kind kind = Kind::append;
   Gfid from;
@@ -102,6 +108,8 @@ struct Message {
   bool is_ok = false;
   std::vector<Entry> entries;
   Snapshot snapshot;
+  std::uint64_t offset = 0;
+  bool takes_pieces = false;
 };
 
 }  // namespace ashlar::raft

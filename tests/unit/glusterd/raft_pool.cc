@@ -21,7 +21,7 @@ void SimNode::start() {
   steps_left_ = -1;
   applied_ = sum_ = 0;
   commands_.clear();
-  raft_ = std::make_unique<Raft>(*this, Timing{});
+  raft_ = std::make_unique<Raft>(*this, Timing{}, piece_bytes);
   if (const Result<Void> started = raft_->start(); !started)
     pool_.complaints.push_back("a journal does not open: " + describe(started.error()));
   settle();
@@ -43,6 +43,8 @@ Nanos SimNode::now() { return pool_.now_; }
 std::uint64_t SimNode::random() { return pool_.random_(); }
 
 void SimNode::send(Message message) {
+  if (is_earlier_release) message.takes_pieces = false;
+  ++pool_.sent[message.kind];
   if (is_dead_ || pool_.chance(pool_.faults.loss)) return;
   const std::uint64_t spread = static_cast<std::uint64_t>(pool_.faults.delay_max.count());
   const int copies = pool_.chance(pool_.faults.twice) ? 2 : 1;

@@ -45,7 +45,9 @@ class SimNode final : public Environment {
   Result<Void> sync() override;
   Result<Void> replace(const PersistentState& saved) override;
 
+  static constexpr std::size_t piece_bytes = 200;
   std::string disk;
+  bool is_earlier_release = false;
 
  private:
   bool step();
@@ -93,6 +95,7 @@ class SimPool {
   std::string describe() const;
 
   Faults faults;
+  std::map<Message::Kind, int> sent;
   std::vector<std::unique_ptr<SimNode>> nodes;
   /// What went wrong: two leaders of a term, steps that differ.
   std::vector<std::string> complaints;
