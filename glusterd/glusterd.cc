@@ -108,6 +108,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   nursery_.close();
   services_.hooks.stop();
   services_.bricks.close();  // a fiber of the nursery may have connected to a brick again
+  services_.pool.close_channels();
   return up;
 }
 
@@ -124,7 +125,7 @@ Result<Void> Glusterd::bring_up() {
   services_.cluster.on_change([this](const Change& change) {
     choose_log_time(settings_, services_.cluster.state());
     portmap_program_.expect_new_bricks();
-    services_.handshake.announce_change();
+    services_.handshake.announce_change(change);
     services_.webhooks.follow_settings();
     services_.feature<ConsoleListener>().wake();
     wake_components();
@@ -169,7 +170,7 @@ void Glusterd::forward_hooks() {
         .command = ""};
     parallel(services_.pool.others(), [&](const Pool::Node& node) {
       if (!node.is_connected) return Void{};
-      if (const auto ran = services_.pool.ask(node, request); !ran)
+      if (const auto ran = services_.pool.instruct(node, request); !ran)
         log_.warning("cannot run the {} hooks on {}: {}", event, node.name(),
                      describe(ran.error()));
       return Void{};

@@ -18,6 +18,7 @@ glusterd_sources = files(
   'state/apply_provisioners.cc',
   'state/classes/apply_classes.cc',
   'state/apply_console.cc',
+  'state/size/state_size.cc', 'store/catalog_files.cc',
 )
 glusterd_deps = [class_protocol_dep, cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep,
   nlohmann_json_dep]
@@ -84,6 +85,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/details.cc',
   'console/listener.cc', 'health/lagging_bricks.cc',
   'health/ok_to_stop.cc', 'health/stop_verdict.cc',
+  'pool/channels.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

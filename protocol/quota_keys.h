@@ -25,10 +25,15 @@ inline constexpr KeyName repairs{"repairs"};
 ///
 /// | request | fields                    | reply                                            |
 /// |---------|---------------------------|--------------------------------------------------|
-/// | report  | accounts, wait            | usage, state, unreadable, refusals, digest       |
+/// | report  | accounts, wait, since     | usage, state, unreadable, refusals, digest, id   |
 /// | update  | revision, digest, limits, | -                                                |
 /// |         | elsewhere, missing        |                                                  |
+/// | amend   | revision, limits,         | -                                                |
+/// |         | elsewhere                 |                                                  |
 /// | recount | -                         | -                                                |
+///
+/// `amend` changes only the accounts in `limits`, where a row of zeros removes an account. It fails
+/// with ESTALE if the brick lacks the previous revision. Bricks of earlier releases do not know it.
 inline constexpr std::uint32_t control_ipc = 0x41510002;
 inline constexpr KeyName request{"request"};
 /// In every request: the volume's quota-version, which the brick must have.
@@ -37,6 +42,11 @@ inline constexpr KeyName version{"version"};
 inline constexpr KeyName accounts{"accounts"};
 /// If present, the brick gives a count in progress a moment to finish.
 inline constexpr KeyName wait{"wait"};
+/// Asks the brick to remember its report, and to return an `id` for it. If `since` is the id of the
+/// remembered report and `accounts` is absent, `usage` has those of its accounts that have changed.
+/// A reply without an `id` to a request without `accounts` says nothing about the usage.
+inline constexpr KeyName since{"since"};
+inline constexpr KeyName report_id{"id"};
 inline constexpr KeyName usage{"usage"};
 /// "exact"; "recounting" while exact figures are verified; "counting" while they are estimates.
 inline constexpr KeyName state{"state"};

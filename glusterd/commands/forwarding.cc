@@ -54,7 +54,7 @@ Reply run_on(Services& services, const Pool::Node& node, const Request& request)
       .op = std::string(pool_op::run),
       .args = {{"op", request.op}, {"args", request.args}, {"command", request.command}},
       .command = ""};
-  const Result<Reply> reply = services.pool.ask(node, wrapped, long_wait);
+  const Result<Reply> reply = services.pool.instruct(node, wrapped, long_wait);
   if (reply) return *reply;
   return error_reply(
       {.text = fmt::format("Host {} not connected ({})", node.name(), describe(reply.error())),

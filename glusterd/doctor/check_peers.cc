@@ -73,7 +73,7 @@ void check_connections(Services& services, Findings& findings) {
   }
 }
 
-void check_peers(Services& services, Findings& findings) {
+void check_peers(Services& services, const std::vector<Pool::Node>& peers, Findings& findings) {
   const std::vector<Pool::Node> others = services.pool.others();
   if (others.empty() && !services.cluster.state().peers.empty()) {
     findings.problem(coded("pool-not-formed"),
@@ -88,8 +88,8 @@ void check_peers(Services& services, Findings& findings) {
     findings.warning(coded("node-old-release"),
                      fmt::format("these nodes run an older release: {}", older),
                      "Upgrade them. Until then, commands that they do not know are refused");
-  parallel(others, [&](const Pool::Node& node) {
-    if (node.is_connected) check_clock(services, node, findings);
+  parallel(peers, [&](const Pool::Node& node) {
+    check_clock(services, node, findings);
     return Void{};
   });
   if (others.empty()) return findings.otherwise_good("peers", "this node is alone");

@@ -98,20 +98,17 @@ void check_with(Services& services, const Pool::Node& node, Findings& findings) 
 
 }  // namespace
 
-void check_ports(Services& services, Findings& findings) {
+void check_ports(Services& services, const std::vector<Pool::Node>& peers, Findings& findings) {
   for (const std::string& reason : unreachable(services.lane, own_bricks(services)))
     findings.problem(coded("port-unreachable"),
                      fmt::format("a brick of this node does not answer here: {}", reason),
                      "Check that its host name resolves to an address of this node");
-  std::vector<Pool::Node> nodes;
-  for (const Pool::Node& node : services.pool.others())
-    if (node.is_connected) nodes.push_back(node);
-  parallel(nodes, [&](const Pool::Node& node) {
+  parallel(peers, [&](const Pool::Node& node) {
     check_with(services, node, findings);
     return Void{};
   });
   findings.otherwise_good(
-      ports_topic, nodes.empty() ? "bricks of this node can be connected to"
+      ports_topic, peers.empty() ? "bricks of this node can be connected to"
                                  : "bricks can be connected to, from here and from the peers");
 }
 

@@ -12,8 +12,13 @@ namespace ashlar::glusterd {
 /// Runs the checks of free space and of the volumes' features, whose results can change any time.
 void check_operation(Services& services, const NodeFacts& facts, Findings& findings);
 /// Runs the checks of clocks, names, ports, certificates and options. Their results seldom change,
-/// and they may wait long for the network.
-void check_setup(Services& services, Findings& findings);
+/// and they may wait long for the network. `peers` are those whose clocks and ports are tested.
+void check_setup(Services& services, const std::vector<Pool::Node>& peers, Findings& findings);
+/// The peers for a check_setup() that only this node runs.
+std::vector<Pool::Node> all_connected_peers(const Services& services);
+/// The peers for a check_setup() that all nodes run: the connected one with the next UUID. Each
+/// node is then tested from two sides, and in a pool of three all pairs are.
+std::vector<Pool::Node> next_connected_peer(const Services& services);
 
 /// Checks that the volumes can be served, and that local bricks are on the right disks.
 void check_brick_directories(Services& services, const NodeFacts& facts, Findings& findings);
@@ -30,12 +35,12 @@ void check_encryption(Services& services, const NodeFacts& facts, Findings& find
 void check_remaining_files(const Services& services, Findings& findings);
 /// Checks that peers are connected and form a majority.
 void check_connections(Services& services, Findings& findings);
-/// Checks that peers run this release and that their clocks agree.
-void check_peers(Services& services, Findings& findings);
+/// Checks that peers run this release and that the clocks of `peers` agree with this node's.
+void check_peers(Services& services, const std::vector<Pool::Node>& peers, Findings& findings);
 /// Checks that node names resolve to the right hosts, forward and in reverse.
 void check_names(Services& services, Findings& findings);
-/// Checks that this node can connect to all bricks, and that peers can connect to this node's.
-void check_ports(Services& services, Findings& findings);
+/// Checks that this node and `peers` can connect to each other's bricks.
+void check_ports(Services& services, const std::vector<Pool::Node>& peers, Findings& findings);
 /// Checks that certificates do not expire soon and that keys are private.
 void check_certificates(Services& services, Findings& findings);
 

@@ -24,10 +24,24 @@ void check_operation(Services& services, const NodeFacts& facts, Findings& findi
   for (Finding& one : list) findings.add(std::move(one));
 }
 
-void check_setup(Services& services, Findings& findings) {
-  check_peers(services, findings);
+std::vector<Pool::Node> all_connected_peers(const Services& services) {
+  std::vector<Pool::Node> peers = services.pool.others();
+  std::erase_if(peers, [](const Pool::Node& peer) { return !peer.is_connected; });
+  return peers;
+}
+
+std::vector<Pool::Node> next_connected_peer(const Services& services) {
+  const std::vector<Pool::Node> peers = all_connected_peers(services);
+  if (peers.empty()) return {};
+  return {*std::ranges::min_element(peers, {}, [&](const Pool::Node& peer) {
+    return std::pair(peer.contact.uuid < services.cluster.state().node, peer.contact.uuid);
+  })};
+}
+
+void check_setup(Services& services, const std::vector<Pool::Node>& peers, Findings& findings) {
+  check_peers(services, peers, findings);
   check_names(services, findings);
-  check_ports(services, findings);
+  check_ports(services, peers, findings);
   check_certificates(services, findings);
   const ClusterState& state = services.cluster.state();
   check_inherited_options(state, findings);

@@ -43,7 +43,7 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_bricks(services, facts, findings);
   check_operation(services, facts, findings);
   check_connections(services, findings);
-  check_setup(services, findings);
+  check_setup(services, all_connected_peers(services), findings);
   check_other_nodes(services, findings);
   return findings_json(findings);
 }

@@ -31,7 +31,7 @@ constexpr Nanos member_wait = milliseconds(2700);
 // How long polling callers reuse each result.
 constexpr Nanos member_age_max = seconds(1), backlog_age_max = seconds(3),
                 operation_age_max = seconds(10);
-// The checks of the setup connect to every brick of the pool, so they are repeated seldom.
+// The checks of the setup connect to the bricks of two nodes, so they are repeated seldom.
 constexpr Nanos setup_age_max = seconds(300), faulty_setup_age_max = seconds(30);
 // While a query is late, its previous result is reported up to this age.
 constexpr Nanos late_report_age_max = seconds(5), late_backlog_age_max = seconds(120),
@@ -120,7 +120,8 @@ Result<NodeReport> Health::ask(const Pool::Node& member, Age age) {
 
 NodeReport Health::node(Age age) {
   const Nanos until = services_.lane.now() + (age == Age::fresh ? checks_wait : polled_checks_wait);
-  const NodeFacts facts = services_.feature<Monitor>().node_facts(unless_fresh(age, seconds(1)));
+  NodeFacts facts = services_.feature<Monitor>().node_facts(unless_fresh(age, seconds(1)));
+  facts.is_for_pool_report = true;
   NodeReport report = report_of(facts);
   for (const Pool::Node& other : services_.pool.others())
     if (!other.is_connected) report.lost_peers.push_back(other.contact.uuid.text());
@@ -199,7 +200,7 @@ void Health::add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeRepor
   });
   of_setup = run(setup_checks_, is_setup_faulty_ ? faulty_setup_age_max : setup_age_max,
                  [this](Findings& all) {
-                   check_setup(services_, all);
+                   check_setup(services_, next_connected_peer(services_), all);
                    is_setup_faulty_ =
                        std::ranges::count(all.list(), Finding::State::problem, &Finding::state) > 0;
                  });

@@ -114,6 +114,7 @@ void watch_for_events(Services& services, Condition& changed) {
   const Nanos quorum_due = services.lane.now() + std::chrono::seconds(10);
   Observed peers, without_quorum, active_workers, faulty_workers, checkpoints;
   Observed snapshots = complete_snapshots(services.cluster.state());
+  std::vector<Shared<Snapshot>> records = services.cluster.state().snapshot_catalog.list;
   while (changed.wait(services.lane.now() + std::chrono::milliseconds(250)) != Wake::canceled) {
     post_differences(events, peers, connected_peers(services), "PEER_CONNECT", "PEER_DISCONNECT");
     if (services.lane.now() >= quorum_due)
@@ -125,6 +126,8 @@ void watch_for_events(Services& services, Condition& changed) {
                      nullptr);
     post_differences(events, checkpoints, reached_checkpoints(services),
                      "GEOREP_CHECKPOINT_COMPLETED", nullptr);
+    const std::vector<Shared<Snapshot>>& current = services.cluster.state().snapshot_catalog.list;
+    if (std::exchange(records, current) == current) continue;
     // Every node sees the same snapshots, so only the leader posts.
     Observed complete = complete_snapshots(services.cluster.state());
     if (!services.pool.is_leader()) snapshots = complete;

@@ -17,6 +17,10 @@ Contact contact_of(const raft::Member& member) {
   return value_of_text<Contact>(member.about, "contact").value_or(Contact{});
 }
 
+std::string name_of(const Contact& contact) {
+  return contact.hostnames.empty() ? contact.uuid.text() : contact.hostnames.front();
+}
+
 bool is_same_name(const std::string& one, const std::string& other) {
   return ::strcasecmp(one.c_str(), other.c_str()) == 0;
 }

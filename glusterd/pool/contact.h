@@ -29,6 +29,9 @@ std::string encode(const Contact& contact);
 /// Decodes the member's contact. All fields are empty if `about` is damaged.
 Contact contact_of(const raft::Member& member);
 
+/// The first host name, or the UUID if there is none.
+std::string name_of(const Contact& contact);
+
 /// Compares two host names without regard to letter case.
 bool is_same_name(const std::string& one, const std::string& other);
 /// Whether `host` is one of the contact's host names.

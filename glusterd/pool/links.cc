@@ -32,10 +32,6 @@ TransportOptions peer_options(TransportOptions::LocalPort from) {
   return options;
 }
 
-std::string name_of(const Contact& contact) {
-  return contact.hostnames.empty() ? contact.uuid.text() : contact.hostnames.front();
-}
-
 }  // namespace
 
 void Links::Mailbox::put(const std::string& message) {

@@ -1,5 +1,6 @@
 // Links: connections to the other members of the pool. Each member has one persistent connection
-// for Raft messages, and each request uses a connection of its own. All use TLS with pinned keys.
+// for Raft messages. Requests use a channel or a connection of their own. All use TLS with pinned
+// keys.
 #pragma once
 
 #include <deque>
@@ -21,6 +22,7 @@ namespace ashlar::glusterd {
 /// strings are part of the protocol and must not change.
 namespace pool_op {
 inline constexpr std::string_view link = "pool-link";
+inline constexpr std::string_view channel = "pool-channel";
 inline constexpr std::string_view propose = "pool-propose";
 inline constexpr std::string_view invite = "pool-invite";
 inline constexpr std::string_view join = "pool-join";

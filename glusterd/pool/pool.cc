@@ -69,6 +69,9 @@ Pool::Pool(Lane& lane, const Settings& settings, Cluster& cluster, FileOps& ops,
            .changed =
                [this] {
                  links_.follow(consensus_.members(), consensus_.self());
+                 std::erase_if(contacts_, [this](const auto& cached) {
+                   return consensus_.members().find(cached.first) == nullptr;
+                 });
                  members_changed_.notify_all();
                  notify_peer_change();
                }}) {}
@@ -125,8 +128,16 @@ void Pool::close() {
 
 // --- Members -------------------------------------------------------------------------------------
 
-std::string Pool::Node::name() const {
-  return contact.hostnames.empty() ? contact.uuid.text() : contact.hostnames.front();
+std::string Pool::Node::name() const { return name_of(contact); }
+
+// Every request looks at the contacts of all members, and decoding them would dominate its cost.
+const Contact& Pool::cached_contact(const raft::Member& member) const {
+  auto& [about, contact] = contacts_[member.id];
+  if (about != member.about) {
+    about = member.about;
+    contact = contact_of(member);
+  }
+  return contact;
 }
 
 std::vector<Pool::Node> Pool::others() const {
@@ -134,7 +145,7 @@ std::vector<Pool::Node> Pool::others() const {
   for (const raft::Member& member : consensus_.members().list) {
     if (member.role == Role::removed || member.id == consensus_.self()) continue;
     nodes.push_back(
-        {.contact = contact_of(member), .is_connected = links_.is_connected(member.id)});
+        {.contact = cached_contact(member), .is_connected = links_.is_connected(member.id)});
   }
   return nodes;
 }
@@ -163,7 +174,7 @@ std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
 Gfid Pool::leader() const {
   if (!consensus_.is_member()) return cluster_.state().node;
   const raft::Member* member = consensus_.members().find(consensus_.leader());
-  return member == nullptr ? Gfid::null() : contact_of(*member).uuid;
+  return member == nullptr ? Gfid::null() : cached_contact(*member).uuid;
 }
 
 std::vector<Gfid> Pool::reachable() const {
@@ -177,12 +188,17 @@ std::vector<Gfid> Pool::reachable() const {
 const raft::Member* Pool::member_of(const std::string& key) const {
   // A node that was taken out and came back is there twice.
   for (const raft::Member& member : std::views::reverse(consensus_.members().list))
-    if (contact_of(member).key == key) return &member;
+    if (cached_contact(member).key == key) return &member;
   return nullptr;
 }
 
 Result<cli_protocol::Reply> Pool::ask(const Node& node, const cli_protocol::Request& request,
                                       Nanos wait) const {
+  return channels_.ask(node.contact, request, wait);
+}
+
+Result<cli_protocol::Reply> Pool::instruct(const Node& node, const cli_protocol::Request& request,
+                                           Nanos wait) const {
   return links_.ask(node.contact, request, wait);
 }
 

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "glusterd/pool/channels.h"
 #include "glusterd/pool/consensus.h"
 #include "glusterd/pool/join_token.h"
 #include "glusterd/pool/links.h"
@@ -35,6 +37,8 @@ class Pool {
   /// Runs until close(). Suspends.
   void run(Answer answer);
   void close();
+  /// Follows close() when no request to a member is in progress any more. Suspends.
+  void close_channels() { channels_.close(); }
 
   // --- Membership --------------------------------------------------------------------------------
 
@@ -86,9 +90,13 @@ class Pool {
 
   // --- Requests between nodes --------------------------------------------------------------------
 
-  /// Suspends. errors  as Links::ask
+  /// Sends a question on the node's channel. Suspends. errors  as Channels::ask
   Result<cli_protocol::Reply> ask(const Node& node, const cli_protocol::Request& request,
                                   Nanos wait = std::chrono::seconds(60)) const;
+  /// As ask(), for a step of a command. It uses a new connection, so that a node that already hangs
+  /// does not find the request when it recovers. Suspends. errors  as Links::ask
+  Result<cli_protocol::Reply> instruct(const Node& node, const cli_protocol::Request& request,
+                                       Nanos wait = std::chrono::seconds(60)) const;
   /// Serves a TLS connection from another node. `ticket` is released once the peer proves to be a
   /// member. Suspends.
   void serve(std::unique_ptr<Transport> transport, PendingConnections::TicketPtr ticket);
@@ -101,6 +109,8 @@ class Pool {
   cli_protocol::Reply on_join(const cli_protocol::Request& request, InboundConnection& inbound);
   void accept_link(const cli_protocol::Request& request, InboundConnection& inbound,
                    PendingConnections::TicketPtr ticket);
+  void accept_channel(InboundConnection& inbound);
+  const Contact& cached_contact(const raft::Member& member) const;
   const raft::Member* member_of(const std::string& key) const;
 
   void notify_peer_change() const;
@@ -134,6 +144,9 @@ class Pool {
   std::function<void()> peer_changed_;
   JoinToken join_token_;
   Links links_;
+  mutable Channels channels_{lane_, links_};
+  /// By member id: the text in raft::Member::about, and what it decodes to.
+  mutable std::map<Gfid, std::pair<std::string, Contact>> contacts_;
   Consensus consensus_;
   Answer answer_;
   Mutex changing_;  // serializes changes of this node's membership

@@ -34,6 +34,7 @@ void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr
     const Result<Request> request = cli_protocol::decode_request(*text);
     if (!request) return log_.warning("{}: {}", inbound.name(), request.error().detail);
     if (request->op == pool_op::link) return accept_link(*request, inbound, std::move(ticket));
+    if (request->op == pool_op::channel && is_member) return accept_channel(inbound);
     if (!frames.send(cli_protocol::encode(answer(*request, inbound)))) return;
   }
 }
@@ -67,6 +68,13 @@ void Pool::accept_link(const Request& request, InboundConnection& inbound,
   if (!inbound.frames.send(cli_protocol::encode(reply)) || reply.op_ret != 0) return;
   ticket.reset();
   links_.serve(*from, inbound.transport, inbound.frames);
+}
+
+// answer() checks for each request that the sender is still a member.
+void Pool::accept_channel(InboundConnection& inbound) {
+  if (!inbound.frames.send(cli_protocol::encode(Reply{}))) return;
+  Channels::serve(inbound.transport, inbound.frames,
+                  [&](const Request& request) { return answer(request, inbound); });
 }
 
 Reply Pool::answer(const Request& request, InboundConnection& inbound) {

@@ -162,7 +162,7 @@ std::string restore_quota_script(const VolumeRecord& record,
       "quota() {{ gluster --mode=script volume quota {} \"$@\" || status=1; }}\n"
       "quota enable\n",
       volume);
-  for (const QuotaLimit& limit : record.quota_limits) {
+  for (const QuotaLimit& limit : *record.quota_limits) {
     const quota::Account account = account_of(limit);
     if (account.kind != quota::Account::Kind::directory) {
       script += fmt::format("echo 'GlusterFS has no limits for a {}. Left out:' {} >&2\n",

@@ -42,7 +42,8 @@ Result<BrickUsage> brick_usage_of(const Json& answer) {
                     .state = text_in(answer, field(quota_keys::state)),
                     .unreadable = number(quota_keys::unreadable),
                     .refusals = number(quota_keys::refusals),
-                    .digest = text_in(answer, field(quota_keys::digest))};
+                    .digest = text_in(answer, field(quota_keys::digest)),
+                    .report_id = text_in(answer, field(quota_keys::report_id))};
 }
 
 bool has_answered(const Result<Json>& answer) { return answer.has_value(); }
@@ -139,11 +140,33 @@ Outcome<Void> Quotas::exchange(const std::string& volume) {
   return Void{};
 }
 
+Outcome<Void> Quotas::exchange_account(const Volume& before, const quota::Account& account) {
+  TRY(VolumeRecord record, record_of(before.name));
+  if (record.volume.version != before.version + 1) return exchange(before.name);
+  Survey part{.volume = std::move(record.volume), .limits = {}, .bricks = {}};
+  const std::string text = account.text();
+  for (const QuotaLimit& limit : *record.quota_limits)
+    if (limit.account == text) part.limits.push_back(limit);
+  TRY(part, ask_for_usage(std::move(part), {}, Caller::command));
+  if (!part.missing_sets.empty()) return exchange(before.name);
+  quota::LimitTable limits = limit_table(part.volume, part.limits);
+  limits.try_emplace(account);
+  const Answers answers = ask(part.volume, Caller::command, [&](std::size_t i) -> Json {
+    if (!part.bricks[i]) return nullptr;
+    return {{field(quota_keys::request), "amend"},
+            {field(quota_keys::revision), std::to_string(part.volume.version)},
+            {field(quota_keys::limits), quota::encode(limits)},
+            {field(quota_keys::elsewhere), quota::encode(part.elsewhere(i))}};
+  });
+  for (std::size_t i = 0; i < answers.size(); ++i)
+    if (part.bricks[i] && !answers[i]) return exchange(before.name);
+  return Void{};
+}
+
 Outcome<Survey> Quotas::take_survey(const std::string& volume, quota::UsageTable accounts,
                                     Caller caller) {
   TRY(VolumeRecord record, record_of(volume));
-  Survey survey{
-      .volume = std::move(record.volume), .limits = std::move(record.quota_limits), .bricks = {}};
+  Survey survey{.volume = std::move(record.volume), .limits = *record.quota_limits, .bricks = {}};
   TRY(survey, ask_for_usage(std::move(survey), accounts, caller));
   if (!move_to_successors(survey, caller)) return survey;
   return ask_for_usage({.volume = survey.volume, .limits = survey.limits, .bricks = {}},
@@ -151,19 +174,50 @@ Outcome<Survey> Quotas::take_survey(const std::string& volume, quota::UsageTable
 }
 
 Outcome<Survey> Quotas::ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller) {
-  for (const QuotaLimit& limit : survey.limits) accounts[account_of(limit)] = {};
-  Json question = {{field(quota_keys::request), "report"},
-                   {field(quota_keys::accounts), quota::encode(accounts)}};
-  if (caller == Caller::command) question[field(quota_keys::wait)] = "yes";
-  const Answers answers = ask(survey.volume, caller, [&](std::size_t) { return question; });
-  if (std::ranges::none_of(answers, has_answered)) return unanswered(survey.volume, answers);
-  for (const Result<Json>& answer : answers) {
-    std::optional<BrickUsage>& brick = survey.bricks.emplace_back();
-    if (!answer) continue;
-    TRY(brick, or_refuse(brick_usage_of(*answer)));
+  survey.bricks.assign(survey.volume.bricks.size(), std::nullopt);
+  if (caller == Caller::timer) survey.bricks = ask_for_changes(survey);
+  Json question;
+  const Answers answers = ask(survey.volume, caller, [&](std::size_t i) -> Json {
+    if (survey.bricks[i]) return nullptr;
+    if (!question.is_null()) return question;
+    for (const QuotaLimit& limit : survey.limits) accounts[account_of(limit)] = {};
+    question = {{field(quota_keys::request), "report"},
+                {field(quota_keys::accounts), quota::encode(accounts)}};
+    question[field(caller == Caller::command ? quota_keys::wait : quota_keys::since)] = "yes";
+    return question;
+  });
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (!answers[i]) continue;
+    TRY(survey.bricks[i], or_refuse(brick_usage_of(*answers[i])));
   }
+  if (std::ranges::none_of(survey.bricks, [](const auto& brick) { return brick.has_value(); }))
+    return unanswered(survey.volume, answers);
   survey.add_up();
   return survey;
+}
+
+/// Brings the reports of the previous periodic exchange up to date. The result is empty for each
+/// brick that has to be asked for all accounts.
+std::vector<std::optional<BrickUsage>> Quotas::ask_for_changes(const Survey& survey) {
+  std::vector<std::optional<BrickUsage>> reports(survey.volume.bricks.size());
+  const auto previous = latest_.find(survey.volume.name);
+  if (previous == latest_.end() || previous->second.volume.bricks != survey.volume.bricks ||
+      previous->second.limits != survey.limits)
+    return reports;
+  std::vector<std::optional<BrickUsage>> earlier = previous->second.bricks;
+  const Answers answers = ask(survey.volume, Caller::timer, [&](std::size_t i) -> Json {
+    if (!earlier[i] || earlier[i]->report_id.empty()) return nullptr;
+    return {{field(quota_keys::request), "report"},
+            {field(quota_keys::since), earlier[i]->report_id}};
+  });
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (!answers[i]) continue;
+    Result<BrickUsage> changes = brick_usage_of(*answers[i]);
+    if (!changes || changes->report_id.empty()) continue;
+    changes->usage.merge(earlier[i]->usage);  // adds the accounts that have not changed
+    reports[i] = *std::move(changes);
+  }
+  return reports;
 }
 
 void Quotas::distribute(const Survey& survey, Caller caller) {
@@ -199,7 +253,7 @@ Outcome<VolumeRecord> Quotas::record_of(const std::string& volume) {
   // The limits apply even while the pool cannot commit them. The next call tries again.
   const SetQuotaLimits command{.volume = volume,
                                .quota_version = record.volume.quota_version,
-                               .limits = record.quota_limits,
+                               .limits = *record.quota_limits,
                                .is_import = true};
   if (pool_.has_majority() && cluster_.commit(command))
     log_.info("volume {}: imported {} quota limits of GlusterFS", volume, command.limits.size());

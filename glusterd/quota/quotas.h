@@ -47,6 +47,9 @@ class Quotas final : public Feature, public Component {
   Outcome<Survey> survey(const std::string& volume, const quota::UsageTable& more_accounts = {});
   /// Sends every brick the limits and the usage on the other bricks.
   Outcome<Void> exchange(const std::string& volume);
+  /// As exchange(), after one command has changed the limits of `account` in the volume `before`.
+  /// Its cost does not depend on the other limits, unless a brick has missed a change.
+  Outcome<Void> exchange_account(const Volume& before, const quota::Account& account);
   /// Moves the limits of directories that have been restored from the recycle bin, without waiting
   /// for the next exchange.
   Outcome<Void> follow_restores(const std::string& volume);
@@ -68,6 +71,7 @@ class Quotas final : public Feature, public Component {
   void post_alerts(const Survey& survey);
   Outcome<Survey> take_survey(const std::string& volume, quota::UsageTable accounts, Caller caller);
   Outcome<Survey> ask_for_usage(Survey survey, quota::UsageTable accounts, Caller caller);
+  std::vector<std::optional<BrickUsage>> ask_for_changes(const Survey& survey);
   std::vector<QuotaLimit> moves_to_successors(const Survey& survey, Caller caller);
   bool move_to_successors(Survey& survey, Caller caller);
   void distribute(const Survey& survey, Caller caller);

@@ -61,11 +61,12 @@ bool has_online_brick(Services& services, const std::string& name) {
 
 }  // namespace
 
-void Quotas::check(Services& services, const NodeFacts&, Findings& all) {
+void Quotas::check(Services& services, const NodeFacts& facts, Findings& all) {
   std::vector<std::string> names;
   for (const auto& [name, record] : services.cluster.state().volumes)
     if (record.volume.status == VolumeStatus::started &&
-        is_enabled(record.volume, "features.quota"))
+        is_enabled(record.volume, "features.quota") &&
+        (!facts.is_for_pool_report || is_supervised(record.volume)))
       names.push_back(name);
   if (names.empty()) return;
   const auto surveys = parallel(names, [&](const std::string& name) { return survey(name); });
@@ -123,7 +124,7 @@ void Quotas::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {
 
 Outcome<Json> Quotas::volume_section(Services& services, const VolumeRecord& record) {
   std::set<std::pair<std::string, bool>> lists;
-  for (const QuotaLimit& limit : record.quota_limits)
+  for (const QuotaLimit& limit : *record.quota_limits)
     lists.emplace(kind_name(account_of(limit)), limit.is_objects);
   Json limits = Json::array();
   std::set<std::string> warnings;

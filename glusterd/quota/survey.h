@@ -19,6 +19,7 @@ struct BrickUsage {
   std::string state;
   std::uint64_t unreadable = 0, refusals = 0;
   std::string digest = {};
+  std::string report_id = {};
 };
 
 struct Survey {

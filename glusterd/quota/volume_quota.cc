@@ -116,7 +116,8 @@ Outcome<Void> enable_quota(Services& services, const std::string& name) {
 }
 
 /// Sets a limit, or removes it if `hard` is 0. Without a percentage, it keeps the present one.
-Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fields& fields) {
+/// Returns the account of the limit.
+Outcome<Account> set_limit(Services& services, const VolumeRecord& record, const Fields& fields) {
   QuotaLimit limit;
   TRY(limit.is_objects, fields.boolean("objects"));
   TRY(limit.hard, fields.number("hard"));
@@ -140,7 +141,8 @@ Outcome<Void> set_limit(Services& services, const VolumeRecord& record, const Fi
                                     record.volume.name, name));
   limit.account = account->text();
   limit.name = name;
-  return commit_limits(services, record.volume, {limit});
+  TRY_VOID(commit_limits(services, record.volume, {limit}));
+  return *account;
 }
 
 /// Also drops the limits of removed directories, which is safe once all bricks have answered. With
@@ -152,7 +154,7 @@ Outcome<Void> recount_bricks(Services& services, const VolumeRecord& record,
   TRY(const auto targets, limited_targets(services, record.volume, record.quota_limits));
   std::vector<QuotaLimit> removed;
   for (std::size_t i = 0; i < targets.size(); ++i)
-    if (!targets[i].account) removed.emplace_back(record.quota_limits[i]).hard = 0;
+    if (!targets[i].account) removed.emplace_back((*record.quota_limits)[i]).hard = 0;
   return removed.empty() ? Void{} : commit_limits(services, record.volume, std::move(removed));
 }
 
@@ -160,7 +162,6 @@ Outcome<Void> change_enabled_quota(Services& services, const std::string& name,
                                    const std::string& action, const Fields& fields,
                                    std::vector<std::string>& warnings) {
   TRY(const VolumeRecord record, services.feature<Quotas>().record_of(name));
-  if (action == "limit") return set_limit(services, record, fields);
   if (action == "recount") return recount_bricks(services, record, warnings);
   if (action != "alert-time" && action != "soft-timeout" && action != "hard-timeout" &&
       action != "default-soft-limit")
@@ -181,9 +182,18 @@ Outcome<Json> change_quota(Services& services, const Fields& fields) {
     return Json::object();
   }
   std::vector<std::string> warnings;
-  TRY_VOID(action == "enable" ? enable_quota(services, name)
-                              : change_enabled_quota(services, name, action, fields, warnings));
-  if (const Outcome<Void> sent = services.feature<Quotas>().exchange(name); !sent)
+  Quotas& quotas = services.feature<Quotas>();
+  Outcome<Void> sent;
+  if (action == "limit") {
+    TRY(const VolumeRecord record, quotas.record_of(name));
+    TRY(const Account account, set_limit(services, record, fields));
+    sent = quotas.exchange_account(record.volume, account);
+  } else {
+    TRY_VOID(action == "enable" ? enable_quota(services, name)
+                                : change_enabled_quota(services, name, action, fields, warnings));
+    sent = quotas.exchange(name);
+  }
+  if (!sent)
     warnings.push_back("the change takes effect when the bricks answer: " + sent.error().text);
   return warnings.empty() ? Json::object() : Json{{"warnings", warnings}};
 }
@@ -205,7 +215,7 @@ Outcome<std::vector<QuotaTarget>> listed_targets(Services& services, const Volum
   TRY(const std::vector<std::string> names, fields.texts("names"));
   if (!names.empty()) return named_targets(services, record.volume, fields);
   TRY(const std::string kind, fields.text("kind"));
-  std::vector<QuotaLimit> limits = record.quota_limits;
+  std::vector<QuotaLimit> limits = *record.quota_limits;
   std::erase_if(limits, [&](const QuotaLimit& limit) {
     return limit.is_objects != is_objects || kind != kind_name(account_of(limit));
   });

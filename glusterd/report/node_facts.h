@@ -55,6 +55,8 @@ struct HealFacts {
 struct NodeFacts {
   std::string uuid;
   bool has_majority = true;
+  /// All nodes run the checks, so one of them is enough for a check that covers a whole volume.
+  bool is_for_pool_report = false;
   std::vector<PeerFacts> peers;
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;

@@ -6,11 +6,25 @@
 
 #include "glusterd/services/bricks.h"
 #include "glusterd/state/state_text.h"
+#include "protocol/json/bytes.h"
 
 namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
+
+/// Whether the action only passes a question to a running brick or reads its state. Its receiver
+/// needs nothing but the names of the volume and the brick.
+bool is_question(std::string_view action) {
+  return action == brick_action::ask || action == brick_action::is_online ||
+         action == brick_action::read_copy;
+}
+
+/// The part of encode() that identifies the brick. A reader uses defaults for the other fields.
+std::string encode_name(const Brick& brick) {
+  return json_bytes::encode(
+      {{"host", brick.host}, {"path", brick.path}, {"node", brick.node.text()}});
+}
 
 }  // namespace
 
@@ -28,19 +42,24 @@ std::vector<Brick> Bricks::reachable_bricks(const Volume& volume, std::string_vi
 Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume& volume,
                                                 const std::vector<Brick>& bricks,
                                                 const Json& more) {
+  const bool asks = is_question(action);
+  const std::string volume_text =
+      asks ? json_bytes::encode({{"name", volume.name}}) : encode(volume);
   std::vector<std::pair<Pool::Node, Json>> remote_ops;
   for (const Pool::Node& node : pool_.others()) {
     Json texts = Json::array();
     for (const Brick& brick : bricks)
-      if (brick.node == node.contact.uuid) texts.push_back(encode(brick));
+      if (brick.node == node.contact.uuid)
+        texts.push_back(asks ? encode_name(brick) : encode(brick));
     if (texts.empty() || !node.is_connected) continue;
-    Json args = {{"action", action}, {"volume", encode(volume)}, {"bricks", std::move(texts)}};
+    Json args = {{"action", action}, {"volume", volume_text}, {"bricks", std::move(texts)}};
     if (more.is_object()) args.update(more);
     remote_ops.emplace_back(node, std::move(args));
   }
   const auto answers = parallel(remote_ops, [&](const auto& remote_op) {
-    return pool_.ask(remote_op.first,
-                     {.op = std::string(pool_op::bricks), .args = remote_op.second, .command = ""});
+    const cli_protocol::Request request{
+        .op = std::string(pool_op::bricks), .args = remote_op.second, .command = ""};
+    return asks ? pool_.ask(remote_op.first, request) : pool_.instruct(remote_op.first, request);
   });
   std::vector<Json> data;
   for (std::size_t i = 0; i < answers.size(); ++i) {

@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <ranges>
 
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
@@ -15,6 +17,8 @@ namespace {
 
 // The op-version assumed for a client that reports none.
 constexpr std::int64_t oldest_op_version = 1;
+// A connection that has requested more volfiles is notified of every change.
+constexpr std::size_t watched_keys_max = 4;
 
 Outcome<Void> check_client_version(const ClusterState& state, const std::string& key,
                                    std::pair<std::int64_t, std::int64_t> op_versions) {
@@ -101,7 +105,13 @@ void HandshakeProgram::getspec(IncomingCall& call) {
   Connection& connection = call.connection();
   const PeerAddress& peer = connection.peer();
   // Subscribe first, so that the client does not miss a change between the read and the reply.
-  watching_.insert(&connection);
+  const Subject subject = subject_of(request->key);
+  const std::string key = subject.volume.empty() ? "" : request->key;
+  std::map<std::string, Subject>& watched = watching_[&connection];
+  if (watched.size() < watched_keys_max || watched.contains(key))
+    watched[key] = subject;
+  else
+    watched[""] = {};
   Spec spec = find_volfile(request->key, peer.is_privileged, versions);
   if (!spec && spec.error() == EACCES) {
     Log("management")
@@ -152,13 +162,38 @@ void HandshakeProgram::snapshot_info(IncomingCall& call) {
   call.reply_message(reply);
 }
 
-void HandshakeProgram::announce_change() {
-  for (Connection* connection : watching_)
-    connection->post_message(msg::programs::callback, msg::fetchspec, msg::Empty{});
+HandshakeProgram::Subject HandshakeProgram::subject_of(const std::string& key) const {
+  const ClusterState& state = cluster_.state();
+  const Result<VolfileId> id = parse_volfile_id(key);
+  if (!id) return {};
+  if (const Snapshot* snapshot = snapshot_of_volfile(state, *id)) {
+    if (!is_active(state, *snapshot)) return {};
+    return {.volume = snapshot->origin.name, .snapshot = snapshot->id};
+  }
+  if (!id->snapshot.empty() || state.find(id->volume) == nullptr) return {};
+  return {.volume = id->volume, .is_generated = generators_.contains(id->kind)};
+}
+
+// Every change of a volume changes its volfiles, which contain its version.
+bool HandshakeProgram::is_affected(const Subject& subject, const Change& change) const {
+  if (subject.volume.empty() || change.cluster_options || change.identity || change.peers ||
+      std::ranges::count(change.volumes, subject.volume) > 0)
+    return true;
+  if (subject.is_generated) return change.settings || change.snapshots;
+  if (subject.snapshot.is_null() || !change.snapshots) return false;
+  const Snapshot* snapshot = cluster_.state().snapshot_catalog.find(subject.snapshot);
+  return snapshot == nullptr || !is_active(cluster_.state(), *snapshot);
+}
+
+void HandshakeProgram::announce_change(const Change& change) {
+  const auto is_changed = [&](const auto& watched) { return is_affected(watched.second, change); };
+  for (const auto& [connection, watched] : watching_)
+    if (std::ranges::any_of(watched, is_changed))
+      connection->post_message(msg::programs::callback, msg::fetchspec, msg::Empty{});
 }
 
 void HandshakeProgram::ask_for_statedump(const std::string& address, std::uint32_t pid) {
-  for (Connection* connection : watching_) {
+  for (Connection* connection : std::views::keys(watching_)) {
     if (connection->peer().host != address) continue;
     connection->post_message(msg::programs::callback, msg::statedump, msg::StatedumpBody{pid});
   }

@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
@@ -40,12 +39,20 @@ class HandshakeProgram final : public Program {
   /// Makes find_volfile() generate the volfiles of this kind.
   void generate(VolfileKind kind, Generator generator) { generators_[kind] = std::move(generator); }
 
-  /// Sends FETCHSPEC to every connection that requested a volfile. Does not suspend.
-  void announce_change();
+  /// Sends FETCHSPEC to the connections whose volfiles the change affects. Does not suspend.
+  void announce_change(const Change& change);
   /// Asks the client with that pid on that host to write a statedump. Does not suspend.
   void ask_for_statedump(const std::string& address, std::uint32_t pid);
 
  private:
+  /// What a requested volfile depends on, besides the pool's options and peers.
+  struct Subject {
+    std::string volume = {};  // empty if it is unknown, so that every change may affect the volfile
+    Gfid snapshot = {};
+    bool is_generated = false;  // it may also depend on the settings and on all snapshots
+  };
+  Subject subject_of(const std::string& key) const;
+  bool is_affected(const Subject& subject, const Change& change) const;
   void getspec(IncomingCall& call);
   void volume_info(IncomingCall& call);
   void snapshot_info(IncomingCall& call);
@@ -53,7 +60,7 @@ class HandshakeProgram final : public Program {
   const Settings& settings_;
   const Cluster& cluster_;
   std::map<VolfileKind, Generator> generators_;
-  std::set<Connection*> watching_;
+  std::map<Connection*, std::map<std::string, Subject>> watching_;  // by the key of the request
 };
 
 }  // namespace ashlar::glusterd

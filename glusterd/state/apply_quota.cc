@@ -22,7 +22,7 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command) {
          {"features.quota-deem-statfs", "features.default-soft-limit", "features.soft-timeout",
           "features.hard-timeout", "features.alert-time"})
       drop_option(*record, key);
-    record->quota_limits.clear();
+    record->quota_limits = QuotaLimits();
     record->has_quota_limits = false;
   } else if (!is_enabled(volume, "features.quota")) {
     ++volume.quota_version;
@@ -46,7 +46,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetQuotaLimits& command
     return refuse(fmt::format(
         "the limits that GlusterFS set on volume {} have not been imported yet; repeat the command",
         command.volume));
-  std::vector<QuotaLimit>& limits = record->quota_limits;
+  std::vector<QuotaLimit>& limits = record->quota_limits.edit();
   for (const QuotaLimit& wanted : command.limits) {
     const auto present = std::ranges::find_if(limits, [&](const QuotaLimit& limit) {
       return limit.account == wanted.account && limit.is_objects == wanted.is_objects;

@@ -16,8 +16,8 @@ namespace {
 namespace code = cli_protocol::op_errno;
 
 Outcome<Snapshot*> snapshot_in_phase(ClusterState& state, const Gfid& id, SnapshotPhase phase) {
-  for (Snapshot& one : state.snapshot_catalog.list)
-    if (one.id == id && one.phase == phase) return &one;
+  for (Shared<Snapshot>& one : state.snapshot_catalog.list)
+    if (one->id == id && one->phase == phase) return &one.edit();
   return refuse("the snapshot was deleted in the meantime", code::no_such_snapshot);
 }
 
@@ -173,7 +173,7 @@ Outcome<Change> apply_command(ClusterState& state, const BeginSnapshot& command)
   Volume served = volume_of_copies(state, snapshot);
   if (snapshot.is_clone()) served.name = snapshot.name;
   TRY_VOID(check_lengths(served, served.bricks));
-  state.snapshot_catalog.list.push_back(std::move(snapshot));
+  state.snapshot_catalog.list.emplace_back(std::move(snapshot));
   return Change{.snapshots = true};
 }
 
@@ -288,22 +288,22 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
   if (snapshot->is_sharded) set_option(*record, "features.shard", "on");
   ++volume.version;
   update_op_versions(*record);
-  std::vector<Snapshot>& list = state.snapshot_catalog.list;
-  const auto place = list.begin() + (snapshot - list.data());
+  std::vector<Shared<Snapshot>>& list = state.snapshot_catalog.list;
+  const auto place = std::ranges::find(list, snapshot->id, &Snapshot::id);
   std::rotate(place, place + 1, list.end());
   return Change{.volumes = {volume.name}, .snapshots = true};
 }
 
 Outcome<Change> apply_command(ClusterState& state, const FinishSnapshotBricks& command) {
-  std::vector<Snapshot>& list = state.snapshot_catalog.list;
+  std::vector<Shared<Snapshot>>& list = state.snapshot_catalog.list;
   const auto found = std::ranges::find(list, command.id, &Snapshot::id);
   if (found != list.end() && command.is_heal) {
-    for (const std::string& brick : command.bricks) found->stale_bricks.erase(brick);
+    for (const std::string& brick : command.bricks) found->edit().stale_bricks.erase(brick);
     return Change{.snapshots = true};
   }
-  if (found == list.end() || found->phase <= SnapshotPhase::complete) return Change{};
-  for (const std::string& brick : command.bricks) found->pending_bricks.erase(brick);
-  if (found->pending_bricks.empty()) list.erase(found);
+  if (found == list.end() || (*found)->phase <= SnapshotPhase::complete) return Change{};
+  for (const std::string& brick : command.bricks) found->edit().pending_bricks.erase(brick);
+  if ((*found)->pending_bricks.empty()) list.erase(found);
   return Change{.snapshots = true};
 }
 

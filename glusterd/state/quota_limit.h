@@ -3,6 +3,9 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
+
+#include "glusterd/state/size/shared.h"
 
 namespace ashlar::glusterd {
 
@@ -16,5 +19,8 @@ struct QuotaLimit {
 
   friend bool operator==(const QuotaLimit&, const QuotaLimit&) = default;
 };
+
+/// A volume shares its limits with its snapshots, and with the copies of the configuration.
+using QuotaLimits = Shared<std::vector<QuotaLimit>>;
 
 }  // namespace ashlar::glusterd

@@ -30,7 +30,7 @@ bool switch_setting(const KeyValues& options, const char* key) {
 
 const Snapshot* SnapshotCatalog::find(const Gfid& id) const {
   const auto found = std::ranges::find(list, id, &Snapshot::id);
-  return found == list.end() ? nullptr : &*found;
+  return found == list.end() ? nullptr : &**found;
 }
 
 const Snapshot* SnapshotCatalog::find(std::string_view name) const {

@@ -57,7 +57,7 @@ struct Snapshot {
   /// Whether the next two members have the volume's settings at the time of the snapshot.
   bool has_options = false;
   std::map<std::string, std::string> options = {};
-  std::vector<QuotaLimit> quota_limits = {};
+  QuotaLimits quota_limits = {};
   /// The bricks whose copies lack changes, because the snapshot was taken before their heal had
   /// ended. Self-heal completes these copies while the snapshot is active.
   std::set<std::string> stale_bricks = {};
@@ -82,7 +82,7 @@ struct SnapshotSchedule {
 
 struct SnapshotCatalog {
   /// Oldest first, except that a restore moves its snapshot to the end.
-  std::vector<Snapshot> list;
+  std::vector<Shared<Snapshot>> list;
   std::map<std::string, SnapshotSchedule> schedules;  // by volume
 
   const Snapshot* find(const Gfid& id) const;

@@ -76,7 +76,7 @@ CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) 
     else if (parse_boolean(value).value_or(true))
       settings.dropped.push_back(key);
   }
-  if (is_supported) settings.quota_limits = origin.quota_limits;
+  if (is_supported) settings.quota_limits = *origin.quota_limits;
   return settings;
 }
 
@@ -88,8 +88,8 @@ std::vector<std::string> lost_protections(const ClusterState& state, const Snaps
     if (option != nullptr && option->protects_files && old != effective_value(now.volume, key))
       lost.push_back(fmt::format("{} {}", key, old));
   }
-  for (const QuotaLimit& old : then.quota_limits) {
-    const bool remains = std::ranges::any_of(now.quota_limits, [&](const QuotaLimit& limit) {
+  for (const QuotaLimit& old : *then.quota_limits) {
+    const bool remains = std::ranges::any_of(*now.quota_limits, [&](const QuotaLimit& limit) {
       return limit.account == old.account && limit.is_objects == old.is_objects;
     });
     if (!remains) lost.push_back("a quota limit on " + old.name);

@@ -34,7 +34,7 @@ struct VolumeRecord {
   /// unchanged.
   std::map<std::string, KeyValues> brick_extras = {};
   /// In the order in which they were first set.
-  std::vector<QuotaLimit> quota_limits = {};
+  QuotaLimits quota_limits = {};
   /// False while quota is disabled, and until the limits that GlusterFS has set are imported.
   bool has_quota_limits = false;
   Georep georep = {};

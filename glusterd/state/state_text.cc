@@ -2,10 +2,12 @@
 // names, which journals store and peers exchange: a rename of such a member changes the format.
 #include "glusterd/state/state_text.h"
 
+#include <algorithm>
 #include <set>
 #include <type_traits>
 
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/size/state_size.h"
 #include "protocol/json/bytes.h"
 
 namespace ashlar {
@@ -45,6 +47,15 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessKey, name, id, secret, uid
 
 namespace glusterd {
 
+template <class T>
+static void to_json(nlohmann::json& json, const Shared<T>& shared) {
+  json = *shared;
+}
+template <class T>
+static void from_json(const nlohmann::json& json, Shared<T>& shared) {
+  shared = json.get<T>();
+}
+
 // Gives a command its fields, and the name under which journals store it.
 #define ASHLAR_COMMAND(Type, name, ...)                              \
   NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Type, __VA_ARGS__) \
@@ -74,7 +85,54 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, name, id, description,
                                                 new_bricks, has_options, options, quota_limits,
                                                 stale_bricks)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotSchedule, interval_s, keep, last_run_s)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(SnapshotCatalog, list, schedules)
+
+static void to_json(nlohmann::json& json, const SnapshotCatalog& catalog) {
+  json = {{"list", catalog.list}, {"schedules", catalog.schedules}};
+}
+
+/// Returns the position of `list` among `distinct`, to which it is added if it is new.
+template <class List>
+static std::size_t position_among(std::vector<List>& distinct, const List& list) {
+  const auto found = std::find(distinct.rbegin(), distinct.rend(), list);
+  if (found != distinct.rend()) return static_cast<std::size_t>(distinct.rend() - found) - 1;
+  distinct.push_back(list);
+  return distinct.size() - 1;
+}
+
+/// The form of a large catalog, which has each distinct list of bricks and of limits once. Its
+/// `list` is not an array, so that an earlier release rejects it instead of misreading it.
+static nlohmann::json with_shared_lists(const SnapshotCatalog& catalog) {
+  std::vector<std::vector<Brick>> bricks;
+  std::vector<QuotaLimits> limits;
+  nlohmann::json records = nlohmann::json::array();
+  for (Snapshot record : catalog.list) {
+    const std::size_t its_bricks = position_among(bricks, std::exchange(record.origin.bricks, {}));
+    const std::size_t its_limits = position_among(limits, record.quota_limits);
+    record.quota_limits = QuotaLimits();
+    records.push_back({{"record", record}, {"bricks", its_bricks}, {"limits", its_limits}});
+  }
+  return {{"list", {{"records", std::move(records)}, {"bricks", bricks}, {"limits", limits}}},
+          {"schedules", catalog.schedules}};
+}
+
+static void from_json(const nlohmann::json& json, SnapshotCatalog& catalog) {
+  catalog = {.list = {}, .schedules = json.value("schedules", decltype(catalog.schedules){})};
+  const auto list = json.find("list");
+  if (list == json.end()) return;
+  if (!list->is_object()) {
+    list->get_to(catalog.list);
+    return;
+  }
+  const auto bricks = list->at("bricks").get<std::vector<std::vector<Brick>>>();
+  const auto limits = list->at("limits").get<std::vector<QuotaLimits>>();
+  for (const nlohmann::json& one : list->at("records")) {
+    auto record = one.at("record").get<Snapshot>();
+    record.origin.bricks = bricks.at(one.at("bricks").get<std::size_t>());
+    record.quota_limits = limits.at(one.at("limits").get<std::size_t>());
+    catalog.list.emplace_back(std::move(record));
+  }
+}
+
 ASHLAR_COMMAND(BeginSnapshot, "begin-snapshot", snapshot)
 ASHLAR_COMMAND(FinishSnapshot, "finish-snapshot", id, expired, stale_bricks)
 ASHLAR_COMMAND(FinishClone, "finish-clone", id, username, password, options, quota_limits)
@@ -200,6 +258,10 @@ std::string encode(const SnapshotCatalog& catalog) { return text_of_value(catalo
 Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::string_view file) {
   return value_of_text<SnapshotCatalog>(text, file);
 }
+std::string encode(const Snapshot& snapshot) { return text_of_value(snapshot); }
+Result<Snapshot> decode_snapshot(std::string_view text, std::string_view file) {
+  return value_of_text<Snapshot>(text, file);
+}
 
 std::string encode(const PoolSettings& settings) { return text_of_value(settings); }
 Result<PoolSettings> decode_settings(std::string_view text, std::string_view source) {
@@ -207,14 +269,17 @@ Result<PoolSettings> decode_settings(std::string_view text, std::string_view sou
 }
 
 std::string encode(const ClusterState& state) {
-  return text_of_value(Common{.op_version = state.op_version,
-                              .volumes = state.volumes,
-                              .options = state.options,
-                              .options_version = state.options_version,
-                              .snapshots = state.snapshots,
-                              .deleted_snapshots = state.deleted_snapshots,
-                              .snapshot_catalog = state.snapshot_catalog,
-                              .settings = state.settings});
+  const bool shares_lists = has_large_catalog(state);
+  Json json = Common{.op_version = state.op_version,
+                     .volumes = state.volumes,
+                     .options = state.options,
+                     .options_version = state.options_version,
+                     .snapshots = state.snapshots,
+                     .deleted_snapshots = state.deleted_snapshots,
+                     .snapshot_catalog = shares_lists ? SnapshotCatalog{} : state.snapshot_catalog,
+                     .settings = state.settings};
+  if (shares_lists) json["snapshot_catalog"] = with_shared_lists(state.snapshot_catalog);
+  return json_bytes::encode(json);
 }
 
 Result<Void> decode(std::string_view text, ClusterState& state) {

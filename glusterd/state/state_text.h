@@ -18,6 +18,8 @@ std::string encode(const Volume& volume);
 Result<Volume> decode_volume(std::string_view text);
 std::string encode(const SnapshotCatalog& catalog);
 Result<SnapshotCatalog> decode_snapshot_catalog(std::string_view text, std::string_view file);
+std::string encode(const Snapshot& snapshot);
+Result<Snapshot> decode_snapshot(std::string_view text, std::string_view file);
 std::string encode(const Georep& georep);
 Result<Georep> decode_georep(std::string_view text);
 std::string encode(const PoolSettings& settings);

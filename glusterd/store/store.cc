@@ -39,7 +39,7 @@ Result<Void> Store::save(const ClusterState& after, const Change& change) {
   if (change.identity) TRY_VOID(save_identity(after));
   if (change.cluster_options) TRY_VOID(save_options(after));
   if (change.peers) TRY_VOID(save_peers(after));
-  if (change.snapshots) TRY_VOID(save_snapshot_catalog(after));
+  if (change.snapshots) TRY_VOID(catalog_files_.save(after));
   if (change.snapshots) TRY_VOID(remove_snapshots(after));
   for (const std::string& name : change.volumes) TRY_VOID(save_volume(after, name));
   if (change.settings) TRY_VOID(save_settings(after));
@@ -73,12 +73,6 @@ Result<Void> Store::save_peers(const ClusterState& state) {
     if (std::ranges::find(wanted, name) == wanted.end())
       TRY_VOID(disk_.remove_file(path("peers/" + name)));
   return Void{};
-}
-
-// The file is in pool/, which an export for GlusterFS leaves out.
-Result<Void> Store::save_snapshot_catalog(const ClusterState& state) {
-  TRY_VOID(disk_.make_directory(path("pool"), 0700));
-  return replace_file(disk_, path("pool/snapshots.json"), encode(state.snapshot_catalog));
 }
 
 Result<Void> Store::remove_snapshots(const ClusterState& state) {

@@ -18,6 +18,7 @@
 #include "core/log.h"
 #include "core/result.h"
 #include "glusterd/state/state.h"
+#include "glusterd/store/catalog_files.h"
 #include "glusterd/store/file_ops.h"
 
 namespace ashlar::glusterd {
@@ -93,7 +94,6 @@ class Store {
   Result<Void> save_identity(const ClusterState& state);
   Result<Void> save_options(const ClusterState& state);
   Result<Void> save_peers(const ClusterState& state);
-  Result<Void> save_snapshot_catalog(const ClusterState& state);
   Result<Void> save_settings(const ClusterState& state);
   Result<Void> remove_snapshots(const ClusterState& state);
   Result<Void> save_volume(const ClusterState& state, const std::string& name);
@@ -119,6 +119,7 @@ class Store {
   RelaxedSyncOps ops_{disk_};  // for the files of volumes
   const std::string directory_;
   const std::string home_;
+  CatalogFiles catalog_files_{disk_, path("pool")};
   BrickPorts ports_;
   Log log_{"management"};
 };

@@ -176,16 +176,14 @@ Result<Void> Store::load_snapshots(ClusterState& state) {
 // A restore writes the catalog first and the volume's `info` second. If the volume still has its
 // old id, the restore was interrupted in between and has not happened.
 Result<Void> Store::load_snapshot_catalog(ClusterState& state) {
-  const std::string file = path("pool/snapshots.json");
-  TRY(const std::string text, read_if_there(file));
-  if (text.empty()) return Void{};
-  TRY(state.snapshot_catalog, decode_snapshot_catalog(text, file));
+  TRY(state.snapshot_catalog, catalog_files_.load());
   if (ops_.is_journaled()) return Void{};
-  for (Snapshot& snapshot : state.snapshot_catalog.list) {
-    const VolumeRecord* record = state.find(snapshot.origin.name);
-    if (snapshot.phase != SnapshotPhase::restoring || record == nullptr ||
-        record->volume.id != snapshot.id_before_restore)
+  for (Shared<Snapshot>& stored : state.snapshot_catalog.list) {
+    const VolumeRecord* record = state.find(stored->origin.name);
+    if (stored->phase != SnapshotPhase::restoring || record == nullptr ||
+        record->volume.id != stored->id_before_restore)
       continue;
+    Snapshot& snapshot = stored.edit();
     snapshot.phase = SnapshotPhase::complete;
     snapshot.pending_bricks.clear();
     snapshot.new_bricks.clear();

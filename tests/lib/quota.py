@@ -93,3 +93,16 @@ def enable_with_many_limits(volume, paths):
     file.write_text(json.dumps(stored))
     volume.node.start_glusterd()
     quota(volume, "recount")
+
+
+def enable_with_user_limits(volume, count, name_bytes=40):
+    """Gives the users from 10,000 on a limit each, in the same way. The volume's node must be in no pool."""
+    quota(volume, "enable")
+    volume.node.kill_glusterd()
+    file = volume.node.state / "vols" / volume.name / "quota.json"
+    stored = json.loads(file.read_text())
+    stored["fields"]["limits"] = [{"account": f"user:{10_000 + number}", "hard": 1 << 40, "name": "u" * name_bytes}
+                                  for number in range(count)]
+    file.write_text(json.dumps(stored))
+    volume.node.start_glusterd()
+    wait_until_counted(volume)

@@ -54,9 +54,14 @@ Outcome<std::vector<SelectedSnapshot>> select_snapshots(Services& services, cons
     return refuse(fmt::format("Volume ({}) does not exist", volume),
                   cli_protocol::op_errno::no_such_volume);
   std::vector<SelectedSnapshot> selected;
+  const auto is_wanted = [&](const std::string& its_name, const std::string& its_volume) {
+    return (name.empty() || its_name == name) && (volume.empty() || its_volume == volume);
+  };
   for (const SnapshotRecord& record : records)
-    if (!state.deleted_snapshots.contains(record.name)) selected.push_back({record, std::nullopt});
-  for (const Snapshot* one : state.snapshot_catalog.of(""))
+    if (!state.deleted_snapshots.contains(record.name) && is_wanted(record.name, record.volume))
+      selected.push_back({record, std::nullopt});
+  for (const Snapshot* one : state.snapshot_catalog.of("")) {
+    if (!is_wanted(one->name, one->origin.name)) continue;
     selected.push_back({{.name = one->name,
                          .id = one->id.text(),
                          .description = one->description,
@@ -65,10 +70,7 @@ Outcome<std::vector<SelectedSnapshot>> select_snapshots(Services& services, cons
                          .snapshot_volume = snapshot_volume_name(*one),
                          .devices = {}},
                         *one});
-  std::erase_if(selected, [&](const SelectedSnapshot& one) {
-    return (!name.empty() && one.record.name != name) ||
-           (!volume.empty() && one.record.volume != volume);
-  });
+  }
   if (!name.empty() && selected.empty())
     return refuse(fmt::format("Snapshot ({}) does not exist", name),
                   cli_protocol::op_errno::no_such_snapshot);

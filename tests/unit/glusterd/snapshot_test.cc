@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "glusterd/state/pool_version.h"
+#include "glusterd/state/size/state_size.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/store.h"
 #include "glusterd/store/volfile_set.h"
+#include "protocol/json/bytes.h"
 #include "tests/unit/glusterd/fixtures.h"
 
 namespace ashlar::glusterd {
@@ -162,6 +164,152 @@ TEST(Snapshots, RestoreAndCloneSurviveARestartOrDoNotHappen) {
   const VolfileSet files = make_volfiles(loaded.find("copy")->volume, this_node, "/");
   EXPECT_TRUE(files.at("copy.tcp-fuse.vol").contains("volume rep3-replicate-0"));
   EXPECT_TRUE(files.at("copy.tcp-fuse.vol").contains("rep3-client-0,rep3-client-1"));
+}
+
+ClusterState with_quota_limits(int count) {
+  ClusterState state = two_volumes();
+  must(state, StartVolume{.volume = "rep3"});
+  must(state, SwitchQuota{"rep3", true});
+  SetQuotaLimits command{.volume = "rep3", .quota_version = 1, .limits = {}};
+  for (int i = 1; i <= count; ++i)
+    command.limits.push_back({.account = numbered_id(i).text(), .hard = 1 << 30, .name = "/claim"});
+  must(state, command);
+  return state;
+}
+
+BeginSnapshot begin_with_limits(std::int64_t number) {
+  BeginSnapshot command = begin_at(number);
+  command.snapshot.has_options = true;
+  return command;
+}
+
+void add_snapshots(ClusterState& state, int first, int last) {
+  for (int number = first; number <= last; ++number) {
+    must(state, begin_with_limits(number));
+    must(state, FinishSnapshot{.id = numbered_id(number)});
+  }
+}
+
+/// Counts the bytes that are written, and fails all writes and renames after `steps_left` of them.
+class MeteredDisk final : public FileOps {
+ public:
+  std::size_t bytes = 0;
+  int steps_left = 1000000;
+
+  Result<Void> make_directory(const std::string& path, mode_t mode) override {
+    return disk_.make_directory(path, mode);
+  }
+  Result<Void> write_file(const std::string& path, std::string_view text, mode_t mode) override {
+    bytes += text.size();
+    if (--steps_left >= 0) return disk_.write_unsynced(path, text, mode);
+    TRY_VOID(disk_.write_unsynced(path, "torn", mode));
+    return fail(Errno::io);
+  }
+  Result<Void> write_unsynced(const std::string& path, std::string_view text,
+                              mode_t mode) override {
+    return write_file(path, text, mode);
+  }
+  Result<Void> append_file(const std::string&, std::string_view) override {
+    return fail(Errno::io);
+  }
+  Result<Void> append_unsynced(const std::string&, std::string_view) override {
+    return fail(Errno::io);
+  }
+  Result<Void> rename(const std::string& from, const std::string& to) override {
+    return --steps_left >= 0 ? disk_.rename(from, to) : fail(Errno::io);
+  }
+  Result<Void> sync_directory(const std::string&) override { return Void{}; }
+  Result<Void> remove_file(const std::string& path) override { return disk_.remove_file(path); }
+  Result<Void> remove_directory(const std::string& path) override {
+    return disk_.remove_directory(path);
+  }
+  Result<Void> sync_all(const std::string&) override { return Void{}; }
+
+ private:
+  DiskOps disk_;
+};
+
+TEST(LargeCatalog, ASnapshotWritesNoMoreThanAnEarlierOneAndSurvivesACrashAtEachStep) {
+  const TempDir directory;
+  MeteredDisk disk;
+  Store store(disk, directory.path());
+  ASSERT_TRUE(store.load(this_node));
+  const auto stored = [&] { return Store(disk, directory.path()).read().value().snapshot_catalog; };
+  ClusterState state = with_quota_limits(40);
+  std::map<int, std::size_t> bytes;
+  for (int number = 1; number <= 30; ++number) {
+    add_snapshots(state, number, number);
+    disk.bytes = 0;
+    ASSERT_TRUE(store.save(state, {.snapshots = true}));
+    bytes[number] = disk.bytes;
+    if (number == 1) {  // earlier releases can read a small catalog
+      EXPECT_EQ(text_of(directory.path() + "/pool/snapshots.json"), encode(state.snapshot_catalog));
+    }
+  }
+  EXPECT_LT(bytes[30], bytes[8] * 11 / 10);
+
+  const SnapshotCatalog before = state.snapshot_catalog;
+  must(state, begin_with_limits(31));
+  must(state, FinishSnapshot{.id = numbered_id(31), .expired = {numbered_id(1)}});
+  for (int steps = 0; steps < 4; ++steps) {
+    disk.steps_left = steps;
+    ASSERT_FALSE(store.save(state, {.snapshots = true}));
+    EXPECT_EQ(stored(), before);
+  }
+  disk.steps_left = 1000;
+  ASSERT_TRUE(store.save(state, {.snapshots = true}));
+  EXPECT_EQ(stored(), state.snapshot_catalog);
+  EXPECT_EQ(list_directory(directory.path() + "/pool/snapshots")->size(), 31U);
+}
+
+TEST(LargeCatalog, HasEachListOnceUnlessANodeIsOlder) {
+  ClusterState state = with_quota_limits(100);
+  add_snapshots(state, 1, 10);
+  must(state, SetQuotaLimits{"rep3", 1, {{.account = "user:7", .hard = 1}}});
+  add_snapshots(state, 11, 20);
+  EXPECT_EQ(state.snapshot_catalog.find("s10")->quota_limits->size(), 100U);
+  const std::string shared = encode(state);
+  state.peers.push_back({.uuid = numbered_id(5), .hostnames = {"old"}, .pool_version = 4});
+  const std::string plain = encode(state);
+  EXPECT_LT(shared.size(), plain.size() / 3);
+  EXPECT_TRUE(plain.contains(encode(state.snapshot_catalog)));
+  for (const std::string& text : {shared, plain}) {
+    ClusterState decoded;
+    ASSERT_TRUE(decode(text, decoded));
+    EXPECT_EQ(decoded.snapshot_catalog, state.snapshot_catalog);
+  }
+  const std::size_t sent_bytes = json_bytes::encode(json_bytes::encode(plain)).size();
+  EXPECT_GT(estimate_sent_bytes(state), sent_bytes);
+  EXPECT_LT(estimate_sent_bytes(state), sent_bytes * 12 / 10);
+}
+
+TEST(LargeCatalog, DoesNotOutgrowAnOlderNode) {
+  ClusterState state = with_quota_limits(1000);
+  add_snapshots(state, 1, 70);
+  state.peers.push_back({.uuid = numbered_id(5), .hostnames = {"old"}, .pool_version = 4});
+  EXPECT_TRUE(check_state_size(state, begin_with_limits(71)));
+  add_snapshots(state, 71, 90);
+  const Outcome<Void> refused = check_state_size(state, begin_with_limits(91));
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().text.ends_with("restart glusterd on: old"));
+  EXPECT_TRUE(
+      check_state_size(state, SetQuotaLimits{"rep3", 1, {{.account = numbered_id(1).text()}}}));
+  state.peers.back().pool_version = 5;
+  EXPECT_TRUE(check_state_size(state, begin_with_limits(91)));
+}
+
+TEST(QuotaFile, HasTheTextOfTheCommand) {
+  const TempDir directory;
+  MeteredDisk disk;
+  Store store(disk, directory.path());
+  ASSERT_TRUE(store.load(this_node));
+  ClusterState state = with_quota_limits(2);
+  must(state,
+       SetQuotaLimits{
+           "rep3", 1, {{"user:1", true, 5, 80, "a\"\\\n"}, {"user:2", false, 5, -1, "\xe9"}}});
+  ASSERT_TRUE(store.save(state, {.volumes = {"rep3"}}));
+  EXPECT_EQ(text_of(directory.path() + "/vols/rep3/quota.json"),
+            encode(SetQuotaLimits{"rep3", 1, *state.find("rep3")->quota_limits}));
 }
 
 }  // namespace

@@ -74,6 +74,8 @@ Result<Dict> BrickQuota::control(const Dict& request) {
   if (name == "report") return report(request);
   if (name == "update")
     TRY_VOID(update(request));
+  else if (name == "amend")
+    TRY_VOID(amend(request));
   else if (name == "recount")
     request_count();
   else
@@ -86,8 +88,22 @@ Result<Dict> BrickQuota::report(const Dict& request) {
   const auto is_idle = [this] { return !wants_count_ && !is_counting_; };
   if (request.contains(quota_keys::wait))
     changed_.wait_until(is_idle, owner_.lane().now() + count_wait);
-  for (auto& [account, usage] : table) usage = max(tracker_.ledger().usage(account), {});
+  const std::optional<std::string_view> since = request.get_text(quota_keys::since);
+  const bool is_repeated = since && !request.contains(quota_keys::accounts);
   Dict reply;
+  if (is_repeated && (report_id_.empty() || *since != report_id_)) return reply;
+  for (auto& [account, usage] : is_repeated ? reported_ : table) {
+    const Usage current = max(tracker_.ledger().usage(account), {});
+    if (is_repeated && current != usage) table.emplace_hint(table.end(), account, current);
+    usage = current;
+  }
+  if (since) {
+    if (!is_repeated) reported_ = table;
+    // An id that depends only on the content stays unambiguous across restarts.
+    if (!is_repeated || !table.empty())
+      report_id_ = std::to_string(std::hash<std::string>()(encode(reported_)));
+    reply.set_text(quota_keys::report_id, report_id_);
+  }
   reply.set_text(quota_keys::usage, encode(table));
   reply.set_text(quota_keys::state, !tracker_.is_exact() ? "counting"
                                     : is_idle()          ? "exact"
@@ -112,6 +128,23 @@ Result<Void> BrickQuota::update(const Dict& request) {
   }
   enforcer_.update(std::move(limits), std::move(elsewhere),
                    std::string(field(quota_keys::missing)));
+  return Void{};
+}
+
+Result<Void> BrickQuota::amend(const Dict& request) {
+  TRY(const LimitTable limits, decode_limits(request.get_text(quota_keys::limits).value_or("")));
+  TRY(const UsageTable elsewhere,
+      decode_usage(request.get_text(quota_keys::elsewhere).value_or("")));
+  const std::int64_t revision = request.get_int(quota_keys::revision).value_or(0);
+  if (revision <= revision_) return Void{};
+  if (revision != revision_ + 1)
+    return fail(Errno::stale, "quota", "the brick lacks the previous revision of the limits");
+  revision_ = revision;
+  digest_.clear();
+  for (const auto& [account, of_account] : limits)
+    enforcer_.amend(account, of_account, usage_in(elsewhere, account));
+  has_new_limits_ = true;
+  changed_.notify_all();
   return Void{};
 }
 

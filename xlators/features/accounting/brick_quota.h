@@ -49,6 +49,7 @@ class BrickQuota {
  private:
   Result<Dict> report(const Dict& request);
   Result<Void> update(const Dict& request);
+  Result<Void> amend(const Dict& request);
   void request_count();
   void count_when_requested();
   void maintain();
@@ -66,6 +67,8 @@ class BrickQuota {
   Enforcer enforcer_;
   std::int64_t revision_ = 0;
   std::string digest_;
+  UsageTable reported_;  ///< The last report that glusterd has asked the brick to remember.
+  std::string report_id_;
   std::int64_t repairs_ = 0;
   bool wants_count_, is_counting_ = false;
   bool has_new_limits_ = false;

@@ -53,6 +53,20 @@ void Enforcer::update(LimitTable limits, UsageTable elsewhere, std::string missi
                             usage_in(elsewhere_, account) + usage_in(on_missing_, account)};
 }
 
+void Enforcer::amend(const Account& account, const Limits& limits, const Usage& elsewhere) {
+  ++revision_;
+  if (limits == Limits{}) {
+    limits_.erase(account);
+    elsewhere_.erase(account);
+    allowances_.erase(account);
+    return;
+  }
+  limits_[account] = limits;
+  elsewhere_[account] = elsewhere;
+  on_missing_.erase(account);  // `elsewhere` covers all sets
+  allowances_[account] = {limits, elsewhere};
+}
+
 UsageTable Enforcer::elsewhere() const {
   UsageTable table = elsewhere_;
   for (const auto& [account, usage] : on_missing_) table[account] += usage;

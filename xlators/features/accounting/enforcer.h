@@ -34,6 +34,8 @@ class Enforcer {
   /// `missing` names the sets of bricks that `elsewhere` leaves out. They keep the usage that they
   /// had when they went missing.
   void update(LimitTable limits, UsageTable elsewhere, std::string missing);
+  /// Replaces the limits and the usage elsewhere of one account. Empty limits remove it.
+  void amend(const Account& account, const Limits& limits, const Usage& elsewhere);
 
   /// Whether an object may be created, or may grow.
   /// is_accepted  another brick of the set has accepted the change
@@ -81,7 +83,7 @@ class Enforcer {
   std::string missing_;
   /// The three tables above in one.
   std::unordered_map<Account, Allowance, AccountHash> allowances_;
-  std::uint64_t revision_ = 0;  ///< Grows whenever allowances_ is rebuilt.
+  std::uint64_t revision_ = 0;  ///< Grows whenever allowances_ changes.
   std::uint64_t refusals_ = 0;
 };
 
