@@ -8,6 +8,7 @@ import recovery
 import rows
 from costs import (caching, checksums, clones, data_recovery, failing_bricks, kubernetes, many_clients, redundancy,
                    response_times, restarts, rolling_reboot, sharing, volume_check)
+from scale import power_loss
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
@@ -17,3 +18,7 @@ GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFi
 COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes,
                                   clones, volume_check, many_clients, caching, failing_bricks, rolling_reboot)
          for experiment in topic.EXPERIMENTS]
+# The groups of `tools/bench --scale`.
+SCALE = [
+    *power_loss.EXPERIMENTS,
+]

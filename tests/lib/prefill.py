@@ -1,0 +1,57 @@
+"""Fills the bricks of one set with many files, much faster than a mount can."""
+
+import os
+import uuid
+
+from lib.xxh64 import xxh64
+
+_FILES_PER_DIRECTORY = 1000
+_BACK_REFERENCE = "trusted.gfid2path."
+
+
+def name_of(number):
+    return f"d{number // _FILES_PER_DIRECTORY}/f{number}"
+
+
+def gfid_of(path):
+    return uuid.UUID(bytes=os.getxattr(path, "trusted.gfid", follow_symlinks=False))
+
+
+def fill(volume, files, data=b"old"):
+    """Gives the volume the files `name_of(0)` and so on, which hold `data`, and leaves it stopped.
+
+    A mount creates the directories and one file, which is then copied on each brick. Returns the gfids of the copies.
+    """
+    mount = volume.node.mount(volume.node, volume.name)
+    for number in range(0, files, _FILES_PER_DIRECTORY):
+        (mount / name_of(number)).parent.mkdir()
+    (mount / "template").write_bytes(data)
+    mount.unmount()
+    volume.stop()
+    gfids = [uuid.uuid4() for _ in range(files)]
+    references = []
+    for number in range(files):
+        if number % _FILES_PER_DIRECTORY == 0:
+            parent = gfid_of((volume.brick / name_of(number)).parent)
+        value = f"{parent}/f{number}".encode()
+        references.append((f"{_BACK_REFERENCE}{xxh64(value):016x}", value))
+    for brick in volume.bricks:
+        _copy_template(brick, gfids, references)
+    return gfids
+
+
+def _copy_template(brick, gfids, references):
+    template = brick / "template"
+    content = template.read_bytes()
+    xattrs = [(key, os.getxattr(template, key)) for key in os.listxattr(template)
+              if key != "trusted.gfid" and not key.startswith(_BACK_REFERENCE)]
+    for number, (gfid, reference) in enumerate(zip(gfids, references)):
+        path, text = f"{brick}/{name_of(number)}", str(gfid)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644)
+        os.write(descriptor, content)
+        for key, value in (("trusted.gfid", gfid.bytes), reference, *xattrs):
+            os.setxattr(descriptor, key, value)
+        os.close(descriptor)
+        folder = f"{brick}/.glusterfs/{text[:2]}/{text[2:4]}"
+        os.makedirs(folder, mode=0o700, exist_ok=True)
+        os.link(path, f"{folder}/{text}")
