@@ -20,6 +20,13 @@ std::uint64_t removal_order(const std::string& name) {
   return entry ? 2 * entry->time_ns + (entry->kind == Entry::Kind::file ? 0 : 1) : 0;
 }
 
+/// A name that does not begin with a number counts as the oldest hour.
+std::int64_t hour_in(const std::string& name) {
+  std::int64_t number = 0;
+  std::from_chars(name.data(), name.data() + name.size(), number);
+  return number;
+}
+
 }  // namespace
 
 void Expiry::configure(std::optional<std::uint32_t> days, double min_free_percent) {
@@ -70,12 +77,15 @@ Result<Void> Expiry::pass() {
 Result<Void> Expiry::expire_by_age(std::uint32_t days) {
   // With root-squash, a client would create these directories for the anonymous user.
   TRY_VOID(bin_.user_directory(0, 0));
-  TRY(const std::vector<Hour> all, hours());
-  Result<Void> outcome;
-  for (const Hour& hour : all) {
+  const auto first_kept = [&] {
     const std::int64_t now = owner_.lane().wall_time().sec / seconds_per_hour;
-    if (days_ != days) break;  // the option has changed meanwhile
-    if (days != 0 && hour.number >= now - 24 * std::int64_t{days}) break;
+    return days == 0 ? INT64_MAX : now - 24 * std::int64_t{days};
+  };
+  TRY(const std::vector<Hour> due, hours(first_kept()));
+  Result<Void> outcome;
+  for (const Hour& hour : due) {
+    // The option or the clock may have been changed meanwhile.
+    if (days_ != days || hour.number >= first_kept()) break;
     Result<Void> removed = remove_entries(hour);
     if (removed) removed = remove_directory(hour.directory);
     if (!removed) outcome = std::move(removed);
@@ -106,10 +116,13 @@ Result<Void> Expiry::list(const InodePtr& directory, const std::function<void(Di
   return Void{};
 }
 
-/// Only those that belong to the bin.
-Result<std::vector<Loc>> Expiry::subdirectories(const InodePtr& directory) {
+/// Only those that belong to the bin. Each wanted name costs a lookup on all bricks.
+Result<std::vector<Loc>> Expiry::subdirectories(
+    const InodePtr& directory, const std::function<bool(const std::string&)>& is_wanted) {
   std::vector<std::string> names;
-  TRY_VOID(list(directory, [&](DirEntry& entry) { names.push_back(std::move(entry.name)); }));
+  TRY_VOID(list(directory, [&](DirEntry& entry) {
+    if (is_wanted(entry.name)) names.push_back(std::move(entry.name));
+  }));
   std::vector<Loc> found;
   for (const std::string& name : names) {
     TRY(const auto reply, bin_.files().find({.loc = Loc::of(directory, name)}));
@@ -123,20 +136,17 @@ Result<std::vector<Loc>> Expiry::users() {
   TRY(const auto root,
       bin_.files().send(Lookup{.loc = Loc::of(owner_.inodes().root(), root_name)}));
   if (!is_bin(root.stat.gfid)) return std::vector<Loc>();
-  return subdirectories(owner_.inodes().intern(root.stat));
+  return subdirectories(owner_.inodes().intern(root.stat), [](const std::string&) { return true; });
 }
 
-/// Those of all users, the oldest first.
-Result<std::vector<Expiry::Hour>> Expiry::hours() {
+/// Those of all users that are earlier than the hour `before`, the oldest first.
+Result<std::vector<Expiry::Hour>> Expiry::hours(std::int64_t before) {
+  const auto is_earlier = [&](const std::string& name) { return hour_in(name) < before; };
   std::vector<Hour> all;
   TRY(const std::vector<Loc> parents, users());
   for (const Loc& user : parents) {
-    TRY(const std::vector<Loc> directories, subdirectories(user.inode));
-    for (const Loc& directory : directories) {
-      Hour& hour = all.emplace_back(Hour{.directory = directory});
-      const std::string& name = directory.name;
-      std::from_chars(name.data(), name.data() + name.size(), hour.number);
-    }
+    TRY(const std::vector<Loc> directories, subdirectories(user.inode, is_earlier));
+    for (const Loc& directory : directories) all.push_back({hour_in(directory.name), directory});
   }
   std::ranges::stable_sort(all, {}, &Hour::number);
   return all;
@@ -175,18 +185,29 @@ Result<Void> Expiry::visit_oldest_first(std::span<const Hour> hours, const Visit
 
 // --- Removing -----------------------------------------------------------------------------------
 
-/// An entry that cannot be removed does not stop the others.
+/// Lists the hour twice, however large it is: for the files, and then for the records of their
+/// names and directories. An entry that cannot be removed does not stop the others.
 Result<Void> Expiry::remove_entries(const Hour& hour) {
   Result<Void> outcome;
-  TRY_VOID(visit_oldest_first({&hour, 1}, [&](std::span<const Loc> names) -> Result<bool> {
-    for (auto& removed : parallel(names, [&](const Loc& name) { return bin_.remove(name); })) {
+  std::vector<Loc> batch;
+  const auto remove_batch = [&] {
+    for (auto& removed : parallel(batch, [&](const Loc& name) { return bin_.remove(name); })) {
       if (removed)
         ++removed_by_age_;
       else
         outcome = std::move(removed);
     }
-    return true;
-  }));
+    batch.clear();
+  };
+  for (const bool removes_records : {false, true}) {
+    TRY_VOID(list(hour.directory.inode, [&](const DirEntry& listed) {
+      const std::optional<Entry> entry = Entry::parse(listed.name);
+      if ((entry && entry->kind != Entry::Kind::file) != removes_records) return;
+      batch.push_back(Loc::of(hour.directory.inode, listed.name));
+      if (batch.size() == batch_size) remove_batch();
+    }));
+    remove_batch();
+  }
   return outcome;
 }
 

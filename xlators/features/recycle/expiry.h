@@ -29,7 +29,7 @@ class Expiry {
   Dict status() const;
 
  private:
-  /// Bounds the memory. Larger hours are listed several times.
+  /// Bounds the memory. A search for space lists larger hours several times.
   static constexpr std::size_t candidates_max = 100'000;
   /// The number of entries that are examined or removed in parallel.
   static constexpr std::size_t batch_size = 16;
@@ -75,9 +75,10 @@ class Expiry {
   Result<Void> expire_by_age(std::uint32_t days);
   Result<Void> remove_bin();
   Result<Void> list(const InodePtr& directory, const std::function<void(DirEntry&)>& visit);
-  Result<std::vector<Loc>> subdirectories(const InodePtr& directory);
+  Result<std::vector<Loc>> subdirectories(const InodePtr& directory,
+                                          const std::function<bool(const std::string&)>& is_wanted);
   Result<std::vector<Loc>> users();
-  Result<std::vector<Hour>> hours();
+  Result<std::vector<Hour>> hours(std::int64_t before = INT64_MAX);
   Result<Void> visit_oldest_first(std::span<const Hour> hours, const Visit& visit);
   Result<Void> remove_entries(const Hour& hour);
   Result<Void> remove_directory(const Loc& name);
