@@ -84,6 +84,16 @@ std::string time_left_suffix(std::int64_t left_s) {
   return fmt::format(", {}:{:02}:{:02} left", left_s / 3600, left_s / 60 % 60, left_s % 60);
 }
 
+std::string task_progress_suffix(const Json& task) {
+  std::string suffix;
+  if (const std::int64_t percent = number(task, "percent"); percent > 0)
+    suffix = fmt::format(", {}%{}", percent,
+                         field(task, "is_final_crawl") == true ? " of the final crawl" : " done");
+  if (const std::string& awaited = text(task, "awaited"); !awaited.empty())
+    suffix += fmt::format(", waiting for subvolume {}, which is down", awaited);
+  return suffix;
+}
+
 std::string task_lines(const Json& volume) {
   const std::string& name = text(volume, "name");
   std::string lines;
@@ -93,9 +103,9 @@ std::string task_lines(const Json& volume) {
                          number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")));
   if (const Json& task = field(volume, "task"); !task.is_null())
     lines +=
-        fmt::format("{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), name,
+        fmt::format("{} of {}: {} files scanned, {} moved ({}){}{}\n", text(task, "kind"), name,
                     number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
-                    time_left_suffix(number(task, "time_left_s")));
+                    task_progress_suffix(task), time_left_suffix(number(task, "time_left_s")));
   return lines;
 }
 

@@ -51,7 +51,10 @@ TaskReport task_report(const RebalanceTask& task) {
           .bytes = total.bytes,
           .scanned = total.scanned,
           .failures = total.failures,
-          .time_left_s = total.time_left_s};
+          .time_left_s = total.time_left_s,
+          .percent = total.percent,
+          .is_final_crawl = !task.jobs.empty() && !task.has_running_jobs(),
+          .awaited = total.awaited};
 }
 
 Outcome<Health::Age> age_asked(const Fields& fields) {

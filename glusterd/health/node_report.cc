@@ -25,7 +25,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, 
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
                                                 load, restarts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
-                                                bytes, scanned, failures, time_left_s)
+                                                bytes, scanned, failures, time_left_s, percent,
+                                                is_final_crawl, awaited)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
                                                 is_inspected, heal_files, split_brains, heals, task)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeReport, version, lost_peers, volumes,

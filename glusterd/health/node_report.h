@@ -32,6 +32,9 @@ struct TaskReport {
   std::string kind;  // rebalance, remove-brick; empty if there is no task
   bool is_running = false, has_failed = false;
   std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, time_left_s = 0;
+  std::uint64_t percent = 0;
+  bool is_final_crawl = false;  // the jobs of the nodes have ended
+  std::string awaited = {};     // a subvolume that is down
 };
 
 struct VolumeReport {

@@ -292,7 +292,9 @@ Json VolumeJudge::judge_task() {
     if (task.is_running)
       return {{"kind", task.kind},         {"files", task.files},
               {"bytes", task.bytes},       {"scanned", task.scanned},
-              {"failures", task.failures}, {"time_left_s", task.time_left_s}};
+              {"failures", task.failures}, {"time_left_s", task.time_left_s},
+              {"percent", task.percent},   {"is_final_crawl", task.is_final_crawl},
+              {"awaited", task.awaited}};
   }
   return nullptr;
 }

@@ -65,6 +65,11 @@ std::vector<std::string> rebalance_command_line(const Settings& settings,
                                                              : "rebalance-share=other");
   }
   if (!spec.is_for_classes()) option(fmt::format("commit-hash={}", commit_hash));
+  if (!spec.is_for_classes() && !spec.task.is_null()) {
+    option("rebalance-task=" + spec.task.text());
+    option(fmt::format("rebalance-checkpoint={}/vols/{}/rebalance/checkpoint",
+                       settings.working_directory, spec.volume));
+  }
   if (!spec.directory.is_null()) option("class-directory=" + spec.directory.text());
   words.insert(words.end(), {"--socket-file", service.socket, "--pid-file", service.pid_file, "-l",
                              service.log_file});

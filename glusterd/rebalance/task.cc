@@ -16,14 +16,17 @@ void RebalanceCounts::add_earlier(const RebalanceCounts& earlier) {
 
 nlohmann::json progress_json(const RebalanceProgress& progress) {
   const RebalanceCounts& counts = progress.counts;
-  return {{"status", static_cast<int>(progress.status)},
-          {"files", counts.files},
-          {"size", counts.bytes},
-          {"lookups", counts.scanned},
-          {"failures", counts.failures},
-          {"skipped", counts.skipped},
-          {"runtime", counts.run_time_s},
-          {"time_left", counts.time_left_s}};
+  nlohmann::json json = {{"status", static_cast<int>(progress.status)},
+                         {"files", counts.files},
+                         {"size", counts.bytes},
+                         {"lookups", counts.scanned},
+                         {"failures", counts.failures},
+                         {"skipped", counts.skipped},
+                         {"runtime", counts.run_time_s},
+                         {"time_left", counts.time_left_s}};
+  if (counts.percent > 0) json["percent"] = counts.percent;
+  if (!counts.awaited.empty()) json["awaited"] = counts.awaited;
+  return json;
 }
 
 Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
@@ -41,7 +44,9 @@ Result<RebalanceProgress> read_progress(const nlohmann::json& json) {
                    .skipped = json.at("skipped"),
                    .run_time_s = json.at("runtime"),
                    .time_left_s = json.at("time_left"),
-                   .remaining = json.value("remaining", "")}};
+                   .remaining = json.value("remaining", ""),
+                   .percent = json.value("percent", std::uint64_t{0}),
+                   .awaited = json.value("awaited", "")}};
   } catch (const nlohmann::json::exception& error) {
     return fail(Errno::inval, "glusterd", error.what());
   }
@@ -74,9 +79,12 @@ RebalanceCounts RebalanceTask::total() const {
     of_jobs.bytes += one.bytes;
     of_jobs.scanned += one.scanned;
     of_jobs.run_time_s = std::max(of_jobs.run_time_s, one.run_time_s);
-    if (job.progress.is_running())
-      of_jobs.time_left_s = std::max(of_jobs.time_left_s, one.time_left_s);
+    of_jobs.percent += job.progress.is_running() ? one.percent : 100;
+    if (!job.progress.is_running()) continue;
+    of_jobs.time_left_s = std::max(of_jobs.time_left_s, one.time_left_s);
+    if (!one.awaited.empty()) of_jobs.awaited = one.awaited;
   }
+  if (!jobs.empty()) of_jobs.percent /= jobs.size();
   if (has_running_jobs()) return of_jobs;
   RebalanceCounts all = counts;
   all.add_earlier(of_jobs);

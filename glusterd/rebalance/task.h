@@ -34,9 +34,12 @@ struct RebalanceCounts {
   double run_time_s = 0;
   std::uint64_t time_left_s = 0;  // 0: unknown
   std::string remaining = {};     // as protocol/cluster/remaining_files.h encodes them
+  /// These two describe the running process, and are not stored.
+  std::uint64_t percent = 0;
+  std::string awaited = {};  // a subvolume that is down
 
   /// Adds the counts of an earlier process. Files that it scanned, skipped or failed on are not
-  /// added, because this process visits them again.
+  /// added, because this process visits them again or has their counts from its checkpoint.
   void add_earlier(const RebalanceCounts& earlier);
 };
 

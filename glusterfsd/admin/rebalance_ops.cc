@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "protocol/classes/keys.h"
+#include "protocol/cluster/rebalance_progress.h"
 #include "protocol/cluster/remaining_files.h"
 #include "protocol/rebalance_keys.h"
 
@@ -40,6 +41,8 @@ Result<nlohmann::json> answer_rebalance_question(Graph& graph, const nlohmann::j
   nlohmann::json progress{{"status", status},    {"files", files},        {"size", bytes},
                           {"lookups", lookups},  {"failures", failures},  {"skipped", skipped},
                           {"runtime", run_time}, {"time_left", time_left}};
+  progress["percent"] = reply.dict.get_int(rebalance_keys::percent).value_or(0);
+  progress["awaited"] = std::string(reply.dict.get_text(rebalance_keys::awaited).value_or(""));
   if (const auto remaining = reply.dict.get_text(remaining_files::key))
     progress["remaining"] = std::string(*remaining);
   return progress;

@@ -133,7 +133,7 @@ def test_a_share_goes_on_whatever_dies(box):
 
 
 @timeout(300)
-def test_a_host_whose_glusterd_hangs_holds_nothing_up(box):
+def test_a_task_waits_for_a_host_whose_glusterd_hangs(box):
     """Its share runs on meanwhile, and it finds old requests when it wakes."""
     grown = Grown(box, 3000)
     first, second, _ = grown.nodes
@@ -142,17 +142,35 @@ def test_a_host_whose_glusterd_hangs_holds_nothing_up(box):
     wait_for("its first files", lambda: status(second)["node"][-1]["files"] > 0)
     os.kill(second.glusterd_pid(), signal.SIGSTOP)
     try:
-        # A new process cannot learn the port of that host's brick: the last crawl says so.
-        assert wait_until_done(grown.volume, *REBALANCE)["statusStr"] == "failed"
+        # The final crawl cannot learn the port of that host's brick.
+        wait_for("the final crawl", lambda: "waiting for subvolume vol-client-1" in first.gluster("health", check=False).stdout,
+                 timeout_s=200, poll_s=1)
     finally:
         os.kill(second.glusterd_pid(), signal.SIGCONT)
     wait_for("the pool", lambda: all(connected(one) == 2 for one in grown.nodes))
+    grown.expect_done(*REBALANCE)
     leaves = ("remove-brick", "vol", *grown.added)
     first.gluster("volume", *leaves, "start")
     grown.expect_done(*leaves)
     worker.finish()
     assert not data_files(grown.volume.bricks[2])
     assert not any(map(mover, grown.nodes))
+
+
+@timeout(300)
+def test_a_task_waits_for_a_brick_and_a_new_process_resumes_it(box):
+    grown = Grown(box, 1500)
+    first, _, third = grown.nodes
+    grown.start()
+    wait_for("the first files", lambda: int(report(grown.volume, *REBALANCE)["files"]) > 50)
+    kill_host(third)
+    wait_for("the task to wait", lambda: re.search(r"% (done|of the final crawl), waiting for subvolume vol-client-2",
+                                                   first.gluster("health", check=False).stdout))
+    os.kill(wait_for("its process", lambda: mover(first)), signal.SIGKILL)
+    third.start_glusterd()
+    grown.expect_done(*REBALANCE)
+    assert "the crawl resumes" in (first.logs / "vol-rebalance.log").read_text()
+    check_bricks(grown.volume)
 
 
 def _on_a_terminal(node, *words):

@@ -280,9 +280,15 @@ void Cluster::connect(Tap& tap) {
   };
 }
 
-std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume::User user) {
+std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume::User user,
+                                                const std::string& task) {
+  Arguments arguments = volume_.arguments_for(user);
+  if (!task.empty()) {
+    arguments.overrides.push_back({"*dht", "rebalance-task", task});
+    arguments.overrides.push_back({"*dht", "rebalance-checkpoint", path(0) + "." + task});
+  }
   auto process = std::make_shared<Process>(name + "." + std::to_string(processes_.size() + 1), user,
-                                           volume_.arguments_for(user), lane_, loader_);
+                                           std::move(arguments), lane_, loader_);
   processes_[process->name] = process.get();
   const Result<Void> started = process->start(process_spec(*process), volume_.version());
   if (!started) fmt::print(stderr, "{}: {}\n", process->name, describe(started.error()));
@@ -371,11 +377,17 @@ void Cluster::announce() {
   }
 }
 
-std::shared_ptr<Process> Cluster::start_mover(Volume::User user) {
+std::string Cluster::new_task() {
+  const std::string task = "task" + std::to_string(++tasks_);
+  ::unlink((path(0) + "." + task).c_str());  // an earlier history may have had this directory
+  return task;
+}
+
+std::shared_ptr<Process> Cluster::start_mover(Volume::User user, const std::string& task) {
   return start_process(user == Volume::User::mover       ? "mover"
                        : user == Volume::User::class_run ? "run"
                                                          : "share",
-                       user);
+                       user, task);
 }
 
 // --- The net ------------------------------------------------------------------------------------

@@ -91,7 +91,10 @@ class Cluster {
 
   void set_policy(classes::Policy policy) { volume_.policy = std::move(policy); }
   /// Begins to move files. Ended by its caller.
-  std::shared_ptr<Process> start_mover(Volume::User user = Volume::User::mover);
+  std::shared_ptr<Process> start_mover(Volume::User user, const std::string& task);
+  /// Returns a new id for start_mover(). Processes with the same id share a checkpoint, and wait
+  /// for subvolumes that are down. Those with an empty one do neither.
+  std::string new_task();
   /// A process for the volume check. Ended by its caller.
   std::shared_ptr<Process> start_checker() { return start_process("check", Volume::User::checker); }
   /// From now on it changes nothing any more, anywhere. Does not suspend.
@@ -161,7 +164,8 @@ class Cluster {
   void start_new_bricks(std::size_t first, unsigned root_mode);
   GraphSpec brick_spec(std::size_t brick) const;
   GraphSpec process_spec(const Process& process) const;
-  std::shared_ptr<Process> start_process(const std::string& name, Volume::User user);
+  std::shared_ptr<Process> start_process(const std::string& name, Volume::User user,
+                                         const std::string& task = {});
   void connect(Tap& tap);
   void announce();
 
@@ -176,6 +180,7 @@ class Cluster {
   Processes clients_;
   std::shared_ptr<Process> daemon_;
   Mutex renewing_;
+  std::uint64_t tasks_ = 0;
   Mutex booting_;  ///< A brick reads its boot ID from the lane, which all bricks share.
 };
 

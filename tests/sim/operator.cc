@@ -169,7 +169,7 @@ Cluster::Processes Operator::move_shares() {
   using enum Volume::User;
   Cluster::Processes shares;
   for (const Volume::User user : {first_share, other_share, other_share}) {
-    shares.push_back(cluster_.start_mover(user));
+    shares.push_back(cluster_.start_mover(user, draw(2) == 0 ? cluster_.new_task() : ""));
     say("{} moves files", shares.back()->name);
     if (!is_over_ && draw(4) == 0) plan_death(shares.back());
   }
@@ -181,8 +181,9 @@ Cluster::Processes Operator::move_shares() {
 
 bool Operator::crawl_whole(Volume::User user) {
   constexpr int lives_max = 8;
+  const std::string task = user == Volume::User::mover && draw(4) != 0 ? cluster_.new_task() : "";
   for (int life = 0; life < lives_max; ++life) {
-    const std::shared_ptr<Process> mover = cluster_.start_mover(user);
+    const std::shared_ptr<Process> mover = cluster_.start_mover(user, task);
     say("{} moves files", mover->name);
     if (!is_over_ && !cluster_.is_calm && draw(3) == 0) plan_death(mover);
     do {

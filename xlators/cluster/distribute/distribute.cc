@@ -7,6 +7,7 @@
 
 #include "core/graph.h"
 #include "protocol/classes/keys.h"
+#include "protocol/cluster/rebalance_progress.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
@@ -153,8 +154,7 @@ void Distribute::notify(Xlator& from, const Event& event) {
   }
 }
 
-/// In a rebalance process, starts the task once every subvolume has reported its status. A
-/// subvolume that is down makes the task fail.
+/// In a rebalance process, starts the task once every subvolume has reported its status.
 void Distribute::start_rebalance() {
   if (context_.options.rebalance_cmd == 0 || rebalance_) return;
   rebalance_ = std::make_unique<Rebalance>(
@@ -197,6 +197,8 @@ DictReply Distribute::rebalance_report(const std::string& name) const {
                   counters.files, counters.bytes, counters.scanned, counters.failures,
                   counters.skipped, seconds(counters.run_time), seconds(counters.time_left),
                   rebalance_->failure()));
+  reply.dict.set_int(DictKey(rebalance_keys::percent), counters.percent);
+  reply.dict.set_text(DictKey(rebalance_keys::awaited), rebalance_->awaited());
   if (!rebalance_->remaining().empty())
     reply.dict.set_text(DictKey(remaining_files::key),
                         remaining_files::encode(rebalance_->remaining()));

@@ -36,6 +36,8 @@ struct Options {
   std::string node_uuid;
   int rebalance_cmd = 0;
   std::string rebalance_share = "off";
+  std::string rebalance_task;
+  std::string rebalance_checkpoint;
   bool ensure_durability = true;
   std::string rebalance_filter;
   Size clone_size_min{.bytes = 16 << 20};
@@ -94,6 +96,9 @@ struct Options {
           "Migrate only this node's files; the first job writes the commit hash, and the others "
           "wait for it")
           .one_of("off|first|other"),
+      key("rebalance-task", &Options::rebalance_task, "The id of the task of a rebalance process"),
+      key("rebalance-checkpoint", &Options::rebalance_checkpoint,
+          "The file from which the task resumes after a restart or an outage of a subvolume"),
       key("ensure-durability", &Options::ensure_durability,
           "Migrated files are synced before they replace their source"),
       key("rebalance-filter", &Options::rebalance_filter, "Which files migrate"),

@@ -53,6 +53,9 @@ inline constexpr int migration = 10;
 inline constexpr int migration_after_loss = 3;
 /// Crawls in a row that find files on decommissioned subvolumes but migrate none.
 inline constexpr int idle_crawls = 10;
+/// Resuming a crawl that fails with ENOTCONN although all subvolumes stay up, and the pause before.
+inline constexpr int crawl_without_outage = 30;
+inline constexpr std::chrono::seconds crawl_pause{2};
 /// MigrationState the MDS role off a decommissioned subvolume.
 inline constexpr int reassign_mds = 8;
 /// How long a per-node job waits for the first job to write the commit hash.

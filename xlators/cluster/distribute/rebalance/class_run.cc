@@ -23,8 +23,10 @@ Result<Void> Rebalance::visit_named_directory() {
   Call call = call_;
   const InodePtr inode = inodes().intern(*gfid, S_IFDIR);
   TRY(const Destinations::Scope scope, destinations_.scope_of(call, inode));
-  std::vector<Unvisited> subdirectories;
-  return visit({Loc::of(inode), scope}, subdirectories);
+  std::deque<Directory> batch;
+  batch.emplace_back(Unvisited{.name = Loc::of(inode), .parent_scope = scope});
+  visit_together(batch);
+  return batch.front().outcome;
 }
 
 /// Whether exactly these classes have ranges of the directory, and all subvolumes have a copy.
@@ -90,7 +92,7 @@ void Rebalance::pause() {
   constexpr Nanos wait_max = std::chrono::seconds(5);
   if (std::exchange(is_paused_, true)) return;
   const Nanos deadline = lane().now() + wait_max;
-  while ((migrations_.size() > 0 || is_writing_layout_) && lane().now() < deadline)
+  while ((migrations_in_progress_ > 0 || layouts_in_progress_ > 0) && lane().now() < deadline)
     if (this_fiber::sleep_for(std::chrono::milliseconds(5)) == Wake::canceled) return;
 }
 

@@ -32,6 +32,7 @@ Result<Void> Rebalance::drain_decommissioned() {
     found_on_decommissioned_ = 0;
     is_repeat_crawl_ = true;
     TRY_VOID(crawl(inodes().root()));
+    has_resumed_ = false;
     if (found_on_decommissioned_ == 0 && empty + 1 == empty_wanted) TRY_VOID(crawl_by_handles());
     empty = found_on_decommissioned_ == 0 ? empty + 1 : 0;
     if (empty > 0) continue;

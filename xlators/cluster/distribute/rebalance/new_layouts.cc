@@ -14,6 +14,23 @@
 
 namespace ashlar::distribute {
 
+/// Takes the write locks of the directory's layout on all subvolumes.
+/// Suspends; cost 1 round trip, and 1 for each subvolume if another process holds a lock
+Result<LockSet> Rebalance::lock_layout(const InodePtr& directory) {
+  {
+    LockSet locks(context_, call_);
+    const auto tried = parallel(all_, [&](Child child) {
+      return locks.lock_inode(child, directory, dht_keys::layout_domain, Flock::write,
+                              LockSet::Wait::no);
+    });
+    if (std::ranges::all_of(tried, [](const auto& one) { return one.has_value(); })) return locks;
+  }
+  LockSet locks(context_, call_);
+  for (const Child child : by_name())
+    TRY_VOID(locks.lock_inode(child, directory, dht_keys::layout_domain, Flock::write));
+  return locks;
+}
+
 /// The new ranges for a layout. Returns the old ones if they can stay.
 Layout Rebalance::ranges_for(const Gfid& gfid, const Layout& old, const ClassSet& classes,
                              const Histogram& files) const {
@@ -69,8 +86,10 @@ Result<std::optional<Rebalance::LayoutChange>> Rebalance::plan_layout(const Inod
   for (const Child child : all_)
     if (view.layout[child].range.type != 0) return std::nullopt;  // set by the operator
   Layout fresh = ranges_for(inode->gfid(), view.layout, classes, files);
+  // A job also marks ranges that stay, so that the other jobs need not examine the layout.
   const auto same = [&](Child child) {
     return view.layout[child].presence == Presence::present &&
+           (!is_node_job() || view.layout[child].range.commit == Range::changed) &&
            fresh[child].range.has_bounds_of(view.layout[child].range);
   };
   if (std::ranges::all_of(all_, same)) return std::nullopt;
@@ -119,12 +138,12 @@ Result<bool> Rebalance::lock_and_fix_layout(const InodePtr& inode, const ClassSe
   } else if (is_node_job() || is_class_task()) {
     return false;
   }
-  LockSet locks(context_, call);
-  for (const Child child : by_name())
-    TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
+  TRY(LockSet locks, lock_layout(inode));
   call = locks.guard(call);
   TRY(const std::optional<LayoutChange> planned, plan_layout(inode, classes, files));
   if (!planned) return false;
+  // Other directories are planned while this one is written.
+  add_placed(placed_, planned->old, planned->fresh, files);
   if (!complete) {
     TRY(const std::optional<std::string> hidden,
         heal_.subdirectory_hidden_by(call, inode, planned->old, planned->fresh));
@@ -142,7 +161,6 @@ Result<bool> Rebalance::lock_and_fix_layout(const InodePtr& inode, const ClassSe
       all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
   for (const auto& answer : written)
     if (!answer) return std::unexpected(answer.error());
-  add_placed(placed_, planned->old, fresh, files);
   return true;
 }
 

@@ -7,12 +7,9 @@
 // lets clients treat a miss on the hashed subvolume as final.
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
-#include <dirent.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
-#include <set>
 
 #include "core/name_text.h"
 #include "core/reached.h"
@@ -62,10 +59,15 @@ Rebalance::Counters Rebalance::counters() const {
   Counters now = counters_;
   if (status_ == Status::not_started) return now;
   now.run_time = (status_ == Status::in_progress ? lane().now() : ended_at_) - began_at_;
-  if (status_ == Status::in_progress && now.scanned > 0 && files_expected_ > now.scanned)
-    now.time_left = std::chrono::duration_cast<Nanos>(
-        now.run_time *
-        (static_cast<double>(files_expected_ - now.scanned) / static_cast<double>(now.scanned)));
+  if (status_ == Status::in_progress && files_expected_ > 0) {
+    const std::uint64_t done = std::min(now.scanned, files_expected_);
+    now.percent = static_cast<unsigned>(std::min<std::uint64_t>(100 * done / files_expected_, 99));
+    if (done > scanned_earlier_ && awaited_.empty())
+      now.time_left = std::chrono::duration_cast<Nanos>(
+          (lane().now() - scanning_since_) * (static_cast<double>(files_expected_ - done) /
+                                              static_cast<double>(done - scanned_earlier_)));
+  }
+  if (command_ == Command::fix_layout) now.scanned = 0;  // as in GlusterFS
   return now;
 }
 
@@ -78,7 +80,7 @@ void Rebalance::run() {
   began_at_ = lane().now();
   log_.info("rebalance begins");
   const Result<Void> done =
-      command_ == Command::examine ? examine_decommissioned() : rebalance_volume();
+      command_ == Command::examine ? examine_decommissioned() : rebalance_despite_outages();
   if (!done && failure_.empty()) failure_ = describe(done.error());
   ended_at_ = lane().now();
   status_ = !failure_.empty() ? Status::failed : is_stopping_ ? Status::stopped : Status::completed;
@@ -90,32 +92,38 @@ void Rebalance::run() {
 
 Result<Void> Rebalance::rebalance_volume() {
   TRY_VOID(prepare());
-  TRY_VOID(command_ == Command::class_directory ? visit_named_directory() : crawl(inodes().root()));
+  TRY_VOID(command_ == Command::class_directory
+               ? visit_named_directory()
+               : crawl(inodes().root(), keeps_checkpoints() ? &checkpoint_ : nullptr));
   if (is_node_job() || command_ == Command::class_dry_run) return Void{};
   if (removes_bricks_) TRY_VOID(drain_decommissioned());
   return sync_all(inodes().root());
 }
 
-/// Writes the volume's new commit hash. From then on a miss in a directory with an older commit
-/// hash is not final.
+/// Writes the volume's new commit hash, unless the task resumes. From then on a miss in a directory
+/// with an older commit hash is not final.
 Result<Void> Rebalance::prepare() {
   Call call = call_;
   const InodePtr root = inodes().root();
   TRY_VOID(destinations_.load());
   removes_bricks_ = !is_class_task() && std::ranges::count(is_decommissioned_, true) > 0;
-  if (is_class_task()) {
+  TRY(const bool resumes, resume_from_checkpoint());
+  if (is_class_task() || resumes) {
     TRY_VOID(directories_.refresh_layout(call, root));  // reads the commit hash that stays
   } else if (options_.rebalance_share == "other") {
     TRY_VOID(await_first_job());
-  } else if (options_.commit_hash != 0) {
+  } else if (task_hash_ != 0) {
     Setxattr hash{.loc = Loc::of(root)};
-    hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(options_.commit_hash));
+    hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(task_hash_));
     for (const auto& answer : at_all(call, hash))
       if (!answer) return std::unexpected(answer.error());
   }
+  if (!resumes) TRY_VOID(begin_checkpoints());
   placement_.refresh_space(call, root);
   if (is_node_job()) TRY_VOID(find_nodes());
   count_files();
+  scanning_since_ = lane().now();
+  scanned_earlier_ = counters_.scanned;
   return Void{};
 }
 
@@ -123,6 +131,8 @@ Result<Void> Rebalance::prepare() {
 /// cannot tell counts as empty, which affects only the time estimate and the balance. Suspends
 void Rebalance::count_files() {
   const auto counts = parallel(all_, [&](Child child) { return files_on(child); });
+  files_of_volume_ = 0;
+  files_expected_ = 0;
   for (const Child child : all_) {
     const double files = counts[child].value_or(0);
     files_of_volume_ += files;
@@ -168,134 +178,11 @@ Result<double> Rebalance::files_on(Child child) {
   return files;
 }
 
-Result<Void> Rebalance::crawl(const InodePtr& top) {
-  Call call = call_;
-  Result<Destinations::Scope> scope = destinations_.scope_of(call, top);
-  if (!scope && (is_absent(scope.error().code) || scope.error() == Errno::again)) {
-    // The directory has just been renamed. Without its path, the classes of its files are unknown,
-    // and the caller has to find them again.
-    if (has_classes()) return Void{};
-    scope = Destinations::Scope{};
-  }
-  if (!scope) return std::unexpected(scope.error());
-  std::vector<Unvisited> ahead = {{Loc::of(top), *std::move(scope)}};
-  while (!ahead.empty() && !is_ending()) {
-    const Unvisited next = std::move(ahead.back());
-    ahead.pop_back();
-    Result<Void> visited = visit(next, ahead);
-    if (visited || is_absent(visited.error().code)) continue;
-    if (visited.error() == Errno::notconn) return visited;
-    count_failed_directory(next.name, visited.error());
-  }
-  return Void{};
-}
-
 /// The commit hash that this task gives the directories that it has completed, if any.
 std::optional<std::uint32_t> Rebalance::commit_hash() const {
   if (command_ == Command::class_dry_run) return std::nullopt;
   if (is_class_task()) return context_.commit_hash;
-  return options_.commit_hash != 0 ? std::optional(options_.commit_hash) : std::nullopt;
-}
-
-/// Gives the directory its new layout, if this task writes one. Suspends
-Result<Void> Rebalance::prepare_directory(const Loc& name, Directory& directory) {
-  Call call = call_;
-  const InodePtr& inode = directory.inode;
-  placement_.refresh_space(call, inode);
-  const ClassSet classes = destinations_.of_directory(directory.scope);
-  await_resume();
-  TRY(directory.layout, directories_.layout_of(call, inode));
-  if (directory.layout->has(Presence::missing) && command_ != Command::class_dry_run) {
-    // The lookup only logs why its heal has failed. plan_layout() reports the other causes.
-    const Result<Void> healed = heal_.heal_path(call, inode);
-    if (!healed && healed.error() == Errno::nospc) return healed;
-  }
-  if (is_class_task()) {
-    if (directory.layout->has(Presence::down))
-      return raise(Errno::notconn, "a subvolume is down; bring its bricks up and start again");
-  }
-  if (!is_class_task() ||
-      (command_ != Command::class_dry_run && !is_laid_out_for(*directory.layout, classes))) {
-    is_writing_layout_ = true;
-    const Result<bool> is_new =
-        is_node_job() ? fix_layout_in_turn(inode, classes) : fix_layout(inode, classes);
-    is_writing_layout_ = false;
-    TRY(directory.is_new, Result<bool>(is_new));
-    TRY_VOID(directories_.refresh_layout(call, inode));
-    TRY(directory.layout, directories_.layout_of(call, inode));
-  }
-  directory.has_commit_hash = directory.layout->commit() == commit_hash();
-  if (!is_node_job() && !is_class_task()) TRY_VOID(reassign_mds(name, inode));
-  return is_class_task() && !directory.is_new ? Void{} : sync_once(directory);
-}
-
-/// Rebalances one directory, and adds its subdirectories to `found`.
-Result<Void> Rebalance::visit(const Unvisited& next, std::vector<Unvisited>& found) {
-  Call call = call_;
-  const Loc& name = next.name;
-  Directory directory{.inode = name.inode};
-  if (name.is_named()) {
-    TRY(const Place place, lookup_.find(call, name, {}));
-    if (!place.is_dir()) return Void{};
-    directory.inode = inodes().intern(place.stat);
-  } else {
-    Lookup look{.loc = name};
-    TRY_VOID(xlator().fop(call, look));
-  }
-  directory.scope = destinations_.enter(next.parent_scope, name, directory.inode->gfid());
-  if (is_class_task() && directory.scope.kind == Destinations::Scope::Kind::bin) return Void{};
-  if (const Result<Void> prepared = prepare_directory(name, directory); !prepared) {
-    if (is_absent(prepared.error().code) || prepared.error() == Errno::notconn) return prepared;
-    // The crawl goes on below the directory, where migrations may free the space that it lacks.
-    count_failed_directory(name, prepared.error());
-    return find_subdirectories(directory, found);
-  }
-  // The previous crawl may have left files that a lookup which trusts the commit hash would miss.
-  const bool lacks_commit_hash = commit_hash() && !directory.has_commit_hash;
-  const bool reads_all = !is_repeat_crawl_ || directory.is_new || lacks_commit_hash;
-  std::vector<Child> places;
-  for (const Child child : all_)
-    if (part_of(child) > 0 && (reads_all || is_decommissioned_[child])) places.push_back(child);
-  const auto outcomes = parallel(places, [&](Child child) { return read(child, directory); });
-  migrations_.join();
-  // A listing that fails on one subvolume does not keep the crawl from the sub-directories that it
-  // has seen. Shards follow their files into a class, so they come last.
-  std::vector<std::string> names(directory.subdirectories.begin(), directory.subdirectories.end());
-  if (has_classes() && directory.inode->is_root())
-    std::ranges::stable_partition(names,
-                                  [](const auto& one) { return one != shard::directory_name; });
-  for (const std::string& subdirectory : std::views::reverse(names))
-    found.push_back({Loc::of(directory.inode, subdirectory), directory.scope});
-  for (const auto& outcome : outcomes)
-    if (!outcome) return std::unexpected(outcome.error());
-  // The commit hash makes a miss on the hashed subvolume final. So subdirectories must exist there
-  // too, and all names must be durable.
-  const bool completes =
-      is_class_task() ? lacks_commit_hash : command_ != Command::fix_layout && !is_node_job();
-  if (completes && directory.is_consistent && !directory.scope.is_trash() && !is_ending() &&
-      heal_.complete_directories(call, directory.inode, directory.subdirectories)) {
-    TRY_VOID(sync_all(directory.inode));
-    write_commit_hash(directory.inode, *directory.layout);
-  }
-  return Void{};
-}
-
-/// Adds the subdirectories of a directory whose files cannot migrate to `found`. Suspends
-Result<Void> Rebalance::find_subdirectories(const Directory& directory,
-                                            std::vector<Unvisited>& found) {
-  std::set<std::string> names;
-  for (const Child child : all_) {
-    Call call = call_;
-    const Result<Void> listed =
-        directories_.for_each_name(call, child, directory.inode, [&](const DirEntry& entry) {
-          if (entry.d_type == DT_DIR) names.insert(entry.name);
-        });
-    if (!listed && !is_absent(listed.error().code)) return listed;
-  }
-  if (directory.inode->is_root() && !removes_bricks_) names.erase(root_names::trash);
-  for (const std::string& subdirectory : std::views::reverse(names))
-    found.push_back({Loc::of(directory.inode, subdirectory), directory.scope});
-  return Void{};
+  return task_hash_ != 0 ? std::optional(task_hash_) : std::nullopt;
 }
 
 Result<Void> Rebalance::fix_directory(const InodePtr& directory) {
@@ -331,13 +218,16 @@ Result<Void> Rebalance::for_each_entry(Child child, const InodePtr& directory,
 
 Result<Void> Rebalance::read(Child child, Directory& directory) {
   return for_each_entry(child, directory.inode, [&](DirEntry& entry) {
+    if (directory.is_listed_again() && !directory.deferred.contains(entry.name)) return;
     if (!entry.stat.is_valid() && !fill_attributes(child, directory, entry)) return;
     // Bricks fill the trash without regard to layouts, so its files migrate only if they must.
     if (entry.stat.gfid == trash::folder_gfid && !removes_bricks_) return;
     if (entry.stat.is_dir())
-      directory.subdirectories.insert(entry.name);
+      directory.subdirectories.try_emplace(entry.name, entry.stat.gfid);
     else if (command_ != Command::fix_layout)
       consider(child, directory, entry);
+    else
+      ++counters_.scanned;
   });
 }
 
@@ -367,13 +257,16 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   if (directory.scope.is_trash() && !is_decommissioned_[child]) return;
   const MigrationState listed = migration_state(entry.stat, entry.dict);
   const bool is_linkto = listed.is_linkto();
-  const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
-  if (!is_linkto && !is_repeat_crawl_) ++counters_.scanned;
-  if (!is_linkto && is_decommissioned_[child]) ++found_on_decommissioned_;
+  if (!is_linkto && !directory.is_listed_again()) {
+    if (!is_repeat_crawl_) ++counters_.scanned;
+    if (is_decommissioned_[child]) ++found_on_decommissioned_;
+  }
   // A file with the linkto xattr but without S+T is the leftover of a migrator that died. A linkto
   // file with data may be the last copy of a file.
   const bool is_done = is_linkto ? entry.stat.size == 0
                                  : listed.phase != Phase::migrating && !listed.has_linkto_xattr;
+  if (is_node_job() && !may_migrate(child, directory, entry.name, is_done)) return;
+  const auto hashed = directory.layout->child_at(rules_.hash(entry.name));
   ClassSet classes;
   if (!is_linkto && has_classes()) {
     std::optional<ClassSet> wanted = classify(child, directory, entry, is_done);
@@ -382,15 +275,35 @@ void Rebalance::consider(Child child, Directory& directory, const DirEntry& entr
   } else if ((hashed == child && is_done) || (is_class_task() && command_ != Command::class_run)) {
     return;
   }
-  while (migrations_.size() >= concurrency() && !is_ending())
-    this_fiber::sleep_for(std::chrono::microseconds(200));
-  pacer_.pause();
-  await_resume();
-  if (is_ending()) return;
+  if (entry.stat.nlink > 1 && directory.defers_linked_files) {
+    directory.deferred.insert(entry.name);
+    return;
+  }
   const Loc name = Loc::of(directory.inode, entry.name);
-  migrations_.spawn([this, &directory, name, is_linkto, child, classes, stat = entry.stat] {
-    if (!is_linkto) return migrate(directory, name, child, stat, policy_for(child, classes));
-    repair_linkto(directory, name, child, stat);
+  start_migration(directory,
+                  [this, &directory, name, is_linkto, child, classes, stat = entry.stat] {
+                    if (!is_linkto)
+                      return migrate(directory, name, child, stat, policy_for(child, classes));
+                    repair_linkto(directory, name, child, stat);
+                  });
+}
+
+/// Waits while the throttle's limit is reached. Suspends
+void Rebalance::start_migration(Directory& directory, std::function<void()> migration) {
+  const auto has_room = [this] { return migrations_in_progress_ < concurrency() || is_ending(); };
+  migration_ended_.wait_until(has_room);
+  pacer_.pause();
+  // Other listings may have started migrations meanwhile.
+  do {
+    await_resume();
+    if (migration_ended_.wait_until(has_room) == Wake::canceled) stop();
+  } while (is_paused_ && !is_ending());
+  if (is_ending()) return;
+  ++migrations_in_progress_;
+  directory.migrations.spawn([this, run = std::move(migration)] {
+    run();
+    --migrations_in_progress_;
+    migration_ended_.notify_all();
   });
 }
 
@@ -409,7 +322,10 @@ Migrator::Policy Rebalance::policy_for(Child child, ClassSet classes) {
 void Rebalance::repair_linkto(Directory& directory, const Loc& name, Child child,
                               const Iatt& stat) {
   Call call = call_;
-  const Result<Place> place = linkto_.repair(call, name, {});
+  const Result<Place> place = [&]() -> Result<Place> {
+    TRY_VOID(sync_once(directory));
+    return linkto_.repair(call, name, {});
+  }();
   const bool is_leaving = is_decommissioned_[child];
   if (place && place->cached == child && place->hashed != child && stat.size > 0) {
     found_on_decommissioned_ += is_leaving;
@@ -566,16 +482,13 @@ std::string Rebalance::path_of(Child child, const Loc& name) {
 void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
   const std::optional<std::uint32_t> hash = commit_hash();
   if (!hash) return;
-  Call call = call_;
-  LockSet locks(context_, call);
-  const std::vector<Child> order = by_name();
-  for (const Child child : order)
-    if (!locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write)) return;
-  call = locks.guard(call);
+  Result<LockSet> locks = lock_layout(inode);
+  if (!locks) return;
+  Call call = locks->guard(call_);
   const DirectoryView view =
       directories_.merge(inode->gfid(), ask_all(call, Loc::of(inode), with_own_keys({})));
   std::vector<Child> behind;
-  for (const Child child : order) {
+  for (const Child child : all_) {
     if (view.layout[child].presence != Presence::present) return;
     if (!view.layout[child].range.has_bounds_of(crawled[child].range)) {
       const Result<Void> changed =

@@ -1,6 +1,7 @@
 // The task of a rebalance process, for `volume rebalance`, `remove-brick` and `volume class`.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <optional>
 #include <set>
@@ -10,6 +11,8 @@
 #include "core/sync.h"
 #include "xlators/cluster/distribute/layout/planner.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
+#include "xlators/cluster/distribute/namespace/lock_set.h"
+#include "xlators/cluster/distribute/rebalance/checkpoint.h"
 #include "xlators/cluster/distribute/rebalance/destinations.h"
 
 namespace ashlar::distribute {
@@ -25,8 +28,8 @@ struct RebalanceParts {
 };
 
 /// Gives every directory its new layout and migrates every file to where it belongs. The task
-/// can be stopped or killed at any moment. It keeps no state: a new run continues from what it
-/// finds, and a file that is already in place costs only its entry in a listing.
+/// can be stopped or killed at any moment. A new run continues from the checkpoint, if there is
+/// one, and a file that is already in place costs only its entry in a listing.
 /// source  docs/internals/rebalance.md
 class Rebalance : Component {
  public:
@@ -46,6 +49,7 @@ class Rebalance : Component {
     std::uint64_t files = 0, bytes = 0, scanned = 0, failures = 0, skipped = 0;
     Nanos run_time{0};
     Nanos time_left{0};
+    unsigned percent = 0;  ///< Of the estimated files, while the task is in progress.
   };
 
   Rebalance(const RebalanceParts& parts, Command command);
@@ -66,6 +70,8 @@ class Rebalance : Component {
   Status status() const { return status_; }
   Counters counters() const;
   const std::string& failure() const { return failure_; }
+  /// The subvolume that is down and for which the task waits, or nothing.
+  const std::string& awaited() const { return awaited_; }
   /// The files among the skipped and failed ones.
   const remaining_files::Groups& remaining() const { return remaining_; }
 
@@ -74,6 +80,8 @@ class Rebalance : Component {
   struct Unvisited {
     Loc name;
     Destinations::Scope parent_scope;
+    Gfid listed_gfid = {};
+    std::string position = {};  ///< See Checkpoint.
   };
   struct LayoutChange {
     Layout old, fresh;
@@ -84,9 +92,6 @@ class Rebalance : Component {
   Result<Void> sync_all(const InodePtr& directory);
   void count_files();
   Result<double> files_on(Child child);
-  Result<Void> crawl(const InodePtr& top);
-  Result<Void> visit(const Unvisited& next, std::vector<Unvisited>& found);
-  Result<Void> prepare_directory(const Loc& name, Directory& directory);
   std::optional<std::uint32_t> commit_hash() const;
   std::vector<Child> by_name() const;
   Result<Void> for_each_entry(Child child, const InodePtr& directory,
@@ -94,6 +99,7 @@ class Rebalance : Component {
   Result<Void> read(Child child, Directory& directory);
   bool fill_attributes(Child child, Directory& directory, DirEntry& entry);
   void consider(Child child, Directory& directory, const DirEntry& entry);
+  void start_migration(Directory& directory, std::function<void()> migration);
   void repair_linkto(Directory& directory, const Loc& name, Child child, const Iatt& stat);
   bool is_still_on(Child child, const Loc& name, const Gfid& gfid);
   void migrate(Directory& directory, const Loc& name, Child child, const Iatt& stat,
@@ -103,14 +109,42 @@ class Rebalance : Component {
   void count_remaining(SkipReason reason, Child child, const Loc& name, const Iatt& stat,
                        std::string_view why, bool has_failed = false);
   void count_failed_directory(const Loc& name, const Error& error);
-  Result<Void> find_subdirectories(const Directory& directory, std::vector<Unvisited>& found);
   std::string path_of(Child child, const Loc& name);
   Migrator::Policy policy_for(Child child, ClassSet classes);
   void write_commit_hash(const InodePtr& directory, const Layout& crawled);
   bool is_ending() const;
   std::size_t concurrency() const;
 
+  // crawl.cc
+  Result<Void> crawl(const InodePtr& top, Checkpoint* checkpoint = nullptr);
+  bool comes_last(const Loc& name) const;
+  std::deque<Directory> take_batch(std::vector<Unvisited>& ahead,
+                                   const Checkpoint* checkpoint) const;
+  void add_subdirectories(const Directory& directory, std::vector<Unvisited>& ahead) const;
+  Result<Void> visit_batch(std::deque<Directory>& batch);
+  void visit_together(std::deque<Directory>& batch);
+  Result<Void> find_directory(Directory& directory);
+  Result<Void> open_directory(Directory& directory);
+  Result<Void> prepare_directory(Directory& directory);
+  Result<Void> read_directory(Directory& directory);
+  Result<Void> complete_directory(Directory& directory);
+  Result<Void> find_subdirectories(Directory& directory);
+
+  // resumption.cc
+  bool keeps_checkpoints() const;
+  bool has_begun() const;
+  std::string describe_crawl() const;
+  void load_checkpoint();
+  void save_checkpoint();
+  Result<bool> resume_from_checkpoint();
+  Result<Void> begin_checkpoints();
+  void restore_counters();
+  Result<Void> rebalance_despite_outages();
+  bool has_lost_subvolume_since(std::uint64_t connection_changes) const;
+  void await_subvolumes();
+
   // new_layouts.cc
+  Result<LockSet> lock_layout(const InodePtr& directory);
   Layout ranges_for(const Gfid& gfid, const Layout& old, const ClassSet& classes,
                     const Histogram& files) const;
   Result<std::optional<LayoutChange>> plan_layout(const InodePtr& directory,
@@ -150,7 +184,10 @@ class Rebalance : Component {
   Result<bool> is_current();
   Result<Void> await_first_job();
   Result<Void> stop_if_superseded();
-  Result<bool> fix_layout_in_turn(const InodePtr& directory, const ClassSet& classes);
+  Result<Range> range_on(Child child, const InodePtr& directory);
+  bool may_migrate(Child child, Directory& directory, const std::string& name, bool is_settled);
+  Result<Void> prepare_unless_staying(Child child, Directory& directory, const std::string& name,
+                                      bool is_settled);
 
   const MigratorParts migrator_parts_;
   NameLookup& lookup_ = migrator_parts_.lookup;
@@ -164,6 +201,7 @@ class Rebalance : Component {
   const Command command_;
   const bool is_node_job_;
   const Call call_;
+  std::uint32_t task_hash_ = options_.commit_hash;  ///< A task that resumes keeps its commit hash.
   Status status_ = Status::not_started;
   std::string failure_;
   Counters counters_;
@@ -171,6 +209,13 @@ class Rebalance : Component {
   std::set<Gfid> counted_links_;  ///< Files with several names that are counted already.
   std::set<std::string> failed_directories_;  ///< The paths of those that are counted already.
   Nanos began_at_{0}, ended_at_{0};
+  /// When the present attempt began, and how many files earlier ones had scanned.
+  Nanos scanning_since_{0};
+  std::uint64_t scanned_earlier_ = 0;
+  Checkpoint checkpoint_;
+  Errno checkpoint_error_ = Errno::ok;
+  bool has_resumed_ = false;  ///< Until the next crawl from the root has ended.
+  std::string awaited_;
   std::uint64_t files_expected_ = 0;
   double files_of_volume_ = 0;
   /// By child: what it holds of the directories whose layouts this process has written.
@@ -180,9 +225,11 @@ class Rebalance : Component {
   bool is_repeat_crawl_ = false;  ///< Skips subvolumes that stay, in completed directories.
   std::uint64_t found_on_decommissioned_ = 0;  ///< Files that this crawl found there.
   bool is_stopping_ = false;
-  bool is_paused_ = false, is_writing_layout_ = false;
+  bool is_paused_ = false;
+  bool trusts_own_ranges_ = true;  ///< See prepare_unless_staying().
+  std::size_t layouts_in_progress_ = 0, migrations_in_progress_ = 0;
+  Condition migration_ended_;
   qos::Pacer pacer_ = qos::Pacer::below(xlator());
-  Nursery migrations_;
 };
 
 }  // namespace ashlar::distribute

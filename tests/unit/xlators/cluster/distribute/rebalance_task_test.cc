@@ -1,5 +1,9 @@
 // What a task as a whole promises: shares of several nodes, and bricks that are empty when they leave.
+#include <fmt/format.h>
+
 #include <fstream>
+#include <numeric>
+#include <set>
 
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
@@ -154,7 +158,7 @@ TEST_F(WholeTask, ALayoutThatChangesWhileFilesMoveHidesNone) {
       }
     }
     nursery.join();
-    EXPECT_EQ(task->counters().failures, 1u);
+    EXPECT_EQ(task->counters().failures, 4u) << "the four directories are visited together";
     expect_all_files();
   });
 }
@@ -254,6 +258,144 @@ TEST_F(WholeTask, AllDirectoriesAreListedWhenANewBrickGetsTheRangeOfOneThatWasTa
   with(3, [&] {
     const std::vector<std::string> names = make_directories(client({0, 1}));
     EXPECT_EQ(client({0, 2}).list("p").value(), names);
+  });
+}
+
+/// Counts the requests that reach the bricks, and records the directories that they sync.
+class CountsRequests final : public EveryFopXlator<CountsRequests> {
+ public:
+  using EveryFopXlator<CountsRequests>::EveryFopXlator;
+  template <class F>
+  Result<typename F::Reply> every(Call& call, F& op) {
+    ++requests;
+    if constexpr (std::same_as<F, Fsyncdir>) synced.insert(op.fd->inode()->gfid());
+    return next(call, op);
+  }
+  static inline std::size_t requests = 0;
+  static inline std::multiset<Gfid> synced;
+};
+
+class LongTask : public WholeTask {
+ public:
+  void count_requests() {
+    static const XlatorModule module = {xlator_abi_hash(), "test/counts-requests",
+                                        &XlatorFactory<CountsRequests>::make,
+                                        &XlatorFactory<CountsRequests>::options};
+    above_leaves = &module;
+    CountsRequests::requests = 0;
+    CountsRequests::synced.clear();
+  }
+  static std::string leaf(int i) { return fmt::format("p{}/d{}", i % 5, i); }
+  static void make_leaves(PathClient user, int count, int files_in_each = 1) {
+    for (int i = 0; i < 5; ++i) ASSERT_TRUE(user.mkdir(fmt::format("p{}", i)));
+    for (int i = 0; i < count; ++i) {
+      ASSERT_TRUE(user.mkdir(leaf(i)));
+      for (int j = 0; j < files_in_each; ++j)
+        ASSERT_TRUE(user.make_file(fmt::format("{}/f{}", leaf(i), j), "data"));
+    }
+  }
+  void expect_leaves_done(int count, std::uint32_t hash) {
+    for (int i = 0; i < count; ++i) {
+      EXPECT_EQ(range_on(0, leaf(i))->commit, hash) << leaf(i);
+      EXPECT_TRUE(is_data_on(hashed(leaf(i), "f0"), leaf(i) + "/f0")) << leaf(i);
+    }
+  }
+  std::unique_ptr<Rebalance> resumable(const std::string& task, const std::string& hash) {
+    return process({{"rebalance-task", task},
+                    {"rebalance-checkpoint", on_brick(0, ".glusterfs/checkpoint")},
+                    {"rebal-throttle", "lazy"},
+                    {"commit-hash", hash}});
+  }
+  static void run_until_scanned(Nursery& nursery, Rebalance& task, std::uint64_t count) {
+    nursery.spawn([&task] { task.run(); });
+    while (task.counters().scanned < count) this_fiber::sleep_for(std::chrono::microseconds(100));
+  }
+  /// Per directory and brick, after the last node's brick was added.
+  double requests_with_nodes(std::size_t nodes, int directories, int files_in_each) {
+    with(nodes, [&] {
+      std::vector<std::size_t> old(nodes - 1);
+      std::iota(old.begin(), old.end(), 0);
+      make_leaves(client(old), directories, files_in_each);
+      count_requests();
+      std::vector<std::unique_ptr<Rebalance>> jobs;
+      for (std::size_t node = 0; node < nodes; ++node)
+        jobs.push_back(share(static_cast<int>(node)));
+      parallel(jobs, [](const auto& job) {
+        job->run();
+        return Void{};
+      });
+      const auto whole = process({});
+      whole->run();
+      EXPECT_EQ(whole->counters().files, 0U);
+      expect_leaves_done(directories, 4242);
+    });
+    above_leaves = nullptr;
+    return static_cast<double>(CountsRequests::requests) / static_cast<double>(nodes * directories);
+  }
+};
+
+TEST_F(LongTask, ABrickGetsNoMoreRequestsOnMoreNodes) {
+  const double on_three = requests_with_nodes(3, 40, 1);
+  EXPECT_LT(requests_with_nodes(12, 40, 1), 1.2 * on_three);
+}
+
+TEST_F(LongTask, JobsMigrateAllFilesOfDirectoriesThatAreOnAllNodes) {
+  EXPECT_GT(requests_with_nodes(5, 6, 15), 0);
+}
+
+TEST_F(LongTask, ANewProcessResumesWithTheCommitHashAndTheCounters) {
+  constexpr int count = 150;
+  with(3, [&] {
+    make_leaves(client({0, 1}), count);
+    count_requests();
+    const auto first = resumable("one", "4242");
+    Nursery nursery;
+    run_until_scanned(nursery, *first, count / 2);
+    first->stop();
+    nursery.join();
+    const std::multiset<Gfid> before = std::exchange(CountsRequests::synced, {});
+    const auto second = resumable("one", "4250");
+    second->run();
+    EXPECT_EQ(second->status(), Rebalance::Status::completed) << second->failure();
+    const std::set<Gfid> after(CountsRequests::synced.begin(), CountsRequests::synced.end());
+    EXPECT_LE(std::ranges::count_if(after, [&](const Gfid& one) { return before.contains(one); }),
+              count / 10);
+    EXPECT_EQ(second->counters().scanned, std::uint64_t{count});
+    expect_leaves_done(count, 4242);
+  });
+}
+
+TEST_F(LongTask, TheCheckpointOfAnotherOrASupersededTaskIsIgnored) {
+  with(3, [&] {
+    make_leaves(client({0, 1}), 10);
+    resumable("one", "4242")->run();
+    resumable("two", "4250")->run();
+    expect_leaves_done(10, 4250);
+    process({{"commit-hash", "4258"}})->run();
+    resumable("two", "4266")->run();
+    expect_leaves_done(10, 4266);
+    std::filesystem::resize_file(on_brick(0, ".glusterfs/checkpoint"), 40);
+    resumable("two", "4274")->run();
+    expect_leaves_done(10, 4274);
+  });
+}
+
+TEST_F(LongTask, WaitsForASubvolumeThatGoesDown) {
+  with(3, [&] {
+    make_leaves(client({0, 1}), 40);
+    const auto task = resumable("one", "4242");
+    Nursery nursery;
+    run_until_scanned(nursery, *task, 20);
+    network->refuse("host2", true);
+    network->cut("host2");
+    this_fiber::sleep_for(std::chrono::minutes(5));
+    EXPECT_EQ(task->status(), Rebalance::Status::in_progress);
+    EXPECT_EQ(task->awaited(), "vol-client-2");
+    network->refuse("host2", false);
+    nursery.join();
+    EXPECT_EQ(task->status(), Rebalance::Status::completed) << task->failure();
+    EXPECT_EQ(task->counters().failures, 0U);
+    expect_leaves_done(40, 4242);
   });
 }
 
