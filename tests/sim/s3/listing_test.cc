@@ -43,6 +43,11 @@ Keys all_pages(const s3::Bucket& bucket, s3::DirectoryReader& reader, s3::ListQu
   }
 }
 
+s3::DirectoryReader::Limits without_windows(s3::DirectoryReader::Limits limits) {
+  limits.window_bytes = 0;
+  return limits;
+}
+
 TEST(S3Listing, EqualsThatOfASortedList) {
   SimulatedGateway::run("distribute", 1, [](SimulatedGateway& gateway) {
     RandomStream random(1);
@@ -56,9 +61,14 @@ TEST(S3Listing, EqualsThatOfASortedList) {
     GfidSequence gfids;
     const s3::Bucket bucket =
         s3::Bucket::find({gateway.site.client().top(), log, gfids, {.pid = 1}}, "bucket").value();
-    // With attributes; names only; cached; and cut into pieces of a few names.
+    // With attributes; names only; cached; cut into pieces of a few names; and in windows.
     for (const auto& limits :
-         std::vector<s3::DirectoryReader::Limits>{{}, {0}, {2, 3}, {0, 0, 60, 200}}) {
+         std::vector<s3::DirectoryReader::Limits>{{},
+                                                  without_windows({0}),
+                                                  without_windows({2, 3}),
+                                                  without_windows({0, 0, 60, 200}),
+                                                  {0},
+                                                  {.small_entries_max = 0, .window_bytes = 500}}) {
       s3::DirectoryReader reader(gateway.lane, limits);
       for (int round = 0; round < 25; ++round) {
         const s3::ListQuery query{.prefix = random_text(random, round % 3),
@@ -84,7 +94,7 @@ TEST(S3Listing, OnlyALaterPageUsesTheNamesOfADirectoryThatHasChanged) {
       return s3::Bucket::find({gateway.site.client().top(), log, gfids, {.pid = 1}}, "bucket")
           .value();
     };
-    s3::DirectoryReader reader(gateway.lane, {0, 0});
+    s3::DirectoryReader reader(gateway.lane, without_windows({0, 0}));
     const FileTime began = gateway.lane.wall_time();
     EXPECT_EQ(all_pages(bucket(), reader, {.began = began}), (Keys{"a", "b", "d"}));
     EXPECT_EQ(gateway.request("PUT", "/bucket/c").status, 200);
@@ -93,6 +103,33 @@ TEST(S3Listing, OnlyALaterPageUsesTheNamesOfADirectoryThatHasChanged) {
     EXPECT_EQ(all_pages(bucket(), reader, {.began = gateway.lane.wall_time()}),
               (Keys{"a", "c", "d"}));
   });
+}
+
+TEST(S3Listing, BricksKeepTheirSortedNamesCurrent) {
+  for (const char* layout : {"distribute", "2x3", "disperse3", "stripe"})
+    SimulatedGateway::run(layout, 1, [&](SimulatedGateway& gateway) {
+      SCOPED_TRACE(layout);
+      RandomStream random(2);
+      const Log log("test");
+      GfidSequence gfids;
+      const s3::Bucket bucket =
+          s3::Bucket::find({gateway.site.client().top(), log, gfids, {.pid = 1}}, "bucket").value();
+      s3::DirectoryReader reader(
+          gateway.lane, {.small_entries_max = 0, .uncached_entries_max = 0, .window_bytes = 500});
+      std::set<std::string> keys;
+      for (int round = 0; round < 60; ++round) {
+        const std::string key = "k" + random_text(random, 2) + "x";
+        if (keys.erase(key) > 0) {
+          ASSERT_EQ(gateway.request("DELETE", "/bucket/" + key).status, 204);
+        } else if (gateway.request("PUT", "/bucket/" + key).status == 200) {
+          keys.insert(key);
+        }
+        if (round % 5 != 4) continue;
+        const s3::ListQuery query{.delimiter = round % 2 == 0 ? "/" : "", .items_max = 7};
+        ASSERT_EQ(all_pages(bucket, reader, query), expected_listing(keys, query));
+      }
+      EXPECT_EQ(reader.cached_bytes(), 0U) << "the gateway has read a whole directory";
+    });
 }
 
 TEST(S3Listing, FailsInsteadOfLeavingOutASubvolume) {

@@ -13,6 +13,7 @@
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/grant_report.h"
 #include "protocol/recovery_keys.h"
+#include "protocol/s3/sorted_window.h"
 #include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
@@ -110,6 +111,8 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   if (!op.fd->is_anonymous()) recheck_listings(call, op.fd->inode());
   const std::optional<listing_keys::Digest> digest = digest_for(must_agree);
   if (!digest) return restart_listing(call, op, {});
+  // Comparing the whole directory for each window would cost more than one listing of it.
+  if (op.xdata.contains(sorted_window::from)) return Readdir::Reply{.at_end = true};
   const InodePtr directory = op.fd->inode();
   TRY(ChildSet good, good_listings(call, directory));
   Call own = caller_flags::for_housekeeping({.pid = call.pid, .priority = call.priority});

@@ -6,6 +6,7 @@
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "protocol/s3/sorted_window.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/cluster/distribute/check/name_check.h"
 #include "xlators/cluster/distribute/clones.h"
@@ -210,6 +211,7 @@ Result<Readdirp::Reply> Distribute::fop(Call& call, Readdirp& op) {
 /// caller that sets s3_keys::plain_names accepts their names, so the subvolumes get a readdir.
 Result<Readdir::Reply> Distribute::fop(Call& call, Readdir& op) {
   if (is_single()) return next(call, op);
+  if (op.xdata.contains(sorted_window::from)) return parts_.readdir.read_window(call, op);
   Readdirp read{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
   return parts_.readdir.read_directory(call, read);
 }

@@ -24,6 +24,7 @@
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/entry/busy_names.h"
 #include "xlators/storage/posix/entry/removal_log.h"
+#include "xlators/storage/posix/entry/sorted_directories.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
 #include "xlators/storage/posix/snapshots/gate.h"
@@ -482,6 +483,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Gate changes_;
   BusyNames busy_names_;
   RemovalLog removal_log_{lane().now()};
+  SortedDirectories sorted_directories_{lane(), nursery_};
   std::shared_ptr<Capture> capture_;  ///< The latest one.
   WritebackErrors writeback_errors_;
   Mutex saving_losses_;

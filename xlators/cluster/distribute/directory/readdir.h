@@ -33,6 +33,8 @@ class ReaddirFops : Component {
   /// cost  1 round trip, and 1 for each further subvolume if the entries do not fill the reply; at
   ///       the end, a lookup of each file that has migrated past the listing
   Result<Readdirp::Reply> read_directory(Call& call, Readdirp& op);
+  /// Answers a request with sorted_window::from. errors  those of subvolumes. cost  2 round trips
+  Result<Readdir::Reply> read_window(Call& call, Readdir op);
   /// Records which subvolume each protocol/client is below. Call once, when the graph is complete.
   void map_leaves();
 

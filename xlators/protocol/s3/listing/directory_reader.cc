@@ -1,4 +1,4 @@
-// The two ways to read a directory, and the rules for using its names again (docs/internals/s3.md).
+// The three ways to read a directory, and the rules for using its names again (docs/internals/s3.md).
 #include "xlators/protocol/s3/listing/directory_reader.h"
 
 #include <dirent.h>
@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "protocol/s3/sorted_window.h"
 #include "xlators/protocol/s3/model/metadata.h"
 #include "xlators/protocol/s3/model/names.h"
 
@@ -32,11 +33,17 @@ Result<Void> add_entry(const Files& files, const Node& directory, const DirEntry
 Result<DirectoryEntries> DirectoryReader::read(const Files& files, const Node& directory,
                                                const std::string& from, FileTime listing_began) {
   const Gfid& gfid = directory.stat.gfid;
-  if (!cache_.contains(gfid) && !being_read_.contains(gfid)) {
+  if (!large_.contains(gfid) && !cache_.contains(gfid) && !being_read_.contains(gfid)) {
     TRY(std::optional<DirectoryEntries> entries, read_small(files, directory));
     if (entries) return *std::move(entries);
   }
-  TRY_VOID(files.send(Opendir{.loc = Loc::of(directory.inode)}));
+  TRY(const Opendir::Reply opened, files.send(Opendir{.loc = Loc::of(directory.inode)}));
+  if (large_.try_emplace(gfid, Large{lane_.now()}).first->second.has_windows &&
+      limits_.window_bytes > 0) {
+    TRY(std::optional<DirectoryEntries> window, read_window(files, opened.fd, directory, from));
+    if (window) return *std::move(window);
+    large_[gfid] = {.since = lane_.now(), .has_windows = false};
+  }
   // All requests that wait here can use the result of the next read that begins.
   for (;;) {
     if (auto names = find_cached(directory, from, listing_began))
@@ -73,6 +80,21 @@ Result<std::optional<DirectoryEntries>> DirectoryReader::read_small(const Files&
     if (!is_searchable) entries.files.clear();
   }
   return entries;
+}
+
+/// Asks the bricks for the next names in order. Returns nothing if they decline.
+Result<std::optional<DirectoryEntries>> DirectoryReader::read_window(
+    const Files& files, const FdPtr& fd, const Node& directory, const std::string& from) const {
+  Readdir request{.fd = fd, .size = limits_.window_bytes};
+  request.xdata.set_bytes(sorted_window::from, from);
+  TRY(const Readdir::Reply reply, files.send(std::move(request)));
+  const std::optional<std::string_view> last = reply.xdata.get_bytes(sorted_window::last);
+  if (!last || (!last->empty() && *last < from)) return std::nullopt;
+  const auto names = std::make_shared<SortedNames>(from, SIZE_MAX);
+  names->restrict_to(*last);
+  for (const DirEntry& entry : reply.entries) TRY_VOID(add_entry(files, directory, entry, *names));
+  names->sort();
+  return DirectoryEntries{names};
 }
 
 Result<DirectoryEntries> DirectoryReader::read_large(const Files& files, const Node& directory,
@@ -127,6 +149,7 @@ void DirectoryReader::keep(const Gfid& directory, Cached names) {
 void DirectoryReader::drop_idle() {
   const Nanos since = lane_.now() - std::chrono::minutes(10);
   std::erase_if(cache_, [&](const auto& entry) { return entry.second.used_at < since; });
+  std::erase_if(large_, [&](const auto& entry) { return entry.second.since < since; });
 }
 
 std::size_t DirectoryReader::cached_bytes() const {

@@ -28,6 +28,8 @@ class DirectoryReader {
     std::size_t uncached_entries_max = 10'000;
     /// Two large directories are read at a time, so all names together take 256 MiB.
     std::size_t directory_bytes_max = 64 << 20, cache_bytes_max = 128 << 20;
+    /// The size of a request for sorted names. With 0, the bricks are not asked for them.
+    std::uint32_t window_bytes = 128 << 10;
   };
 
   DirectoryReader(Lane& lane, const Limits& limits) : lane_(lane), limits_(limits) {}
@@ -48,6 +50,9 @@ class DirectoryReader {
   };
 
   Result<std::optional<DirectoryEntries>> read_small(const Files& files, const Node& directory);
+  Result<std::optional<DirectoryEntries>> read_window(const Files& files, const FdPtr& fd,
+                                                      const Node& directory,
+                                                      const std::string& from) const;
   Result<DirectoryEntries> read_large(const Files& files, const Node& directory,
                                       const std::string& from);
   std::shared_ptr<const SortedNames> find_cached(const Node& directory, std::string_view from,
@@ -57,6 +62,12 @@ class DirectoryReader {
   Lane& lane_;
   const Limits limits_;
   std::map<Gfid, Cached> cache_;
+  /// A directory that is not small.
+  struct Large {
+    Nanos since;
+    bool has_windows = true;  ///< False once the bricks have declined a request for sorted names.
+  };
+  std::map<Gfid, Large> large_;
   std::set<Gfid> being_read_;
   Condition read_ended_;
   Semaphore large_reads_{2};

@@ -15,6 +15,12 @@ class SortedNames {
   SortedNames(std::string wanted, std::size_t bytes_max)
       : wanted_(std::move(wanted)), bytes_max_(bytes_max) {}
 
+  /// Declares that the names to be added are those from `wanted` to `last`, or to the end if that
+  /// is empty.
+  void restrict_to(std::string_view last) {
+    first_ = wanted_;
+    last_ = last;
+  }
   /// A name may be added twice. The caller must call sort() whenever is_overfull().
   void add(std::string_view name);
   bool is_overfull() const { return memory_bytes() > bytes_max_; }
@@ -27,6 +33,8 @@ class SortedNames {
   std::size_t lower_bound(std::string_view name) const;
   /// Whether the directory has more names after the last one here.
   bool is_cut() const { return !last_.empty(); }
+  /// If is_cut(): the lowest of the further names is not below this.
+  std::string next() const { return last_ + '\x01'; }
   /// Whether a walk from `name` on can begin with these names.
   bool covers(std::string_view name) const {
     return first_ <= name && (!is_cut() || name <= last_);

@@ -18,7 +18,7 @@ bool is_skipped(const Error& error) { return is_gone(error) || error == Errno::a
 bool has_key_name(const SortedNames& names) {
   for (std::size_t i = 0; i < names.size(); ++i)
     if (temporary_kind(names[i]) == Temporary::none) return true;
-  return false;
+  return names.is_cut();
 }
 
 class Walk {
@@ -106,7 +106,7 @@ class Walk {
       const Cursor ended = std::move(cursor);
       stack_.pop_back();
       if (!names.is_cut()) return Void{};
-      return push(ended.directory, ended.path, std::string(names[names.size() - 1]) + '\x01');
+      return push(ended.directory, ended.path, names.next());
     }
     const std::string name(names[cursor.index++]);
     const std::string key = cursor.path + name;

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "protocol/listing_keys.h"
+#include "protocol/s3/sorted_window.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -218,6 +219,24 @@ bool look_at(const XattrRequest& request, const Log& log, int dirfd, const DirEn
   return examined.has_value();
 }
 
+/// See sorted_window::from. The root has names that clients must not see, and is no bucket.
+/// Suspends.
+Readdir::Reply read_window(SortedDirectories& sorted, const Log& log, const Readdir& op,
+                           int dirfd) {
+  if (op.offset != 0 || op.fd->inode()->is_root()) return {.at_end = true};
+  const std::string from(op.xdata.get_bytes(sorted_window::from).value_or(""));
+  Result<SortedDirectories::Window> window =
+      sorted.read(dirfd, from, std::min(op.size, size_default) / entry_bytes);
+  if (!window) {
+    log.warning("cannot keep the names of <gfid:{}> sorted: {}; S3 listings read all of them",
+                op.fd->gfid().text(), describe(window.error()));
+    return {.at_end = true};
+  }
+  Readdir::Reply reply{.entries = std::move(window->entries), .at_end = true};
+  reply.xdata.set_bytes(sorted_window::last, std::move(window->last));
+  return reply;
+}
+
 /// GlusterFS's sharding lists a directory through an fd that it never opened.
 Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
   if (!fd || !fd->is_anonymous()) return fd;
@@ -244,6 +263,8 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
     reply.xdata.set_uint(listing_keys::digest, digest >> 1);
     return reply;
   }
+  if (op.xdata.contains(sorted_window::from))
+    return read_window(sorted_directories_, log_, op, directory->fd());
   const NameRequest request{
       .offset = op.offset,
       .budget = op.size == 0 || op.size > size_default ? size_default : op.size,
