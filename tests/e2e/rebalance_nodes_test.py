@@ -159,13 +159,14 @@ def test_a_task_waits_for_a_host_whose_glusterd_hangs(box):
 
 @timeout(300)
 def test_a_task_waits_for_a_brick_and_a_new_process_resumes_it(box):
-    grown = Grown(box, 1500)
+    grown = Grown(box, 3000)
     first, _, third = grown.nodes
     grown.start()
     wait_for("the first files", lambda: int(report(grown.volume, *REBALANCE)["files"]) > 50)
+    assert re.search(r"^rebalance of vol: .*, \d+% (done|of the final crawl)", first.gluster("health", check=False).stdout, re.M)
     kill_host(third)
-    wait_for("the task to wait", lambda: re.search(r"% (done|of the final crawl), waiting for subvolume vol-client-2",
-                                                   first.gluster("health", check=False).stdout))
+    wait_for("the task to wait", lambda: "waiting for subvolume vol-client-2" in first.gluster("health", check=False).stdout,
+             timeout_s=60, poll_s=0.5)
     os.kill(wait_for("its process", lambda: mover(first)), signal.SIGKILL)
     third.start_glusterd()
     grown.expect_done(*REBALANCE)

@@ -33,12 +33,13 @@ class RecycleTest : public delegation_test::VolumeTest {
   }
 
   /// Mounts with a Gate directly below features/recycle.
-  App mount_with_gate(const std::string& name) {
+  App mount_with_gate(const std::string& name, const OptionMap& options = {}) {
     static const XlatorModule gate = {xlator_abi_hash(), "test/gate", &XlatorFactory<Gate>::make,
                                       &XlatorFactory<Gate>::options};
     loader().add(gate);
-    adapt_client = [](GraphSpec& spec) {
+    adapt_client = [&](GraphSpec& spec) {
       const auto bin = std::ranges::find(spec, "features/recycle", &XlatorSpec::type);
+      for (const auto& [key, value] : options) bin->options[key] = value;
       XlatorSpec below{"gate", "test/gate", {}, std::exchange(bin->children, {"gate"})};
       spec.insert(bin, std::move(below));
     };
@@ -97,6 +98,39 @@ TEST(RecycleFormat, RefusesNamesThatLeaveTheDirectory) {
 TEST_F(RecycleTest, CostsLittleOnReplicas) { EXPECT_LE(cost_of_deleting("replica3"), 1.2); }
 TEST_F(RecycleTest, CostsLittleOnFragments) { EXPECT_LE(cost_of_deleting("4+2"), 1.2); }
 TEST_F(RecycleTest, CostsLittleOnSeveralSubvolumes) { EXPECT_LE(cost_of_deleting("2x3"), 1.6); }
+
+TEST_F(RecycleTest, APassLooksUpOnlyTheHoursThatAreDue) {
+  run("replica3", [&] {
+    App app = mount("a", "off");
+    const auto delete_in_hours = [&](int hours) {
+      for (int hour = 0; hour < hours; ++hour) {
+        app.mkdir(app.name("d"));
+        app.create(app.name("d/file"), "data");
+        app.send(Unlink{.loc = app.name("d/file")});
+        app.send(Rmdir{.loc = app.name("d")});
+        lane.shift_clock(1h);
+      }
+    };
+    App daemon = mount_with_gate("daemon", {{"expires", "on"}});
+    const auto lookups_of_a_pass = [&] {
+      gate_of(daemon).seen.clear();
+      while (std::ranges::count(gate_of(daemon).seen, Opendir::name) == 0)
+        this_fiber::sleep_for(1s);
+      this_fiber::sleep_for(1min);
+      return std::ranges::count(gate_of(daemon).seen, Lookup::name);
+    };
+    delete_in_hours(2);
+    lookups_of_a_pass();  // the first pass creates the directory of root
+    const auto with_two = lookups_of_a_pass();
+    delete_in_hours(10);
+    EXPECT_GT(with_two, 0);
+    EXPECT_EQ(lookups_of_a_pass(), with_two);
+    EXPECT_EQ(kept(app).size(), 24U);
+    lane.shift_clock(26h);
+    EXPECT_GT(lookups_of_a_pass(), with_two);
+    EXPECT_TRUE(kept(app).empty());
+  });
+}
 
 TEST_F(RecycleTest, KeepsTheAnswersOfUnlinkAndRmdir) {
   volume.options["features.recycle-exclude"] = "*.o,*.tmp";
