@@ -122,11 +122,15 @@ bool bind_local_port(Lane& lane, const Socket& socket, SocketAddress address,
   const auto reserved = reserved_ports();
   const bool is_privileged = rule == TransportOptions::LocalPort::privileged;
   const int limit = is_privileged ? 1024 : 49152;
-  // Services rarely listen at the ports from 32768 on, so those come first, in a random rotation.
-  const int rotated = is_privileged ? 1 : limit - 32768;
-  const auto first = static_cast<int>(lane.random() % static_cast<std::uint64_t>(rotated));
+  // Services rarely listen at the ports from 32768 on, so those come first, in a random order.
+  // Their number is a power of two, so any odd step reaches all of them.
+  const int shuffled = is_privileged ? 1 : limit - 32768;
+  const auto draw = [&] {
+    return static_cast<int>(lane.random() % static_cast<unsigned>(shuffled));
+  };
+  const int first = draw(), step = draw() | 1;
   for (int tried = 0; tried < limit - 1; ++tried) {
-    const int port = limit - 1 - (tried < rotated ? (first + tried) % rotated : tried);
+    const int port = limit - 1 - (tried < shuffled ? (first + tried * step) % shuffled : tried);
     if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
       continue;
     address.set_port(static_cast<std::uint16_t>(port));

@@ -60,7 +60,7 @@ struct TransportOptions {
   int user_timeout_s = 42;  ///< TCP_USER_TIMEOUT; 0 leaves the system's.
   int window_bytes = 0;     ///< Socket buffers; 0 leaves the system's.
   int listen_backlog = 1024;
-  /// Local port of outgoing connections: the highest free one below 49152, or below 1024.
+  /// Local port of outgoing connections: a free one below 49152, or below 1024.
   enum class LocalPort : std::uint8_t { unprivileged, privileged, any };
   LocalPort local_port = LocalPort::unprivileged;
   Nanos connect_timeout = std::chrono::seconds(30);
