@@ -165,16 +165,17 @@ Result<cli_protocol::Reply> Channels::ask(const Contact& contact,
   if (contact.version < channel_version || nursery_.is_closing())
     return links_.ask(contact, request, wait);
   std::shared_ptr<Channel>& current = channels_[contact.key];
-  if (current == nullptr || current->state() > Channel::State::open) {
-    current = std::make_shared<Channel>(lane_, name_of(contact));
-    nursery_.spawn([this, opened = current, contact] {
+  const bool is_new = current == nullptr || current->state() > Channel::State::open;
+  if (is_new) current = std::make_shared<Channel>(lane_, name_of(contact));
+  const std::shared_ptr<Channel> channel = current;
+  if (is_new) {
+    nursery_.spawn([this, opened = channel, contact] {
       opened->run(links_, contact);
       if (const auto found = channels_.find(contact.key);
           found != channels_.end() && found->second == opened)
         channels_.erase(found);
     });
   }
-  const std::shared_ptr<Channel> channel = channels_.at(contact.key);
   channel->await_opening();
   if (channel->state() == Channel::State::refused) return links_.ask(contact, request, wait);
   return channel->ask(request, wait);
