@@ -8,7 +8,7 @@ import recovery
 import rows
 from costs import (caching, checksums, clones, data_recovery, failing_bricks, kubernetes, many_clients, redundancy,
                    response_times, restarts, rolling_reboot, sharing, volume_check)
-from scale import power_loss
+from scale import large_directory, pools, power_loss, rebalance
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
@@ -20,5 +20,8 @@ COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy,
          for experiment in topic.EXPERIMENTS]
 # The groups of `tools/bench --scale`.
 SCALE = [
+    *pools.EXPERIMENTS,
+    *rebalance.EXPERIMENTS,
+    *large_directory.EXPERIMENTS,
     *power_loss.EXPERIMENTS,
 ]

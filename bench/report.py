@@ -8,7 +8,7 @@ import statistics
 import time
 from pathlib import Path
 
-from groups import COSTS, GROUPS, TREE
+from groups import COSTS, GROUPS, SCALE, TREE
 
 _NOT_SPEED = ("per op", "share", "x", "%")  # units of rows that the geometric mean leaves out
 
@@ -23,7 +23,8 @@ class Results:
         self.samples.setdefault((row, contender), []).append(sample)
 
     def rows(self):
-        return [row for group in GROUPS + COSTS for row in group.rows if any(key[0] == row for key in self.samples)]
+        return [row for group in GROUPS + COSTS + SCALE for row in group.rows
+                if any(key[0] == row for key in self.samples)]
 
     def further_contenders(self):
         """Those that have no fixed column in the table."""

@@ -3,6 +3,7 @@
 import filecmp
 import os
 import re
+import shutil
 import signal
 
 from lib import snapshots
@@ -78,7 +79,7 @@ def test_quota_and_health_open_few_connections(box):
     for number in range(10):
         (mount / f"f{number}").write_bytes(bytes(MIB))
     # Only the periodic exchange tells a brick what the others hold.
-    wait_for("the usage of all bricks", lambda: os.statvfs(mount.path).f_bfree * os.statvfs(mount.path).f_frsize <= 90 * MIB)
+    wait_for("the usage of all bricks", lambda: shutil.disk_usage(mount.path).free <= 90 * MIB)
     assert used(volume, "/") == 10 * MIB
     assert opened_connections(*nodes) == before
     nodes[0].gluster("health", check=False)

@@ -50,6 +50,10 @@ def status(node):
     return json.loads(node.gluster("volume", *REBALANCE, "status", "--json").stdout)["volRebalance"]
 
 
+def health(node):
+    return node.gluster("health", check=False).stdout
+
+
 def mover(node):
     """The process that moves files on the node, or None."""
     for file in (node.state / "vols/vol/rebalance").glob("*.pid"):
@@ -143,7 +147,7 @@ def test_a_task_waits_for_a_host_whose_glusterd_hangs(box):
     os.kill(second.glusterd_pid(), signal.SIGSTOP)
     try:
         # The final crawl cannot learn the port of that host's brick.
-        wait_for("the final crawl", lambda: "waiting for subvolume vol-client-1" in first.gluster("health", check=False).stdout,
+        wait_for("the final crawl", lambda: "waiting for subvolume vol-client-1" in health(first),
                  timeout_s=200, poll_s=1)
     finally:
         os.kill(second.glusterd_pid(), signal.SIGCONT)
@@ -163,9 +167,9 @@ def test_a_task_waits_for_a_brick_and_a_new_process_resumes_it(box):
     first, _, third = grown.nodes
     grown.start()
     wait_for("the first files", lambda: int(report(grown.volume, *REBALANCE)["files"]) > 50)
-    assert re.search(r"^rebalance of vol: .*, \d+% (done|of the final crawl)", first.gluster("health", check=False).stdout, re.M)
+    assert re.search(r"^rebalance of vol: .*, \d+% (done|of the final crawl)", health(first), re.M)
     kill_host(third)
-    wait_for("the task to wait", lambda: "waiting for subvolume vol-client-2" in first.gluster("health", check=False).stdout,
+    wait_for("the task to wait", lambda: "waiting for subvolume vol-client-2" in health(first),
              timeout_s=60, poll_s=0.5)
     os.kill(wait_for("its process", lambda: mover(first)), signal.SIGKILL)
     third.start_glusterd()

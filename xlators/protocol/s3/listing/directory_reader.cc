@@ -1,4 +1,4 @@
-// The three ways to read a directory, and the rules for using its names again (docs/internals/s3.md).
+// The ways to read a directory, and the rules for using its names again (docs/internals/s3.md).
 #include "xlators/protocol/s3/listing/directory_reader.h"
 
 #include <dirent.h>

@@ -1,0 +1,59 @@
+"""One directory with very many entries, through a mount and through S3."""
+
+import os
+import statistics
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from costs.experiment import Values, seconds_of
+from lib.s3 import with_bucket
+from lib.volume import Volume
+from scale.frame import Cost, at_two_sizes, peak_mib
+
+_THREADS = 8
+
+
+@at_two_sizes("large directory", Cost("creation of a file in a mount", "us", growth_at_most=2),
+              Cost("listing in a mount, for each entry", "us", growth_at_most=2),
+              Cost("memory of the mount after the listing", "MiB"),
+              Cost("S3 listing, for each key", "us", growth_at_most=2),
+              Cost("S3 listing of one key after a PUT", "ms", growth_at_most=2),
+              Cost("memory of the gateway", "MiB"), usual=1_000_000, smoke=2000)
+def large_directory(box: Any, entries: int) -> Values:
+    volume = Volume.create(box.node(), bricks=2)
+    gateway, client = with_bucket(volume)
+    mount = volume.node.mount(volume.node, volume.name)
+
+    def create_share(first: int) -> None:
+        for number in range(first, entries, _THREADS):
+            os.mknod(mount / f"bucket/{number:08}", 0o644)
+
+    with ThreadPoolExecutor(_THREADS) as threads:
+        yield 1e6 * seconds_of(lambda: list(threads.map(create_share, range(_THREADS)))) / entries
+    mount.unmount()
+
+    reader = volume.node.mount(volume.node, volume.name)
+    names: list[str] = []
+    yield 1e6 * seconds_of(lambda: names.extend(os.listdir(reader / "bucket"))) / entries
+    assert len(names) == entries
+    yield peak_mib(reader.client_pid())
+    reader.unmount()
+
+    keys: list[str] = []
+    yield 1e6 * seconds_of(lambda: keys.extend(client.listing("/bucket"))) / entries
+    assert len(keys) == entries
+
+    def list_new_key(number: int) -> float:
+        key = f"new{number}"
+        client.put(f"/bucket/{key}")
+        query = {"list-type": "2", "prefix": key, "max-keys": "1"}
+        listed: list[str] = []
+        taken_s = seconds_of(lambda: listed.extend(client.expect(200, "GET", "/bucket", query=query).texts("Key")))
+        assert listed == [key]
+        return 1000 * taken_s
+
+    yield statistics.median(list_new_key(number) for number in range(7))
+    yield peak_mib(gateway.pid())
+
+
+EXPERIMENTS = [large_directory]
