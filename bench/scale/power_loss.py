@@ -1,5 +1,89 @@
-"""The cost of comparing a brick with its set after it has lost power."""
+"""The cost of comparing a brick with its set after it has lost power, with 20 changed files."""
 
-from costs.experiment import Experiment
+import time
+from argparse import Namespace
+from pathlib import Path
+from typing import Any
 
-EXPERIMENTS: list[Experiment] = []
+from costs.experiment import Experiment, Values, experiment
+from lib import prefill
+from lib.shell import wait_for
+from rows import Row
+from scale import volumes
+from scale.frame import Cost, at_two_sizes, file_system_calls, larger_size, peak_mib
+
+# A change is old once two checkpoints and the margin of a minute have passed.
+_AGING_S = 170
+
+
+def _recovery_state(brick: Path) -> dict[str, str]:
+    words = (brick / ".glusterfs/indices/recovery").read_text().split()
+    return dict(zip(words[::2], words[1::2]))
+
+
+def _lose_twenty_changes(volume: Any) -> None:
+    """Starts the volume, and leaves its first brick unverified and self-heal off."""
+    volume.start()
+    aged_at = time.time() + _AGING_S
+    wait_for("checkpoints", lambda: all(int(_recovery_state(brick)["checkpoint"]) > aged_at for brick in volume.bricks),
+             timeout_s=600, poll_s=1)
+    volumes.switch_heal(volume, "off")
+    mount = volume.node.mount(volume.node, volume.name)
+    for number in range(10):
+        (mount / prefill.name_of(number)).write_bytes(b"changed")
+        (mount / "d0" / f"new{number}").write_bytes(b"new")
+    mount.unmount()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    assert _recovery_state(volume.brick)["unverified"] == "1"
+
+
+def _recover(volume: Any) -> float:
+    """Returns the seconds until the first brick is verified and healed."""
+    began = time.monotonic()
+    volumes.switch_heal(volume, "on")
+    wait_for("the recovery", lambda: _recovery_state(volume.brick)["unverified"] == "0"
+             and not any(map(volumes.has_pending_heals, volume.bricks)), timeout_s=3600)
+    seconds = time.monotonic() - began
+    for name in (prefill.name_of(9), "d0/new9"):
+        assert (volume.brick / name).stat().st_size == (volume.bricks[1] / name).stat().st_size > 0, name
+    return seconds
+
+
+def _power_loss(kind: str) -> Experiment:
+    @at_two_sizes(f"power loss, {kind}", Cost("file system calls", "calls", growth_at_most=2),
+                  Cost("requests", "requests", growth_at_most=2), Cost("daemon's memory", "MiB", growth_at_most=1.5),
+                  usual=30_000, smoke=200)
+    def measure(box: Any, files: int) -> Values:
+        volume, _ = volumes.filled_volume(box, kind, files)
+        _lose_twenty_changes(volume)
+        with file_system_calls(volumes.brick_pids(volume)) as calls:
+            _recover(volume)
+        yield calls.count
+        yield volumes.daemon_requests(volume)
+        yield peak_mib(volumes.daemon_pid(volume))
+        volume.stop()
+
+    return measure
+
+
+@experiment("a million files", Row("files", "items"), Row("recovery from a power loss", "s", at_most=60),
+            Row("daemon's memory while it fills a replaced brick", "MiB", at_most=100),
+            Row("files that it fills", "files/s"))
+def million_files(box: Any, options: Namespace) -> Values:
+    """The replaced brick is watched until it has a tenth of the files."""
+    files = larger_size(options, 1_000_000, smoke=200)
+    volume, _ = volumes.filled_volume(box, "replica3", files, b"old")
+    _lose_twenty_changes(volume)
+    yield files
+    yield _recover(volume)
+    new_brick = volumes.replace_last_brick(volume)
+    began = time.monotonic()
+    wait_for("a tenth of the files", lambda: volumes.count_files(new_brick)[1] >= files // 10, timeout_s=3600,
+             poll_s=1 + files / 100_000)
+    seconds = time.monotonic() - began
+    yield peak_mib(volumes.daemon_pid(volume))
+    yield volumes.count_files(new_brick)[1] / seconds
+
+
+EXPERIMENTS = [*map(_power_loss, volumes.KINDS), million_files]

@@ -96,6 +96,10 @@ std::string task_lines(const Json& volume) {
         fmt::format("{} of {}: {} files scanned, {} moved ({}){}\n", text(task, "kind"), name,
                     number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
                     time_left_suffix(number(task, "time_left_s")));
+  if (!volume.contains("walks")) return lines;  // an earlier release reports none
+  for (const Json& walk : list(volume, "walks"))
+    lines += fmt::format("{} of {}: {}% done{}\n", printable(text(walk, "kind")), name,
+                         number(walk, "percent"), time_left_suffix(number(walk, "seconds_left")));
   return lines;
 }
 

@@ -23,11 +23,13 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestartFacts, crashes, signal, h
                                                 is_restarting, failure)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
-                                                load, restarts)
+                                                load, restarts, is_unverified)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WalkFacts, kind, permille, seconds_left)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(VolumeReport, bricks, is_self_heal_down,
-                                                is_inspected, heal_files, split_brains, heals, task)
+                                                is_inspected, heal_files, split_brains, heals, task,
+                                                walks)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(NodeReport, version, lost_peers, volumes,
                                                 is_checked, findings, events)
 
@@ -55,8 +57,13 @@ NodeReport report_of(const NodeFacts& facts) {
                                                        .unusable_bytes = disk.space.bytes_unusable,
                                                        .is_out_of_inodes = brick.is_out_of_inodes,
                                                        .heal_pending = disk.heals_pending,
-                                                       .restarts = brick.restarts};
+                                                       .restarts = brick.restarts,
+                                                       .is_unverified = disk.is_unverified};
+    if (disk.is_unverified)
+      report.volumes[brick.volume].walks.push_back(
+          {brick.volume, "verification", disk.compared_permille, disk.comparison_left_s});
   }
+  for (const WalkFacts& walk : facts.walks) report.volumes[walk.volume].walks.push_back(walk);
   for (const HealFacts& heal : facts.heals)
     for (const std::optional<HealProgress>& set : heal.sets)
       report.volumes[heal.volume].heals.push_back(set.value_or(HealProgress{}));

@@ -26,6 +26,7 @@ struct BrickReport {
   std::uint64_t heal_pending = 0;  // entries in the heal index
   BrickLoad load;
   RestartFacts restarts;
+  bool is_unverified = false;
 };
 
 struct TaskReport {
@@ -42,6 +43,7 @@ struct VolumeReport {
   std::uint64_t heal_files = 0, split_brains = 0;
   std::vector<HealProgress> heals;  // by this node's daemon: one for each set, or none
   TaskReport task;
+  std::vector<WalkFacts> walks = {};
 };
 
 struct EventReport {

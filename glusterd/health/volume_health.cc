@@ -56,6 +56,25 @@ Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>
           {"seconds_left", total.seconds_left}};
 }
 
+// The bricks work at the same time, so the slowest one stands for each kind of task.
+Json walks_of_volume(const Volume& volume, const std::vector<PoolMember>& members) {
+  std::map<std::string, WalkFacts> slowest;
+  for (const PoolMember& member : members) {
+    const VolumeReport* report = find_volume_report(member, volume);
+    if (report == nullptr) continue;
+    for (const WalkFacts& walk : report->walks) {
+      WalkFacts& known = slowest.try_emplace(walk.kind, walk).first->second;
+      known.permille = std::min(known.permille, walk.permille);
+      known.seconds_left = std::max(known.seconds_left, walk.seconds_left);
+    }
+  }
+  Json walks = Json::array();
+  for (const auto& [kind, walk] : slowest)
+    walks.push_back(
+        {{"kind", kind}, {"percent", walk.permille / 10}, {"seconds_left", walk.seconds_left}});
+  return walks;
+}
+
 /// Whether clients put new files elsewhere. They read a bare number up to 100 as a percentage.
 bool is_below_min_free_disk(const Volume& volume, std::uint64_t size, std::uint64_t free) {
   const std::string limit = effective_value(volume, "cluster.min-free-disk");
@@ -213,6 +232,12 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
     if (there != nullptr && !there->is_inspected)
       uninspected = std::max(uninspected, report.heal_pending);
     judge_brick(brick, report.state, report.restarts);
+    if (report.is_unverified)
+      add(Severity::degraded, coded("brick-unverified"),
+          fmt::format("brick {} of volume {} may have lost recent changes", brick_name(brick),
+                      volume_.name),
+          "Stop no other brick of its set. Self-heal compares the bricks while all of them are up",
+          host);
     has_unknown = has_unknown || report.state == "unknown";
     is_online.push_back(report.state == "online");
     if (!is_online.back())
@@ -338,6 +363,7 @@ Json VolumeJudge::judge() {
           {"split_brain_files", split_brains_},
           {"heal_progress", heal_files_ > 0 ? heal_progress_of_volume(volume_, members_) : Json()},
           {"task", std::move(task)},
+          {"walks", walks_of_volume(volume_, members_)},
           {"classes", std::move(classes)},
           {"sets", std::move(sets)}};
 }

@@ -52,6 +52,14 @@ struct HealFacts {
   std::vector<std::optional<HealProgress>> sets;
 };
 
+/// A long task that walks over a brick or a volume.
+struct WalkFacts {
+  std::string volume;
+  std::string kind;  // verification, scrub, checksumming, quota-count, check
+  std::uint64_t permille = 0;
+  std::uint64_t seconds_left = 0;  // 0 if there is no estimate
+};
+
 struct NodeFacts {
   std::string uuid;
   bool has_majority = true;
@@ -59,6 +67,7 @@ struct NodeFacts {
   std::vector<VolumeFacts> volumes;
   std::vector<BrickFacts> bricks;
   std::vector<HealFacts> heals;
+  std::vector<WalkFacts> walks = {};
 };
 
 }  // namespace ashlar::glusterd

@@ -48,6 +48,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"brick-inodes-low", "space", "bricks are short of inodes", of_volume},
     {"node-space-low", "space", "the configuration or the logs are short of space", of_pool},
     {"self-heal-down", "heals", "self-heal daemons do not run", of_volume, true},
+    {"brick-unverified", "heals", "bricks may have lost recent changes", of_volume, true},
     {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
     {"checksums-off", "checksums", "bricks do not keep checksums", of_volume},

@@ -5,13 +5,33 @@
 
 #include "core/files.h"
 #include "core/gfid.h"
+#include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/record.h"
 
 namespace ashlar::glusterd {
+namespace {
+
+std::optional<RecoveryRecord> recovery_record_of(const std::string& brick_path) {
+  const std::string file = brick_path + "/.glusterfs/indices/" + RecoveryRecord::file_name;
+  return read_recovery_record(AT_FDCWD, file.c_str());
+}
+
+DiskFacts read_disk_facts(const DiskWatch::Query& query) {
+  DiskFacts facts{.space = file_system_of(query.path),
+                  .heals_pending = count_pending_heals(query.path)};
+  const auto record = query.is_redundant ? recovery_record_of(query.path) : std::nullopt;
+  if (!record || !record->is_unverified) return facts;
+  facts.heals_pending = std::max<std::uint64_t>(facts.heals_pending, 1);
+  facts.is_unverified = true;
+  facts.compared_permille = std::uint64_t{record->compared} * 1000 / HandleWalk::positions;
+  facts.comparison_left_s = record->seconds_left;
+  return facts;
+}
+
+}  // namespace
 
 bool is_unverified_brick(const std::string& brick_path) {
-  const std::string file = brick_path + "/.glusterfs/indices/" + RecoveryRecord::file_name;
-  const std::optional<RecoveryRecord> record = read_recovery_record(AT_FDCWD, file.c_str());
+  const std::optional<RecoveryRecord> record = recovery_record_of(brick_path);
   return record && record->is_unverified;
 }
 
@@ -43,13 +63,7 @@ std::vector<std::optional<DiskFacts>> DiskWatch::collect(const std::vector<Query
     disk->is_asked = true;
     disk->facts.reset();
     nursery_.spawn([this, disk, query] {
-      const std::string& path = query.path;
-      if (query.probe())
-        disk->facts = offload([&] {
-          const std::uint64_t least = query.is_redundant && is_unverified_brick(path) ? 1 : 0;
-          return DiskFacts{.space = file_system_of(path),
-                           .heals_pending = std::max(count_pending_heals(path), least)};
-        });
+      if (query.probe()) disk->facts = offload([&] { return read_disk_facts(query); });
       disk->is_asked = false;
       answered_.notify_all();
     });

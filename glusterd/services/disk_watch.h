@@ -18,6 +18,9 @@ struct DiskFacts {
   /// Entries in the brick's heal index: files that need heal or are being modified. As in
   /// `heal info`, an unverified brick has at least one.
   std::uint64_t heals_pending = 0;
+  /// Whether the brick belongs to a set and is unverified, and how far its comparison has come.
+  bool is_unverified = false;
+  std::uint64_t compared_permille = 0, comparison_left_s = 0;
 };
 
 /// The count stops here, because reading millions of entries takes seconds.

@@ -27,6 +27,13 @@ class HandleWalk {
     return gfid.bytes[0] * fan_out + gfid.bytes[1];
   }
 
+  /// Handles sort by inode number, which is the order in which XFS and ext4 store inodes.
+  struct Handle {
+    ino_t ino = 0;
+    Gfid gfid;
+    auto operator<=>(const Handle&) const = default;
+  };
+
   /// Walks the positions from `first` to `end` - 1 in `handles`, the brick's directory .glusterfs.
   explicit HandleWalk(std::string handles, std::uint32_t first = 0, std::uint32_t end = positions)
       : handles_(std::move(handles)), cursor_(first), end_(end) {}
@@ -39,6 +46,25 @@ class HandleWalk {
   /// errors  A directory cannot be read, or AA is missing although the brick creates it when it
   ///         starts. The cursor has passed that directory, so the caller may report it and go on.
   Result<std::vector<Gfid>> next() {
+    std::vector<Handle> handles;
+    TRY_VOID(append_next(handles));
+    std::vector<Gfid> gfids(handles.size());
+    std::ranges::transform(handles, gfids.begin(), &Handle::gfid);
+    std::ranges::sort(gfids);
+    return gfids;
+  }
+
+  /// Returns the handles of the next directories, until there are `count` or the walk is done, in
+  /// the order of the disk. Blocks. errors  as next(); the handles before that directory are lost
+  Result<std::vector<Handle>> next_batch(std::size_t count) {
+    std::vector<Handle> handles;
+    while (!is_done() && handles.size() < count) TRY_VOID(append_next(handles));
+    std::ranges::sort(handles);
+    return handles;
+  }
+
+  /// As next(), but appends the handles in no particular order.
+  Result<Void> append_next(std::vector<Handle>& handles) {
     const std::uint32_t upper = cursor_ / fan_out, first = cursor_;
     const std::string parent = fmt::format("{}/{:02x}", handles_, upper);
     cursor_ = std::min((upper + 1) * fan_out, end_);
@@ -54,18 +80,20 @@ class HandleWalk {
           pending_.push_back(position);
       }
     }
-    std::vector<Gfid> gfids;
-    if (pending_.empty()) return gfids;
+    if (pending_.empty()) return Void{};
     const std::uint32_t position = pending_.front();
     pending_.pop_front();
     if (!pending_.empty()) cursor_ = position + 1;
-    TRY(const std::vector<std::string> names,
-        list_directory(fmt::format("{}/{:02x}", parent, position % fan_out)));
-    for (const std::string& name : names)
-      if (const std::optional<Gfid> gfid = Gfid::parse(name);
-          gfid && position_of(*gfid) == position)
-        gfids.push_back(*gfid);
-    return gfids;
+    const std::string path = fmt::format("{}/{:02x}", parent, position % fan_out);
+    const OpenDir stream = open_dir_stream(path.c_str());
+    if (stream)
+      for (errno = 0; const dirent* entry = ::readdir(stream.get()); errno = 0)
+        if (const std::optional<Gfid> gfid = Gfid::parse(entry->d_name);
+            gfid && position_of(*gfid) == position)
+          handles.push_back({entry->d_ino, *gfid});
+    if (errno == 0 || errno == ENOENT) return Void{};
+    const Errno code = last_errno();
+    return fail(code, {}, "cannot list " + path);
   }
 
  private:

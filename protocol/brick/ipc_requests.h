@@ -21,6 +21,7 @@
 #include "protocol/journal.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/quota_keys.h"
+#include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
 #include "protocol/snapshot.h"
@@ -83,6 +84,9 @@ inline constexpr auto table = [] {
       {lost_writes::known_crash_ipc, "query known crash", own_process},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
+      {recovery_keys::begin_period_ipc, "begin period", own_process},
+      {recovery_keys::list_recent_ipc, "list recent changes", own_process},
+      {recovery_keys::trim_recent_ipc, "trim recent changes", heal_daemon},
       {recycle::status_ipc, "recycle bin status", own_process},
       {s3::status_ipc, "gateway status", own_process},
       {seal::set_ipc, "seal brick", trusted_client},

@@ -31,12 +31,19 @@ struct RecoveryRecord {
   /// The process synced the file system and stopped.
   bool is_stopped = false;
   std::string mount;  ///< See mount_identity().
+  /// While the brick is unverified: the position (see HandleWalk) before which self-heal has
+  /// compared all objects for this token, and its estimate of the time left. Earlier releases
+  /// ignore both, and drop them when they write the file.
+  std::uint32_t compared = 0;
+  std::uint64_t seconds_left = 0;
 
   std::string encode() const {
     std::string text = fmt::format(
         "version {}\ncheckpoint {}\nunverified {:d}\ntoken {}\nstopped {:d}\nmount {}\n",
         format_version, checkpoint_s, is_unverified, token, is_stopped,
         mount.empty() ? "-" : mount);
+    if (compared != 0 || seconds_left != 0)
+      text += fmt::format("compared {}\nleft {}\n", compared, seconds_left);
     text.resize(file_bytes - 1, ' ');
     return text + '\n';
   }
@@ -54,6 +61,8 @@ struct RecoveryRecord {
                           field("unverified", record.is_unverified) &&
                           field("token", record.token) && field("stopped", record.is_stopped) &&
                           field("mount", record.mount);
+    if (!field("compared", record.compared) || !field("left", record.seconds_left))
+      record.seconds_left = record.compared = 0;
     return is_valid ? std::optional(record) : std::nullopt;
   }
 };

@@ -207,12 +207,17 @@ def test_heal_info_shows_an_unverified_brick_until_it_is_compared(box):
     def heal_info():
         return volume.node.gluster("volume", "heal", volume.name, "info").stdout
 
+    def health():
+        return volume.node.gluster("health", check=False).stdout
+
     # The third brick stays down: its disk is away while the first one is started.
     volume.disks[2].unmount()
     volume.lose_power(0)
     volume.restore_power(0)
     wait_for("the unverified brick in heal info", lambda: heal_info().count(UNVERIFIED) == 1)
     assert volume.entries_to_heal()[0] >= 1
+    wait_for("the unverified brick in the health report", lambda: "[brick-unverified]" in health())
+    assert "verification of vol: 0% done" in health()
     volume.restore_power(2)
     volume.wait_until_healed()
     assert UNVERIFIED not in heal_info()

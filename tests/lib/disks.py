@@ -25,6 +25,7 @@ FORMS = {
 }
 SHARDS = (("features.shard", "on"), ("features.shard-block-size", "4MB"))
 
+_IN_MEMORY_MIB_MAX = 16384
 _MKFS = {
     "xfs": ["mkfs.xfs", "-q", "-K", "-i", "size=512"],
     "ext4": ["mkfs.ext4", "-q", "-b", "4096", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"],
@@ -36,6 +37,7 @@ class LoopDisk:
     """A file system on a loop device. Its sparse image lies in a tmpfs of its own.
 
     A global sync(2) by any process on the machine writes this disk back too, and hides a loss.
+    An image that is too large for memory lies in the scratch directory, and cannot fail write-back.
     """
 
     def __init__(self, box, kind, size_mib=400):
@@ -44,7 +46,8 @@ class LoopDisk:
         self._pool = box.new_store(kind="dir")
         self._size_mib = size_mib
         self._commits = 0
-        run(["mount", "-t", "tmpfs", "-o", f"size={size_mib + 16}m", "tmpfs", self._pool])
+        if size_mib <= _IN_MEMORY_MIB_MAX:
+            run(["mount", "-t", "tmpfs", "-o", f"size={size_mib + 16}m", "tmpfs", self._pool])
         self.image = self._pool / "image"
         with open(self.image, "wb") as image:
             image.truncate(size_mib << 20)

@@ -5,48 +5,47 @@ import uuid
 
 from lib.xxh64 import xxh64
 
-_FILES_PER_DIRECTORY = 1000
 _BACK_REFERENCE = "trusted.gfid2path."
 
 
-def name_of(number):
-    return f"d{number // _FILES_PER_DIRECTORY}/f{number}"
+def name_of(number, files_per_directory=1000):
+    return f"d{number // files_per_directory}/f{number}"
 
 
 def gfid_of(path):
     return uuid.UUID(bytes=os.getxattr(path, "trusted.gfid", follow_symlinks=False))
 
 
-def fill(volume, files, data=b"old"):
+def fill(volume, files, data=b"old", files_per_directory=1000):
     """Gives the volume the files `name_of(0)` and so on, which hold `data`, and leaves it stopped.
 
     A mount creates the directories and one file, which is then copied on each brick. Returns the gfids of the copies.
     """
     mount = volume.node.mount(volume.node, volume.name)
-    for number in range(0, files, _FILES_PER_DIRECTORY):
-        (mount / name_of(number)).parent.mkdir()
+    for number in range(0, files, files_per_directory):
+        (mount / name_of(number, files_per_directory)).parent.mkdir()
     (mount / "template").write_bytes(data)
     mount.unmount()
     volume.stop()
     gfids = [uuid.uuid4() for _ in range(files)]
     references = []
     for number in range(files):
-        if number % _FILES_PER_DIRECTORY == 0:
-            parent = gfid_of((volume.brick / name_of(number)).parent)
+        if number % files_per_directory == 0:
+            parent = gfid_of((volume.brick / name_of(number, files_per_directory)).parent)
         value = f"{parent}/f{number}".encode()
         references.append((f"{_BACK_REFERENCE}{xxh64(value):016x}", value))
     for brick in volume.bricks:
-        _copy_template(brick, gfids, references)
+        _copy_template(brick, gfids, references, files_per_directory)
     return gfids
 
 
-def _copy_template(brick, gfids, references):
+def _copy_template(brick, gfids, references, files_per_directory):
     template = brick / "template"
     content = template.read_bytes()
     xattrs = [(key, os.getxattr(template, key)) for key in os.listxattr(template)
               if key != "trusted.gfid" and not key.startswith(_BACK_REFERENCE)]
     for number, (gfid, reference) in enumerate(zip(gfids, references)):
-        path, text = f"{brick}/{name_of(number)}", str(gfid)
+        path, text = f"{brick}/{name_of(number, files_per_directory)}", str(gfid)
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644)
         os.write(descriptor, content)
         for key, value in (("trusted.gfid", gfid.bytes), reference, *xattrs):

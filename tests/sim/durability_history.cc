@@ -55,6 +55,7 @@ void test_durability(Cluster& cluster) {
   Operator keeper(cluster, unused);
   bool is_recovered = true;
   for (int round = 0; round < rounds && is_recovered; ++round) {
+    perhaps_let_changes_age(cluster);
     fail_any_disks(cluster, workers, keeper);
     is_recovered = settle(cluster, 0);  // heal need not be able to repair what was never synced
     cluster.crash(*cluster.client(0));  // one client with empty caches, and one that saw the faults

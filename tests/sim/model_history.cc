@@ -12,6 +12,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/idle_writer.h"
 #include "tests/sim/lister.h"
+#include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/quota_audit.h"
 #include "tests/sim/racers.h"
@@ -43,6 +44,8 @@ class ModelHistory {
   void run() {
     if (shape_.has_races) racers_.prepare();
     if (shape_.grows) lister_.prepare();
+    if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
+      old_files_ = lose_changes_of_old_files(cluster_);
     Nursery recounts;
     if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });
@@ -81,12 +84,15 @@ class ModelHistory {
 
   /// The phases with faults.
   void suffer() {
+    if (shape_.has_disk_faults()) perhaps_let_changes_age(cluster_);
     if (shape_.has_disk_faults() && shape_.grows) {
       change([&] { fail_redundant_disks(bursts); });
     } else if (shape_.has_disk_faults()) {
       fail_redundant_disks(few_bursts + 1);
       // Other disks may fail only after these have recovered.
-      if (settle(cluster_)) fail_redundant_disks(few_bursts + 1);
+      if (!settle(cluster_)) return;
+      perhaps_let_changes_age(cluster_);
+      fail_redundant_disks(few_bursts + 1);
     } else if (shape_.grows) {
       change([&] { disturb(bursts, {}); });
     } else if (shape_.replica > 2 && draw(3) == 0) {
@@ -367,6 +373,7 @@ class ModelHistory {
   /// What each client sees must be possible, and the same.
   std::set<std::string> look() {
     std::set<std::string> seen = lister_.paths();
+    seen.insert(old_files_.begin(), old_files_.end());
     seen.insert(idle_writer_.paths().begin(), idle_writer_.paths().end());
     for (std::size_t i = 0; i < Cluster::clients; ++i) {
       if (shape_.has_races) racers_.verify(i, seen);
@@ -394,6 +401,7 @@ class ModelHistory {
   Racers racers_;
   Lister lister_;
   IdleWriter idle_writer_;
+  std::set<std::string> old_files_;
 };
 
 }  // namespace

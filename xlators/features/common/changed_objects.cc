@@ -11,17 +11,21 @@
 namespace ashlar {
 namespace {
 
+/// A hard disk needs a few minutes to examine so many objects.
 constexpr std::size_t found_max = 4096, examined_max = 32768;
 
-void drop_cached_pages(const std::string& path) {
+std::string path_of_handle(const std::string& handles, const Gfid& gfid) {
+  return fmt::format("{}/{:02x}/{:02x}/{}", handles, gfid.bytes[0], gfid.bytes[1], gfid.text());
+}
+
+void drop_pages_of(const std::string& path) {
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   if (!file) return;  // the file is gone, or heal cannot read it either
   ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
 }
 
 bool has_changed(const Gfid& gfid, const ChangeScan& scan) {
-  const std::string handle =
-      fmt::format("{}/{:02x}/{:02x}/{}", scan.handles, gfid.bytes[0], gfid.bytes[1], gfid.text());
+  const std::string handle = path_of_handle(scan.handles, gfid);
   struct stat st{};
   if (::lstat(handle.c_str(), &st) != 0) return true;
   // The handle of a directory is a symbolic link to it; that of any other object is a hard link.
@@ -30,7 +34,7 @@ bool has_changed(const Gfid& gfid, const ChangeScan& scan) {
     return false;
   if (is_directory && ::stat(handle.c_str(), &st) != 0) return true;
   if (st.st_ctim.tv_sec < scan.since_s) return false;
-  if (scan.drops_cache && S_ISREG(st.st_mode)) drop_cached_pages(handle);
+  if (scan.drops_cache && S_ISREG(st.st_mode)) drop_pages_of(handle);
   return true;
 }
 
@@ -38,16 +42,29 @@ bool has_changed(const Gfid& gfid, const ChangeScan& scan) {
 
 Result<ChangedObjects> find_changed_objects(const ChangeScan& scan) {
   ChangedObjects found;
-  std::size_t examined = 0;
   HandleWalk walk(scan.handles, scan.cursor, scan.end);
-  while (!walk.is_done() && found.gfids.size() < found_max && examined < examined_max) {
-    TRY(const std::vector<Gfid> gfids, walk.next());
-    examined += gfids.size();
-    for (const Gfid& gfid : gfids)
-      if (has_changed(gfid, scan)) found.gfids.push_back(gfid);
+  for (std::size_t examined = 0;
+       !walk.is_done() && found.gfids.size() < found_max && examined < examined_max;) {
+    // The rate of changed objects so far tells how many more fit into the reply.
+    const std::size_t fitting =
+        (found_max - found.gfids.size()) * (examined + 1) / (found.gfids.size() + 1);
+    TRY(const std::vector<HandleWalk::Handle> handles,
+        walk.next_batch(std::min(fitting, examined_max - examined)));
+    examined += handles.size();
+    for (const HandleWalk::Handle& handle : handles)
+      if (has_changed(handle.gfid, scan)) found.gfids.push_back(handle.gfid);
   }
+  std::ranges::sort(found.gfids);
   if (!walk.is_done()) found.cursor = walk.cursor();
   return found;
+}
+
+void drop_cached_pages(const std::string& handles, const std::vector<Gfid>& gfids) {
+  for (const Gfid& gfid : gfids) {
+    const std::string handle = path_of_handle(handles, gfid);
+    if (struct stat st{}; ::lstat(handle.c_str(), &st) == 0 && S_ISREG(st.st_mode))
+      drop_pages_of(handle);
+  }
 }
 
 }  // namespace ashlar

@@ -37,4 +37,7 @@ struct ChangedObjects {
 /// errors  those of listing the handles
 Result<ChangedObjects> find_changed_objects(const ChangeScan& scan);
 
+/// Does what ChangeScan::drops_cache does, for objects that were found in another way. Blocks.
+void drop_cached_pages(const std::string& handles, const std::vector<Gfid>& gfids);
+
 }  // namespace ashlar

@@ -85,6 +85,11 @@ Result<Void> Index::init() {
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
        .mount = options_.mount_id,
+       .ask_storage =
+           [this](Ipc& op) {
+             Call call;
+             return next(call, op);
+           },
        .on_checkpoint = report},
       nursery_);
 }

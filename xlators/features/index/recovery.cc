@@ -3,8 +3,8 @@
 #include "recovery.h"
 
 #include "core/mount_identity.h"
+#include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
-#include "xlators/features/common/changed_objects.h"
 
 namespace ashlar {
 namespace {
@@ -40,6 +40,8 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
         "them with the other bricks");
   if (last) {
     record_.is_unverified = last->is_unverified;
+    record_.compared = last->compared;
+    record_.seconds_left = last->seconds_left;
     record_.token = last->token;
   }
   if (has_crashed) become_unverified();
@@ -67,12 +69,20 @@ void Recovery::stop() {
 
 void Recovery::become_unverified() {
   record_.is_unverified = true;
+  record_.seconds_left = record_.compared = 0;
   record_.token = static_cast<std::int64_t>(lane_.random() >> 1 | 1);
 }
 
-Result<Void> Recovery::checkpoint() {
+Result<Void> Recovery::checkpoint(const Dict& command) {
   std::lock_guard turn(mutex_);
   Result<Void> synced = sync();
+  if (const auto compared = command.get_int(recovery_keys::compared);
+      compared && *compared >= 0 && *compared < HandleWalk::positions && record_.is_unverified &&
+      command.get_int(recovery_keys::checkpoint) == record_.token) {
+    record_.compared = static_cast<std::uint32_t>(*compared);
+    record_.seconds_left = static_cast<std::uint64_t>(
+        std::max<std::int64_t>(command.get_int(recovery_keys::seconds_left).value_or(0), 0));
+  }
   store();  // an older checkpoint on the disk only makes the next recovery longer
   return synced;
 }
@@ -80,6 +90,10 @@ Result<Void> Recovery::checkpoint() {
 /// The caller holds the mutex.
 Result<Void> Recovery::sync() {
   const std::int64_t began_s = lane_.wall_time().sec;
+  Ipc begin{.op = recovery_keys::begin_period_ipc};
+  if (const auto begun = settings_.ask_storage(begin); !begun && begun.error() != Errno::nosys)
+    log_.warning("cannot announce the checkpoint to the brick's storage: {}",
+                 describe(begun.error()));
   const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
@@ -122,6 +136,7 @@ Result<DictReply> Recovery::answer(const Call& call, const Getxattr& op) {
   reply.dict.set_int(recovery_keys::age,
                      std::max<std::int64_t>(lane_.wall_time().sec - record_.checkpoint_s, 0));
   reply.dict.set_int(recovery_keys::token, record_.token);
+  reply.dict.set_int(recovery_keys::compared, record_.compared);
   return reply;
 }
 
@@ -138,8 +153,7 @@ Result<DictReply> Recovery::list_changes(const Dict& request) {
                         .since_s = std::min(since_s, by_age_s) - scan_margin_s,
                         .cursor = static_cast<std::uint32_t>(cursor),
                         .drops_cache = record_.is_unverified};
-  TRY(const ChangedObjects found,
-      offload([&] { return find_changed_objects(scan); }, Priority::low));
+  TRY(const ChangedObjects found, find_changes(scan));
   std::string gfids;
   for (const Gfid& gfid : found.gfids) gfids.append(gfid.bytes.begin(), gfid.bytes.end());
   DictReply reply;
@@ -148,18 +162,43 @@ Result<DictReply> Recovery::list_changes(const Dict& request) {
   return reply;
 }
 
+/// Both ways use the same cursor, so a comparison can change from one to the other.
+Result<ChangedObjects> Recovery::find_changes(const ChangeScan& scan) {
+  Ipc op{.op = recovery_keys::list_recent_ipc};
+  op.xdata.set_int(recovery_keys::since, scan.since_s);
+  op.xdata.set_int(recovery_keys::cursor, scan.cursor);
+  const Result<Ipc::Reply> listed = settings_.ask_storage(op);
+  if (!listed) {
+    if (listed.error() == Errno::canceled) return std::unexpected(listed.error());
+    if (listed.error() != Errno::nodata && listed.error() != Errno::nosys)
+      log_.warning("cannot use the index of recent changes: {}", describe(listed.error()));
+    if (scan.cursor == 0)
+      log_.info("the brick has no complete index of recent changes, so it examines all files");
+    return offload([&] { return find_changed_objects(scan); }, Priority::low);
+  }
+  ChangedObjects found;
+  found.gfids = recovery_keys::unpack_gfids(
+      listed->xdata.get_bytes(recovery_keys::changed_objects).value_or(""));
+  if (const auto cursor = listed->xdata.get_int(recovery_keys::cursor))
+    found.cursor = static_cast<std::uint32_t>(*cursor);
+  if (scan.drops_cache)
+    offload([&] { drop_cached_pages(scan.handles, found.gfids); }, Priority::low);
+  return found;
+}
+
 bool Recovery::is_command(const Dict& xattrs) {
   return xattrs.contains(recovery_keys::checkpoint) || xattrs.contains(recovery_keys::verified);
 }
 
 Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   TRY_VOID(check_daemon(call));
-  if (xattrs.contains(recovery_keys::checkpoint)) return checkpoint();
+  if (xattrs.contains(recovery_keys::checkpoint)) return checkpoint(xattrs);
   std::lock_guard turn(mutex_);
   if (!record_.is_unverified) return Void{};
   if (xattrs.get_int(recovery_keys::verified) != record_.token)
     return fail(Errno::again, {}, "the brick may have lost more since the comparison began");
   record_.is_unverified = false;
+  record_.seconds_left = record_.compared = 0;
   Result<Void> synced = sync();
   store();
   if (synced)

@@ -6,6 +6,7 @@
 
 #include "core/xlator.h"
 #include "recovery_file.h"
+#include "xlators/features/common/changed_objects.h"
 
 namespace ashlar {
 
@@ -22,6 +23,8 @@ class Recovery {
     std::string directory;  ///< Of the index.
     Nanos checkpoint_interval{0};
     std::string mount;  ///< Empty: ask the kernel.
+    /// Sends a request to storage/posix. May suspend.
+    std::function<Result<Ipc::Reply>(Ipc&)> ask_storage;
     /// Called after each sync of the file system, before the next begins. May suspend.
     std::function<void(bool is_synced)> on_checkpoint;
   };
@@ -50,11 +53,12 @@ class Recovery {
 
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
-  Result<Void> checkpoint();
+  Result<Void> checkpoint(const Dict& command = {});
   void become_unverified();
   Result<Void> sync();
   Errno store();
   Result<DictReply> list_changes(const Dict& request);
+  Result<ChangedObjects> find_changes(const ChangeScan& scan);
 
   Lane& lane_;
   const Log& log_;

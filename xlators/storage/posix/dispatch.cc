@@ -5,7 +5,9 @@
 #include <memory>
 #include <optional>
 
+#include "protocol/fops/effects.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -35,6 +37,12 @@ bool is_synchronous(const F& op) {
     if constexpr (std::same_as<F, Write>) flags |= static_cast<std::int32_t>(op.flag);
     return (flags & sync_open_flags) != 0;
   }
+}
+
+/// Whether an xattrop changes a fragment even if all its operands are zero.
+bool changes_fragment_state(const Dict& xdata) {
+  return has_sync_request(xdata) || xdata.contains(disperse_keys::rebuilt) ||
+         xdata.contains(disperse_keys::writes_committed);
 }
 
 template <class F>
@@ -157,20 +165,72 @@ Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
         if (Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)}; !serve(call, look))
           return raise(Errno::perm, "the name is reserved");
     }
-    if (!capture_ || !capture_->holds_space()) return serve(call, op);
-    const std::shared_ptr<Capture> capture = capture_;
-    Result<typename F::Reply> reply = serve_during_capture(*capture, call, op);
-    if (reply || reply.error() != Errno::nospc ||
-        !offload_brief([&] { return capture->is_short_of_space(); }))
-      return reply;
-    capture->yield_space();
-    // An xattrop may have changed some of its counters.
-    if constexpr (AnyOf<F, Xattrop, Fxattrop>) return reply;
-    is_full_ = false;  // until the next check of the reserve, which follows at once
-    return serve(call, op);
+    return serve_recorded(call, op);
+  } else if constexpr (std::same_as<F, Lookup>) {
+    // A lookup gives a gfid and a handle to an object that lacks them.
+    const std::int64_t repairs = brick_->repairs();
+    Result<Lookup::Reply> reply = serve(call, op);
+    if (op.loc.parent && brick_->repairs() != repairs)
+      TRY_VOID(recent_->add(op.loc.pargfid(), object_of(*op.loc.parent).recent));
+    return reply;
   } else {
     return serve(call, op);
   }
+}
+
+/// The second entry is needed only if another period has begun while the fop ran.
+template <class F>
+Result<typename F::Reply> Posix::serve_recorded(Call& call, F& op) {
+  TRY_VOID(record_recent(call, op, true));
+  Result<typename F::Reply> reply = serve_beside_capture(call, op);
+  if constexpr (AnyOf<F, Rename, Link>)
+    if (reply && moved_while_listing_) moved_while_listing_->insert(reply->stat.gfid);
+  // The change has been made, so the caller must get its outcome.
+  if (const Result<Void> recorded = record_recent(call, op, false); !recorded && reply)
+    log_.error("cannot record a change of {}: {}", describe_object(op), describe(recorded.error()));
+  return reply;
+}
+
+/// Enters what the fop changes in the index of recent changes. May suspend.
+template <class F>
+Result<Void> Posix::record_recent(Call& call, F& op, bool is_before) {
+  if (!recent_->is_kept()) return Void{};
+  const Effects effects = effects_of(op);
+  for (const Loc* entry : {effects.added, effects.removed})
+    if (entry != nullptr && entry->parent)
+      TRY_VOID(recent_->add(entry->pargfid(), object_of(*entry->parent).recent));
+  if constexpr (ChangesObject<F>) {
+    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+      if (!effects.xattrs && !changes_fragment_state(op.xdata)) return Void{};
+    InodePtr inode(effects.object);
+    if constexpr (LocFop<F>) {
+      TRY(inode, inode_of(call, op.loc));
+    }
+    std::optional<std::uint64_t> write_offset;
+    if constexpr (AnyOf<F, Write, Zerofill, CopyFileRange>)
+      if (is_before) write_offset = effects.data->begin;
+    if constexpr (std::same_as<F, Write>) {
+      if (is_before && write_ranges::has_list(op)) write_offset = 0;
+      if (append_keys::is_append(op)) write_offset.reset();
+    }
+    if (inode) TRY_VOID(recent_->add(inode->gfid(), object_of(*inode).recent, write_offset));
+  }
+  return Void{};
+}
+
+template <class F>
+Result<typename F::Reply> Posix::serve_beside_capture(Call& call, F& op) {
+  if (!capture_ || !capture_->holds_space()) return serve(call, op);
+  const std::shared_ptr<Capture> capture = capture_;
+  Result<typename F::Reply> reply = serve_during_capture(*capture, call, op);
+  if (reply || reply.error() != Errno::nospc ||
+      !offload_brief([&] { return capture->is_short_of_space(); }))
+    return reply;
+  capture->yield_space();
+  // An xattrop may have changed some of its counters.
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>) return reply;
+  is_full_ = false;  // until the next check of the reserve, which follows at once
+  return serve(call, op);
 }
 
 template <class F>

@@ -77,6 +77,7 @@ Result<Void> Posix::init() {
   if (const Result<Void> loaded = load_losses(); !loaded)
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",
                                                   brick_->path(), describe(loaded.error())));
+  TRY_VOID(recent_.emplace(*brick_, log_).load());
   fds_.fit_to_limit();
   scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
                     [this](const Gfid& gfid) { sync_suspect_file(gfid); });

@@ -13,7 +13,8 @@ posix_sources = files(
   'snapshots/brick_copy.cc', 'snapshots/capture.cc', 'snapshots/copier.cc', 'snapshots/crawl.cc',
   'snapshots/heal_marks.cc',
   'checksums/file_length.cc', 'backend/xfs_xattr_names.cc',
-  'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc')
+  'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc',
+  'recent/recent_index.cc', 'recent/listing.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',

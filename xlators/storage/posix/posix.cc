@@ -251,6 +251,7 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
 
 Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
+  if (auto reply = serve_recent(op)) return *std::move(reply);
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
@@ -290,6 +291,8 @@ void NewObject::made(const struct stat& st) {
   inode->set_type(st.st_mode);
   posix.fds_.drop(object);  // may belong to an earlier object with this gfid
   posix.writeback_errors_.record_creation(gfid, st.st_ino);
+  // Heal also creates a further name of an existing file in this way.
+  if (!S_ISDIR(st.st_mode) && st.st_nlink <= 2) posix.recent_->add_new_file(object.recent);
   posix.clear_dying(object);
   posix.cache_ino(object, st);
   posix.queue_if_dirty(*inode, object);

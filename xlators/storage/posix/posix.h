@@ -13,6 +13,8 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <span>
 #include <unordered_map>
 
 #include "core/pace.h"
@@ -26,6 +28,7 @@
 #include "xlators/storage/posix/entry/removal_log.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
+#include "xlators/storage/posix/recent/recent_index.h"
 #include "xlators/storage/posix/snapshots/gate.h"
 
 namespace ashlar::fsck {
@@ -75,6 +78,7 @@ class Object final : public Slot {
   /// stay on their inode until then, because the holder of the file's lock may still use it.
   std::uint64_t creations_in_use = 0;
   bool is_synced_by_migrator = false;
+  RecentIndex::State recent;
   /// On a directory: held while one of its names is removed or renamed, so that the name still
   /// leads to the object that was examined. On a file: held while one of its names is removed, so
   /// that the last name is recognized. Directories are locked first.
@@ -271,6 +275,12 @@ class Posix final : public EveryFopXlator<Posix> {
   template <class F>
   Result<typename F::Reply> serve_change(Call& call, F& op);
   template <class F>
+  Result<typename F::Reply> serve_recorded(Call& call, F& op);
+  template <class F>
+  Result<Void> record_recent(Call& call, F& op, bool is_before);
+  template <class F>
+  Result<typename F::Reply> serve_beside_capture(Call& call, F& op);
+  template <class F>
   Result<typename F::Reply> serve_during_capture(Capture& capture, Call& call, F& op);
   /// Adds the state of a damaged copy to a reply, or replaces the reply by an error.
   template <class F>
@@ -375,6 +385,13 @@ class Posix final : public EveryFopXlator<Posix> {
   // check.cc
   Result<Ipc::Reply> serve_check(const Ipc& op);
   Result<std::optional<fsck::Finding>> examine_while_paused(const fsck::Examination& request);
+  // recent/listing.cc
+  /// Returns nothing if the request is not about the index of recent changes.
+  std::optional<Result<Ipc::Reply>> serve_recent(const Ipc& op);
+  Result<Ipc::Reply> list_recent(const Dict& request);
+  Result<std::vector<Gfid>> find_recent(std::int64_t since_s);
+  Result<std::vector<Gfid>> expand_recent(std::span<const Gfid> gfids, std::int64_t since_s,
+                                          bool pauses_changes, std::vector<Gfid>& changed);
   // snapshots/capture.cc
   Result<Ipc::Reply> serve_capture(const Ipc& op);
   Result<Void> begin_capture(const std::string& directory, const Dict& request);
@@ -479,6 +496,15 @@ class Posix final : public EveryFopXlator<Posix> {
   const Settings* settings_ = nullptr;
   std::unique_ptr<Brick> brick_;
   std::optional<Scrubber> scrubber_;
+  std::optional<RecentIndex> recent_;
+  struct RecentList {
+    std::int64_t since_s = 0;
+    std::vector<Gfid> gfids;
+  };
+  std::optional<RecentList> recent_list_;  ///< Until its last page has been fetched.
+  /// The objects that got another name while that list was being made.
+  std::optional<std::set<Gfid>> moved_while_listing_;
+  Mutex listing_recent_;
   Gate changes_;
   BusyNames busy_names_;
   RemovalLog removal_log_{lane().now()};

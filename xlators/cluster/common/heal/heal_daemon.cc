@@ -78,12 +78,13 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
 void HealDaemon::verify_when_woken() {
   std::uint64_t seen_wakes = 0;
   Nanos retry_delay = never;
+  BrickVerification verification(group_, work_);
   while (!this_fiber::stopping()) {
     const Nanos timeout = std::chrono::seconds(work_.heal_policy().timeout_s);
     const Nanos due = group_.lane().now() + std::min(retry_delay, timeout);
     if (woken_.wait_until([&] { return wakes_ != seen_wakes; }, due) == Wake::canceled) return;
     seen_wakes = wakes_;
-    const Result<Void> verified = verify_bricks();
+    const Result<Void> verified = verify_bricks(verification);
     if (verified || this_fiber::stopping()) {
       retry_delay = never;
       continue;
@@ -95,10 +96,10 @@ void HealDaemon::verify_when_woken() {
 }
 
 /// The daemon on the node of the first unverified brick does the work for the whole group.
-Result<Void> HealDaemon::verify_bricks() {
+Result<Void> HealDaemon::verify_bricks(BrickVerification& verification) {
   if (!work_.heal_policy().is_enabled || group_.up() != group_.all()) return Void{};
-  BrickVerification verification(group_, work_);
   TRY(const ChildSet unverified, verification.find_unverified());
+  if (unverified.empty()) verification.trim_recent_changes();
   if (unverified.empty() || !is_local(unverified.front())) return Void{};
   group_.log().info("{} of {} bricks may have lost changes: comparing their recent changes",
                     unverified.size(), group_.size());

@@ -15,6 +15,8 @@
 
 namespace ashlar::cluster {
 
+class BrickVerification;
+
 /// The outcome of a heal, from best to worst.
 enum class Healed : std::uint8_t {
   clean,  ///< Nothing needed heal.
@@ -120,7 +122,7 @@ class HealDaemon {
   Result<DictReply> report_progress();
   void sweep_when_woken(std::size_t child);
   void verify_when_woken();
-  Result<Void> verify_bricks();
+  Result<Void> verify_bricks(BrickVerification& verification);
   void crawl_when_asked(std::size_t child);
   void heal_trash_when_due(std::size_t child);
   Result<Void> heal_trash(std::size_t child);

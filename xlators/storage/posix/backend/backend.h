@@ -188,6 +188,8 @@ class Brick {
   std::size_t xattr_limit() const { return xattr_limit_; }
 
   // durability.cc
+  /// Whether a change of metadata survives a power loss only together with all earlier ones.
+  bool has_ordered_journal() const;
   /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
   Errno commit_metadata() const;
   /// Makes new and renamed directories durable, where the fsync of a file below them does not.
@@ -287,10 +289,10 @@ class Brick {
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls
 /// `removing(dirfd, name, st)` before it removes each object. Bounded memory per level. Blocks.
-/// A file called `spared` stays.
+/// Files whose names are in `spared` stay.
 /// errors  the first one that occurred; the removal continues after an error
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing,
-                  std::string_view spared = {});
+                  std::initializer_list<std::string_view> spared = {});
 
 }  // namespace ashlar::posix

@@ -11,6 +11,7 @@
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
+#include "xlators/storage/posix/recent/recent_index.h"
 
 namespace ashlar::posix {
 namespace {
@@ -222,7 +223,8 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
   // These files were unlinked while open when the brick went down. No client has them open now.
-  const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, Epochs::file_name);
+  const Errno cleaned =
+      remove_tree(unlink_.get(), ".", false, {}, {Epochs::file_name, RecentIndex::marker_name});
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",
               path(), describe(cleaned));

@@ -26,6 +26,12 @@ Errno store_epoch(const Node& directory, std::string_view epoch, std::string_vie
 
 }  // namespace
 
+/// btrfs can commit one file ahead of earlier changes. Nothing survives on tmpfs.
+bool Brick::has_ordered_journal() const {
+  return file_system_ == XFS_SUPER_MAGIC || file_system_ == EXT4_SUPER_MAGIC ||
+         file_system_ == TMPFS_MAGIC;
+}
+
 Errno Brick::commit_metadata() const {
   const int fd = private_dir();
   bool is_done = false;

@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {
@@ -20,7 +22,7 @@ OpenDir open_below(int dirfd, const char* name) { return open_dir_stream(name, d
 // Depth first with an explicit stack, because a tree may be too deep for recursion on a fiber.
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing,
-                  std::string_view spared) {
+                  std::initializer_list<std::string_view> spared) {
   Errno first_error = Errno::ok;
   auto keep_first_error = [&first_error](long outcome) {
     if (outcome < 0 && first_error == Errno::ok && errno != ENOENT) first_error = last_errno();
@@ -45,7 +47,8 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
       continue;
     }
     const std::string_view entry_name = entry->d_name;
-    if (entry_name == "." || entry_name == ".." || entry_name == spared) continue;
+    if (entry_name == "." || entry_name == ".." || std::ranges::count(spared, entry_name) > 0)
+      continue;
     struct stat st;
     if (::fstatat(at, entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
       keep_first_error(-1);

@@ -42,6 +42,8 @@ class Gate final : public EveryFopXlator<Gate> {
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (std::same_as<F, Read>)
       if (reply && on_read) on_read(op, *reply);
+    if constexpr (std::same_as<F, Getxattr>)
+      if (reply && on_getxattr) on_getxattr(op, reply->dict);
     if (after) {
       if (const Errno code = after(F::name); code != Errno::ok) return raise(code);
     }
@@ -58,6 +60,8 @@ class Gate final : public EveryFopXlator<Gate> {
   std::function<void(Dict&)> on_xdata;
   /// May change the xdata of a reply or an error.
   std::function<void(Dict&)> on_reply;
+  /// May change the result of a getxattr.
+  std::function<void(const Getxattr&, Dict&)> on_getxattr;
   /// May change the reply of a read.
   std::function<void(const Read&, Read::Reply&)> on_read;
 

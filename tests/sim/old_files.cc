@@ -1,0 +1,91 @@
+// Changes old files without a sync, and cuts the power of one brick of each group.
+#include "tests/sim/old_files.h"
+
+#include <fmt/ranges.h>
+
+#include <array>
+#include <chrono>
+#include <vector>
+
+#include "core/reached.h"
+#include "tests/sim/check.h"
+#include "tests/sim/history.h"
+#include "tests/sim/session.h"
+
+namespace ashlar::sim {
+namespace {
+
+constexpr std::uint64_t old_files_owner = 32;
+constexpr const char* old_directory = "old";
+constexpr std::array old_paths = {"old/overwritten", "old/appended", "old/truncated",
+                                  "old/labeled"};
+
+Result<Void> write_old_file(Session& session, const char* path, std::size_t block,
+                            std::uint64_t number) {
+  TRY(const Session::Place place, session.find(path));
+  TRY(const Open::Reply opened, session.open(place, O_RDWR));
+  TRY_VOID(session.write(opened.fd, block, number));
+  TRY_VOID(session.send(Flush{.fd = opened.fd}));
+  return Void{};
+}
+
+Result<Void> create_old_files(Cluster& cluster) {
+  const Using process(cluster.client(0));
+  Session session(cluster, *process, old_files_owner);
+  RandomStream& random = cluster.streams().phases;
+  TRY(const Session::Place top, session.find(old_directory));
+  TRY_VOID(session.make(top.loc, new_gfid(random), Mkdir{.mode = 0755}));
+  for (const char* path : old_paths) {
+    TRY(const Session::Place place, session.find(path));
+    TRY_VOID(session.make(place.loc, new_gfid(random), Mknod{.mode = S_IFREG | 0644}));
+    TRY_VOID(write_old_file(session, path, 0, 1));
+  }
+  return Void{};
+}
+
+Result<Void> change_old_files(Cluster& cluster) {
+  const Using process(cluster.client(0));
+  Session session(cluster, *process, old_files_owner);
+  TRY_VOID(write_old_file(session, old_paths[0], 0, 2));
+  TRY_VOID(write_old_file(session, old_paths[1], 1, 2));
+  TRY(const Session::Place truncated, session.find(old_paths[2]));
+  TRY_VOID(session.send(Truncate{.loc = Loc::of(truncated.loc.inode), .offset = 0}));
+  TRY(const Session::Place labeled, session.find(old_paths[3]));
+  Setxattr label{.loc = Loc::of(labeled.loc.inode)};
+  label.dict.set_bytes(DictKey(sim_xattr), "1");
+  TRY_VOID(session.send(label));
+  return Void{};
+}
+
+}  // namespace
+
+std::set<std::string> lose_changes_of_old_files(Cluster& cluster) {
+  std::set<std::string> paths(old_paths.begin(), old_paths.end());
+  paths.insert(old_directory);
+  const std::size_t member = cluster.streams().phases.below(cluster.shape().replica);
+  std::vector<std::size_t> bricks;
+  for (const std::size_t group : cluster.volume().groups())
+    bricks.push_back(group * cluster.shape().replica + member);
+  Result<Void> done = create_old_files(cluster);
+  this_fiber::sleep_for(aging_time);
+  for (const std::size_t brick : bricks) cluster.file_system(brick).expect_power_loss(0);
+  if (done) done = change_old_files(cluster);
+  if (!done) cluster.trace().wrong("the old files cannot be written: {}", describe(done.error()));
+  this_fiber::sleep_for(std::chrono::seconds(3));  // clients send their delayed updates
+  reached("bricks lose power after changes of old files");
+  cluster.trace().add(Trace::fault, "* bricks {} lose power", fmt::join(bricks, ", "));
+  ++cluster.fault_phases;
+  cluster.may_be_behind = true;
+  cluster.lock_model.expect_losses();
+  for (const std::size_t brick : bricks) {
+    cluster.cut_power(brick);
+    cluster.start_brick(brick);
+  }
+  if (settle(cluster))
+    check_copies(cluster);
+  else
+    cluster.trace().wrong("recovery does not finish");
+  return paths;
+}
+
+}  // namespace ashlar::sim

@@ -1,0 +1,17 @@
+// A power loss after changes of old files only.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "tests/sim/cluster.h"
+
+namespace ashlar::sim {
+
+/// Creates files, lets them grow old, and changes each in one way. One brick of each group then
+/// loses power, and the copies must be equal after heal. The directory of the files does not
+/// change, so recovery finds them only by their own entries in the index of recent changes. Returns
+/// the paths that it has created. No other fault may be active. Suspends.
+std::set<std::string> lose_changes_of_old_files(Cluster& cluster);
+
+}  // namespace ashlar::sim
