@@ -8,7 +8,7 @@ import recovery
 import rows
 from costs import (caching, checksums, clones, data_recovery, failing_bricks, kubernetes, many_clients, redundancy,
                    response_times, restarts, rolling_reboot, sharing, volume_check)
-from scale import power_loss
+from scale import heal, power_loss
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
@@ -21,4 +21,5 @@ COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy,
 # The groups of `tools/bench --scale`.
 SCALE = [
     *power_loss.EXPERIMENTS,
+    *heal.EXPERIMENTS,
 ]

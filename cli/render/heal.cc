@@ -126,6 +126,11 @@ std::string render_heal_omissions(const Json& data, std::string_view form) {
   for (const Json& brick : list(data, "bricks")) {
     const BrickHeals heals(brick);
     const std::int64_t wanted = form == "split-brain" ? heals.count(form) : heals.total();
+    if (heals.counts.is_object() && heals.count("uninspected") > 0)
+      lines += fmt::format(
+          "Note: brick {} has too many entries to examine them for a summary. The number is the "
+          "size of its heal index, and includes any files in split brain.\n",
+          text(brick, "name"));
     if (form == "summary" || wanted <= std::ssize(heals.entries)) continue;
     lines += fmt::format("Note: only {} of the {} entries of brick {} are listed.\n",
                          heals.entries.size(), wanted, text(brick, "name"));

@@ -25,16 +25,19 @@ constexpr std::size_t listed_bytes_max = std::size_t{14} << 20;
 /// The size of an encoded entry without its path.
 constexpr std::size_t entry_overhead_bytes = 84;
 constexpr std::size_t inspections_at_once = 16;
+/// A summary of a longer index gives only its size.
+constexpr std::int64_t summarized_entries_max = 100'000;
 
 struct BrickIndex {
   std::vector<Gfid> gfids;  // sorted
   bool is_unverified = false;
+  std::int64_t uninspected = 0;  // if it is not 0, the index has not been read
 };
 
 /// "heal", "split-brain" or "possibly-healing" for each entry; empty if it needs no heal.
 using HealStates = std::map<Gfid, std::string_view>;
 
-Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf) {
+Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf, bool is_summary) {
   Call call = heal_tool_call();
   Lookup lookup{.loc = Loc::of(graph.inodes().root())};
   TRY_VOID(leaf.fop(call, lookup));
@@ -43,6 +46,12 @@ Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf) {
       get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
   if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
     return std::unexpected(unverified.error());
+  if (is_summary) {
+    const std::string_view name = keys::xattrop_index_count.text;
+    TRY(const Dict size, get_xattr(leaf, graph.inodes().root(), name));
+    if (const std::int64_t count = size.get_int(name).value_or(0); count > summarized_entries_max)
+      return BrickIndex{.gfids = {}, .uninspected = count};
+  }
   TRY(std::vector<Gfid> gfids, indexed_objects(graph, leaf));
   return BrickIndex{.gfids = std::move(gfids), .is_unverified = unverified.has_value()};
 }
@@ -89,6 +98,9 @@ std::string path_on_brick(Graph& graph, Xlator& leaf, const Gfid& gfid) {
 /// room  the bytes that the brick's list may take
 Json brick_report(Graph& graph, Xlator& leaf, const BrickIndex& index, const HealStates& states,
                   std::string_view listed, std::size_t room) {
+  if (index.uninspected > 0)
+    return {{"counts", {{"heal", index.uninspected}, {"uninspected", index.uninspected}}},
+            {"entries", Json::array()}};
   std::map<std::string_view, std::size_t> counts;
   Json entries = Json::array();
   std::size_t used = 0;
@@ -126,8 +138,9 @@ Result<Json> heal_info(Graph& graph, std::string_view listed) {
   std::vector<std::vector<Result<BrickIndex>>> indices;
   std::size_t lists = 0;
   for (Xlator* group : groups) {
-    indices.push_back(
-        parallel(group->children(), [&](Xlator* leaf) { return read_brick_index(graph, *leaf); }));
+    indices.push_back(parallel(group->children(), [&](Xlator* leaf) {
+      return read_brick_index(graph, *leaf, listed == "none");
+    }));
     for (const Result<BrickIndex>& index : indices.back())
       if (index && !index->gfids.empty()) ++lists;
   }

@@ -5,6 +5,7 @@ import uuid
 
 from lib.xxh64 import xxh64
 
+ONE_DATA_CHANGE = (1).to_bytes(4, "big") + bytes(8)
 _BACK_REFERENCE = "trusted.gfid2path."
 
 
@@ -54,3 +55,21 @@ def _copy_template(brick, gfids, references, files_per_directory):
         folder = f"{brick}/.glusterfs/{text[:2]}/{text[2:4]}"
         os.makedirs(folder, mode=0o700, exist_ok=True)
         os.link(path, f"{folder}/{text}")
+
+
+def handle_of(brick, gfid):
+    text = str(gfid)
+    return f"{brick}/.glusterfs/{text[:2]}/{text[2:4]}/{text}"
+
+
+def blame_last_brick(volume, brick, gfids):
+    """Records on a stopped brick of a set of three that the files need heal, as after writes that the last missed."""
+    is_dispersed = "trusted.ec.config" in os.listxattr(handle_of(brick, gfids[0]))
+    key = "trusted.ec.dirty" if is_dispersed else f"trusted.afr.{volume.name}-client-2"
+    value = (1).to_bytes(8, "big") + bytes(8) if is_dispersed else ONE_DATA_CHANGE
+    index = brick / ".glusterfs/indices/xattrop"
+    base = index / f"xattrop-{uuid.uuid4()}"
+    base.touch()
+    for gfid in gfids:
+        os.setxattr(handle_of(brick, gfid), key, value)
+        os.link(base, f"{index}/{gfid}")

@@ -4,7 +4,7 @@ cluster_common_sources = files(
   'heal/anonymous_inodes.cc', 'heal/brick_verification.cc', 'heal/copy_attributes.cc', 'heal/damage_repair.cc', 'heal/heal_daemon.cc',
   'heal/backlog.cc', 'heal/heal_index.cc',
   'lock/brick_lock.cc', 'lock/caller_locks.cc', 'lock/setattr_with_lock.cc',
-  'heal/lost_names.cc', 'lagging_children.cc',
+  'heal/lost_names.cc', 'lagging_children.cc', 'heal/index_reader.cc',
 )
 cluster_common_lib = static_library('cluster_common', cluster_common_sources,
   dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: simulated)

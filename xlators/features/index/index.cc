@@ -452,7 +452,7 @@ Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
                            std::string(gfids_[i].bytes.begin(), gfids_[i].bytes.end()));
   const bool is_pending = op.name_ == keys::xattrop_index_count.text;
   if (is_pending || op.name_ == dirty_count.text) {
-    TRY(const std::uint64_t count, recount(is_pending ? pending_index : dirty_index));
+    TRY(const std::uint64_t count, current_count(is_pending ? pending_index : dirty_index));
     // An unverified brick counts as one entry, so that monitoring does not report it clean.
     const bool is_unverified = is_pending && recovery_.unverified_since();
     reply.dict.set_uint(is_pending ? keys::xattrop_index_count : dirty_count,
@@ -500,6 +500,21 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
     if (entry.name.size() == Gfid::text_length) gfids += entry.name;
   reply.xdata.set_bytes(lag::pending, std::move(gfids));
   return reply;
+}
+
+Result<std::uint64_t> Index::current_count(std::size_t kind) {
+  constexpr std::uint64_t short_entries_max = 2000;
+  constexpr Nanos recount_interval = std::chrono::minutes(10);
+  if (counts_[kind] <= short_entries_max) return recount(kind);
+  if (lane().now() >= recount_after_[kind] && !nursery_.is_closing()) {
+    recount_after_[kind] = never;
+    nursery_.spawn([this, kind, recount_interval] {
+      if (const Result<std::uint64_t> count = recount(kind); !count)
+        log_.warning("cannot count the heal index: {}", describe(count.error()));
+      recount_after_[kind] = lane().now() + recount_interval;
+    });
+  }
+  return counts_[kind];
 }
 
 Result<std::uint64_t> Index::recount(std::size_t kind) {

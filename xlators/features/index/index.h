@@ -162,6 +162,8 @@ class Index final : public Xlator {
   }
   /// Counts the entries on disk. This corrects the cached count after outside changes to the index.
   Result<std::uint64_t> recount(std::size_t kind);
+  /// Recounts a short index. For a long one it returns the cached count, and starts a recount.
+  Result<std::uint64_t> current_count(std::size_t kind);
 
   // virtual_directories.cc
   const VirtualDirectory* virtual_of(const InodePtr& inode) const;
@@ -184,6 +186,7 @@ class Index final : public Xlator {
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
   std::array<VirtualDirectory, index_kinds> tops_;
   std::array<std::uint64_t, 2> counts_{};  ///< Entries in `pending` and `dirty`.
+  std::array<Nanos, 2> recount_after_{};   ///< For a long index.
   std::uint64_t changes_ = 0;  ///< Counts updates; one during a recount voids that recount.
 };
 

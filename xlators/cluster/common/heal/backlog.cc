@@ -20,6 +20,16 @@ std::uint64_t rounded(double value) { return static_cast<std::uint64_t>(std::llr
 // an exact order would make all daemons compete for the same file.
 void Backlog::add(std::size_t file, const HealEstimate& estimate) {
   queue_.emplace(estimate.margin, std::bit_width(estimate.bytes / file_cost_bytes), file);
+  count(estimate);
+}
+
+void Backlog::add_unqueued(const HealEstimate& estimate, Nanos now) {
+  if (!began_) began_ = now;
+  ++listed_;
+  count(estimate);
+}
+
+void Backlog::count(const HealEstimate& estimate) {
   ++added_;
   added_bytes_ += estimate.bytes;
   at_risk_ += estimate.margin == 0;
@@ -60,8 +70,12 @@ HealProgress Backlog::progress(std::uint64_t indexed, std::uint64_t copied, bool
   progress.files_per_s = rounded(files_per_s);
   progress.bytes_per_s = rounded(bytes_per_s);
   const auto cost = static_cast<double>(file_cost_bytes);
+  // The files in later windows are assumed to be as large as those so far.
+  const double later_bytes = static_cast<double>(files - std::min(files, pending)) *
+                             static_cast<double>(added_bytes_) / static_cast<double>(added_);
   if (const double rate = files_per_s * cost + bytes_per_s; rate > 0)
-    progress.seconds_left = rounded(std::ceil((static_cast<double>(files) * cost + bytes) / rate));
+    progress.seconds_left =
+        rounded(std::ceil((static_cast<double>(files) * cost + bytes + later_bytes) / rate));
   return progress;
 }
 

@@ -26,9 +26,13 @@ class Backlog {
   /// The files have the numbers 0 to `files` - 1.
   explicit Backlog(std::size_t files) : listed_(files) {}
 
+  /// Announces further files, which are numbered from 0 again. The queue must be empty.
+  void expect(std::size_t files) { listed_ += files; }
+  void clear_queue() { queue_ = {}; }
+  /// Counts a file whose heal begins at once.
+  void add_unqueued(const HealEstimate& estimate, Nanos now);
   /// Queues a file.
   void add(std::size_t file, const HealEstimate& estimate);
-  std::size_t added() const { return added_; }
   bool has_next() const { return !queue_.empty(); }
   /// Takes the queued file with the lowest margin. Among those, smaller files come first, and files
   /// of similar size in the order of their numbers. The queue must not be empty.
@@ -42,6 +46,8 @@ class Backlog {
                         Nanos now) const;
 
  private:
+  void count(const HealEstimate& estimate);
+
   using Rank = std::tuple<std::size_t, int, std::size_t>;  ///< Margin, size class, number.
 
   std::priority_queue<Rank, std::vector<Rank>, std::greater<>> queue_;

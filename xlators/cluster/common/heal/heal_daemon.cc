@@ -22,6 +22,11 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 
 void HealDaemon::start() {
   work_.between_steps = std::bind_front(&HealDaemon::between_steps, this);
+  work_.on_created = [this](const Gfid& directory, const Iatt& made) {
+    if (const auto found = running_.find(directory);
+        found != running_.end() && found->second.on_created)
+      found->second.on_created(made);
+  };
   for (std::size_t child = 0; child < group_.size(); ++child)
     for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
                             &HealDaemon::heal_trash_when_due, &HealDaemon::repair_when_damaged,
@@ -195,10 +200,10 @@ Result<DictReply> HealDaemon::report_progress() {
 // --- Yielding to clients -------------------------------------------------------------------------
 
 /// An object without a margin is healed at full speed. Suspends.
-Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, const HealEstimate& estimate) {
+Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, RunningHeal heal) {
+  heal.up = group_.up();
   // A sweep and a full crawl can meet at one object.
-  const auto [place, is_first] =
-      running_.emplace(inode->gfid(), RunningHeal{.estimate = estimate, .up = group_.up()});
+  const auto [place, is_first] = running_.emplace(inode->gfid(), std::move(heal));
   between_steps(*inode, 0);
   Result<Healed> outcome = work_.heal_object(daemon_call(), inode);
   if (is_first) running_.erase(place);
@@ -212,8 +217,10 @@ void HealDaemon::between_steps(const Inode& inode, std::uint64_t bytes) {
   RunningHeal& heal = found->second;
   heal.copied_bytes = std::min(heal.copied_bytes + bytes, heal.estimate.bytes);
   // After the loss of another brick this file may be at risk, and so may others that wait for it.
-  if (!(heal.up - group_.up()).empty()) return;
-  if (heal.estimate.margin > 0 && !nursery_.is_closing()) pacer_.pause();
+  const bool pauses = (heal.up - group_.up()).empty() && heal.estimate.margin > 0;
+  // The entry can be erased during the step, if this is a second heal of the object.
+  if (const std::function<void()> step = heal.on_step) step();
+  if (pauses && !nursery_.is_closing()) pacer_.pause();
 }
 
 // --- Crawls -------------------------------------------------------------------------------------
@@ -327,7 +334,7 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealC
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
       if (!found) return;  // heal has removed the name
       const InodePtr inode = group_.inodes().intern(found->stat);
-      record_outcome(inode->gfid(), heal_paced(inode, {.margin = 1}), crawl);
+      record_outcome(inode->gfid(), heal_paced(inode, {.estimate = {.margin = 1}}), crawl);
       if (inode->is_dir()) directories.push_back(inode);
     });
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);

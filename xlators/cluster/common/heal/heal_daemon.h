@@ -12,6 +12,7 @@
 #include "protocol/qos/pacer.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/heal/backlog.h"
+#include "xlators/cluster/common/heal/waiting_objects.h"
 
 namespace ashlar::cluster {
 
@@ -69,6 +70,9 @@ class HealWork {
   /// of bytes that it has dealt with since the last call. The daemon sets it. May suspend.
   std::function<void(const Inode&, std::uint64_t bytes)> between_steps = [](const Inode&,
                                                                             std::uint64_t) {};
+  /// A heal calls this when it has created an entry of `directory` on a brick. The daemon sets it.
+  std::function<void(const Gfid& directory, const Iatt& made)> on_created = [](const Gfid&,
+                                                                               const Iatt&) {};
 
  protected:
   ~HealWork() = default;
@@ -112,12 +116,15 @@ class HealDaemon {
   static constexpr std::size_t crawls_kept = 50;
 
   struct RunningHeal {
-    HealEstimate estimate;
-    ChildSet up;  ///< When the heal began.
+    HealEstimate estimate = {};
+    ChildSet up = {};  ///< When the heal began.
     std::uint64_t copied_bytes = 0;
+    /// If they are set, they follow HealWork::on_created and HealWork::between_steps.
+    std::function<void(const Iatt&)> on_created = {};
+    std::function<void()> on_step = {};
   };
 
-  Result<Healed> heal_paced(const InodePtr& inode, const HealEstimate& estimate);
+  Result<Healed> heal_paced(const InodePtr& inode, RunningHeal heal);
   void between_steps(const Inode& inode, std::uint64_t bytes);
   Result<DictReply> report_progress();
   void sweep_when_woken(std::size_t child);
@@ -162,18 +169,7 @@ class HealDaemon {
   Result<Void> restore_names(const InodePtr& directory);
 
   // heal_index.cc
-  struct Listed;
-  struct Index;
-  Result<Index> read_index(std::size_t child);
-  Result<InodePtr> index_directory(std::size_t child, std::string_view name);
-  bool heal_directories(std::size_t child, Index& index, std::set<Gfid>& tried, HealCrawl& crawl);
-  void heal_files(std::size_t child, Index& index, HealCrawl& crawl);
-  void examine(Listed& listed);
-  void find_type(std::size_t child, const Index& index, Listed& listed);
-  void heal_listed(std::size_t child, const Index& index, Listed& listed, HealCrawl& crawl);
-  bool is_still_listed(std::size_t child, const Index& index, const Listed& listed);
-  void drop_from_index(std::size_t child, const Index& index, const Listed& listed);
-  void clear_index_entries(const InodePtr& inode);
+  class Sweep;
 
   ChildGroup& group_;
   HealWork& work_;
@@ -187,6 +183,7 @@ class HealDaemon {
   qos::Pacer pacer_ = qos::Pacer::below(group_.xlator());
   Backlog backlog_;  ///< Of the running sweep, or what the last one has left.
   std::map<Gfid, RunningHeal> running_;
+  std::array<WaitingObjects, children_max> waiting_;
   int fruitless_restarts_ = 0;  ///< Sweeps in a row that gave way to a new one before any heal.
   bool has_local_child_ = false;
   std::array<std::list<HealCrawl>, children_max> crawls_;

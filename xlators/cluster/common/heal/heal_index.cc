@@ -1,231 +1,277 @@
-// Heals the objects that a brick's indices list. Directories come first, because their heal creates
-// the names of files. Then come the files that are closest to being lost.
-#include <dirent.h>
+// Heals the objects that a brick's indices list, one window after another. In each window the
+// directories come first, together with everything that their heal creates. Then come the files,
+// beginning with those that are closest to being lost.
+#include <algorithm>
+#include <mutex>
 
-#include <map>
-
+#include "core/reached.h"
 #include "protocol/fops/gone.h"
-#include "protocol/index_keys.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
-#include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/common/heal/index_reader.h"
 
 namespace ashlar::cluster {
 namespace {
 
-/// The heal of files begins when so many have been examined, or all.
-constexpr std::size_t estimates_before_heal = 10000;
-/// A client that keeps creating directories must not postpone the heal of files for ever.
-constexpr int levels_before_files = 32;
-/// Nor must a brick that keeps reconnecting while the files are examined.
+/// The entries that a sweep holds in memory, and those that its search for files at risk holds.
+constexpr std::size_t window_entries = 10000, search_entries = 1000;
+/// A smaller backlog is examined in every sweep, even if it waits for a brick.
+constexpr std::size_t waiting_entries_min = 1000;
+/// The heal of a directory pauses to heal the files that it has created, once they are so many.
+constexpr std::size_t created_files_max = 64;
+/// A brick that keeps reconnecting must not postpone the heal of files for ever.
 constexpr int fruitless_restarts_max = 2;
 
 }  // namespace
 
-/// An object, and the indices of the child that list it.
-struct HealDaemon::Listed {
-  Gfid gfid;
-  std::array<bool, index_keys::lists.size()> lists{};
-  std::uint32_t type = 0;  ///< 0 if the child did not report it.
-  HealEstimate estimate = {};
-  Result<Healed> outcome = Healed::incomplete;
-};
+class HealDaemon::Sweep {
+ public:
+  Sweep(HealDaemon& daemon, std::size_t child, HealCrawl& crawl)
+      : daemon_(daemon),
+        group_(daemon.group_),
+        child_(child),
+        crawl_(crawl),
+        waiting_(daemon.waiting_[child]),
+        reader_(group_, daemon_call(), child, !waiting_.is_skipping()) {}
 
-struct HealDaemon::Index {
-  std::array<InodePtr, index_keys::lists.size()> lists;  ///< Null if the brick has no such index.
-  std::vector<Listed> objects;
-};
+  Result<Void> run() {
+    daemon_.backlog_ = Backlog();
+    if (daemon_.work_.heal_policy().begins_at_root) {
+      Listed root{{.gfid = Gfid::root(), .type = S_IFDIR}};
+      heal_directory(root);
+      if (root.outcome == Healed::incomplete) record_incomplete(root);
+      descend();
+    }
+    const Result<Void> done = heal_windows();
+    {
+      // A full crawl that has met the sweep in a directory may still be healing its files.
+      const std::lock_guard last_turn(healing_created_);
+      search_.close();
+    }
+    if (done && reader_.is_done() && goes_on() && crawl_.healed == 0) waiting_.confirm();
+    // The sweep of a child with an empty index must not reset the count of restarts.
+    if (has_met_files_) {
+      const bool is_fruitless = !is_current() && crawl_.healed == 0;
+      daemon_.fruitless_restarts_ = is_fruitless ? daemon_.fruitless_restarts_ + 1 : 0;
+      if (!is_current()) daemon_.wake();
+    }
+    return done;
+  }
 
-/// Null when the brick keeps no such index.
-Result<InodePtr> HealDaemon::index_directory(std::size_t child, std::string_view name) {
-  Call call = daemon_call();
-  const auto found = group_.wind(
-      child, call, Getxattr{.loc = Loc::of(group_.inodes().root()), .name_ = std::string(name)});
-  if (!found && found.error() == Errno::nodata) return InodePtr();
-  if (!found) return std::unexpected(found.error());
-  const auto gfid = found->dict.get_gfid(name);
-  if (!gfid || gfid->is_null()) return InodePtr();
-  Lookup look{.loc = Loc::of(group_.inodes().intern(*gfid, S_IFDIR))};
-  look.xdata.set_int(index_keys::type_request, 1);
-  const auto there = group_.wind(child, call, look);
-  if (there) return look.loc.inode;
-  if (is_gone(there.error().code)) return InodePtr();
-  return std::unexpected(there.error());
-}
+ private:
+  struct Listed : IndexEntry {
+    HealEstimate estimate = {};
+    std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error.
+  };
+  using Some = std::vector<Listed*>;
 
-/// Returns each listed object once. The daemons of several nodes heal the same objects, so each
-/// starts at a random position; otherwise all would wait for the same lock.
-Result<HealDaemon::Index> HealDaemon::read_index(std::size_t child) {
-  Index index;
-  Call call = daemon_call();
-  std::map<Gfid, std::size_t> places;
-  Dict with_types;
-  with_types.set_int(keys::get_gfid_type, 1);
-  for (std::size_t list = 0; list < index_keys::lists.size(); ++list) {
-    TRY(index.lists[list], index_directory(child, index_keys::lists[list].text));
-    if (!index.lists[list]) continue;
-    TRY(const std::vector<DirEntry> entries,
-        entries_on(group_, call, index.lists[list], child, with_types));
-    for (const DirEntry& entry : entries) {
-      const auto gfid = Gfid::parse(entry.name);
-      if (!gfid || gfid->is_null()) continue;
-      const auto place = places.emplace(*gfid, index.objects.size());
-      if (place.second) index.objects.push_back({.gfid = *gfid});
-      Listed& listed = index.objects[place.first->second];
-      listed.lists[list] = true;
-      if (entry.d_type != DT_UNKNOWN) listed.type = DTTOIF(entry.d_type);
+  /// When a child connects or disconnects, the margins change, and a new sweep takes over.
+  bool is_current() const {
+    return (group_.generation() == generation_ || !may_restart_) && !daemon_.nursery_.is_closing();
+  }
+  bool goes_on() const {
+    return is_current() && daemon_.may_run(child_) && !this_fiber::stopping();
+  }
+  InodePtr inode_of(const IndexEntry& entry) const {
+    return entry.gfid.is_root() ? group_.inodes().root()
+                                : group_.inodes().intern(entry.gfid, entry.type);
+  }
+
+  // --- Windows ----------------------------------------------------------------------------------
+
+  Result<Void> heal_windows() {
+    for (bool is_first = true; !reader_.is_done() && (is_first || goes_on()); is_first = false) {
+      TRY(std::vector<Listed> window, read_window());
+      Some unknown, directories, files;
+      for (Listed& one : window)
+        if (one.type == 0) unknown.push_back(&one);
+      daemon_.for_each_parallel(child_, unknown, [&](Listed* one) { find_type(*one); });
+      for (Listed& one : window)
+        if (one.type != 0) (one.type == S_IFDIR ? directories : files).push_back(&one);
+      heal_directories(std::move(directories));
+      heal_files(files);
+    }
+    return Void{};
+  }
+
+  Result<std::vector<Listed>> read_window() {
+    TRY(const std::vector<IndexEntry> entries, reader_.next(window_entries));
+    std::vector<Listed> window;
+    window.reserve(entries.size());
+    for (const IndexEntry& entry : entries)
+      if (!waiting_.skips(entry.gfid)) window.push_back({entry});
+    if (group_.up() != group_.all() && entries.size() >= waiting_entries_min)
+      for (const IndexEntry& entry : entries) waiting_.add(entry.gfid);
+    return window;
+  }
+
+  /// cost  1 round trip. Suspends.
+  void find_type(Listed& listed) {
+    Call call = daemon_call();
+    const auto there = group_.wind(child_, call, Lookup{.loc = Loc::of(inode_of(listed))});
+    if (there)
+      listed.type = there->stat.type();
+    else if (is_gone(there.error().code))
+      reader_.drop(listed);
+  }
+
+  // --- Directories ------------------------------------------------------------------------------
+
+  /// A directory that a brick lacks is created by the heal of its parent, so this retries while
+  /// there is progress. Suspends.
+  void heal_directories(Some directories) {
+    while (!directories.empty()) {
+      daemon_.for_each_parallel(child_, directories, [&](Listed* one) { heal_directory(*one); });
+      descend();
+      const std::size_t before = directories.size();
+      std::erase_if(directories,
+                    [](const Listed* one) { return one->outcome != Healed::incomplete; });
+      if (directories.size() == before || !daemon_.may_run(child_)) break;
+    }
+    for (const Listed* one : directories) record_incomplete(*one);
+  }
+
+  /// Also heals the files that this creates, and notes the subdirectories for descend(). All of
+  /// them are in the index too, so any that are left out wait for the next sweep. Suspends.
+  void heal_directory(Listed& directory) {
+    std::vector<Listed> files;
+    RunningHeal heal;
+    heal.on_created = [&](const Iatt& made) {
+      std::vector<Listed>& created = made.is_dir() ? created_directories_ : files;
+      if (created.size() < window_entries && (made.is_dir() || made.is_regular()))
+        created.push_back({{.gfid = made.gfid, .type = made.type()}});
+    };
+    heal.on_step = [&] {
+      if (files.size() >= created_files_max) heal_created(std::exchange(files, {}));
+    };
+    examine(directory);
+    heal_listed(directory, std::move(heal));
+    heal_created(std::move(files));
+  }
+
+  /// Heals the created directories depth first, which keeps their list and the index short.
+  /// Suspends.
+  void descend() {
+    while (!created_directories_.empty() && goes_on()) {
+      reached("heal daemon: a sweep descends into a directory that it has created");
+      const std::size_t count = std::clamp<std::size_t>(daemon_.work_.heal_policy().threads, 1,
+                                                        created_directories_.size());
+      std::vector<Listed> last(created_directories_.end() - static_cast<std::ptrdiff_t>(count),
+                               created_directories_.end());
+      created_directories_.resize(created_directories_.size() - count);
+      daemon_.for_each_parallel(child_, last, [&](Listed& one) { heal_directory(one); });
     }
   }
-  if (!index.objects.empty())
-    std::ranges::rotate(index.objects,
-                        index.objects.begin() + static_cast<std::ptrdiff_t>(group_.lane().random() %
-                                                                            index.objects.size()));
-  return index;
-}
 
-Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
-  backlog_ = Backlog();
-  if (work_.heal_policy().begins_at_root)
-    record_outcome(Gfid::root(), work_.heal_object(daemon_call(), group_.inodes().root()), crawl);
-  // The heal of a directory adds its entries to the index.
-  std::set<Gfid> tried;
-  for (int level = 1; may_run(child) && !this_fiber::stopping(); ++level) {
-    TRY(Index index, read_index(child));
-    std::vector<Listed*> unknown;
-    for (Listed& one : index.objects)
-      if (one.type == 0) unknown.push_back(&one);
-    for_each_parallel(child, unknown, [&](Listed* one) { find_type(child, index, *one); });
-    if (heal_directories(child, index, tried, crawl) && level < levels_before_files) continue;
-    heal_files(child, index, crawl);
-    break;
-  }
-  if (this_fiber::stopping()) return group_.raise(Errno::canceled);
-  return Void{};
-}
-
-/// Heals the directories that are not in `tried`, and adds them. Returns true if it has healed one.
-/// Suspends.
-bool HealDaemon::heal_directories(std::size_t child, Index& index, std::set<Gfid>& tried,
-                                  HealCrawl& crawl) {
-  const std::uint64_t healed_before = crawl.healed;
-  std::vector<Listed*> directories;
-  for (Listed& one : index.objects)
-    if (one.type == S_IFDIR && tried.insert(one.gfid).second) directories.push_back(&one);
-  // A directory that a brick lacks is created by the heal of its parent, so retry while there is
-  // progress.
-  while (!directories.empty()) {
-    for_each_parallel(child, directories, [&](Listed* one) {
-      examine(*one);
-      heal_listed(child, index, *one, crawl);
+  /// Directories take turns, so that no more files are healed at once than the policy allows.
+  void heal_created(std::vector<Listed> files) {
+    if (files.empty()) return;
+    const std::lock_guard turn(healing_created_);
+    daemon_.for_each_parallel(child_, files, [&](Listed& one) {
+      if (!is_current()) return;
+      examine(one);
+      if (one.estimate.margin > 0 && ++created_with_margin_ >= created_files_max) begin_search();
+      daemon_.backlog_.add_unqueued(one.estimate, group_.lane().now());
+      heal_file(one);
     });
-    const std::size_t before = directories.size();
-    std::erase_if(directories,
-                  [](const Listed* one) { return one->outcome != Healed::incomplete; });
-    if (directories.size() == before || !may_run(child)) break;
   }
-  for (const Listed* one : directories) record_outcome(one->gfid, Healed::incomplete, crawl);
-  return crawl.healed > healed_before;
-}
 
-/// Heals all other objects in the order of the backlog, which a second fiber fills meanwhile. When
-/// a child connects or disconnects, the margins change, and a new sweep takes over. Suspends.
-void HealDaemon::heal_files(std::size_t child, Index& index, HealCrawl& crawl) {
-  std::vector<Listed*> files;
-  for (Listed& one : index.objects)
-    if (one.type != 0 && one.type != S_IFDIR) files.push_back(&one);
-  // The sweep of a child with an empty index must not reset the count of restarts.
-  if (files.empty()) return;
-  backlog_ = Backlog(files.size());
-  const std::uint32_t generation = group_.generation();
-  const std::uint64_t healed_before = crawl.healed;
-  const bool may_restart = fruitless_restarts_ < fruitless_restarts_max;
-  const auto is_current = [&] {
-    return (group_.generation() == generation || !may_restart) && !nursery_.is_closing();
-  };
-  bool is_estimating = true;
-  Condition estimated;
-  Nursery estimates;
-  estimates.spawn([&] {
-    for_each_parallel(child, files, [&](Listed*& one) {
+  // --- Files ------------------------------------------------------------------------------------
+
+  /// Examines all files of a window, and heals them in the order of the backlog. Suspends.
+  void heal_files(Some& files) {
+    if (files.empty()) return;
+    has_met_files_ = true;
+    Backlog& backlog = daemon_.backlog_;
+    backlog.expect(files.size());
+    daemon_.for_each_parallel(child_, files, [&](Listed*& one) {
       if (!is_current()) return;
       examine(*one);
-      backlog_.add(static_cast<std::size_t>(&one - files.data()), one->estimate);
-      if (backlog_.added() >= estimates_before_heal) estimated.notify_all();
+      backlog.add(static_cast<std::size_t>(&one - files.data()), one->estimate);
     });
-    is_estimating = false;
-    estimated.notify_all();
-  });
-  for_each_parallel(child, files, [&](const Listed*) {
-    estimated.wait_until([&] {
-      return !is_estimating || (backlog_.has_next() && backlog_.added() >= estimates_before_heal);
+    daemon_.for_each_parallel(child_, files, [&](const Listed*) {
+      if (!backlog.has_next() || !is_current()) return;
+      Listed& one = *files[backlog.take(group_.lane().now())];
+      if (one.estimate.margin > 0 && !reader_.is_done()) begin_search();
+      heal_file(one);
+      if (one.outcome == Healed::incomplete) record_incomplete(one);
     });
-    if (!backlog_.has_next() || !is_current()) return;
-    Listed& one = *files[backlog_.take(group_.lane().now())];
-    heal_listed(child, index, one, crawl);
-    if (one.outcome == Healed::incomplete) record_outcome(one.gfid, one.outcome, crawl);
-    if (one.outcome == Healed::healed || one.outcome == Healed::clean)
-      backlog_.remove(one.estimate);
-  });
-  estimates.close();
-  const bool is_fruitless = !is_current() && crawl.healed == healed_before;
-  fruitless_restarts_ = is_fruitless ? fruitless_restarts_ + 1 : 0;
-  if (!is_current()) wake();
-}
-
-/// An object that cannot be examined comes last; its heal reports the error. Suspends.
-void HealDaemon::examine(Listed& listed) {
-  listed.estimate = work_.estimate(daemon_call(), group_.inodes().intern(listed.gfid, listed.type))
-                        .value_or(HealEstimate{.margin = children_max});
-}
-
-/// cost  1 round trip. Suspends.
-void HealDaemon::find_type(std::size_t child, const Index& index, Listed& listed) {
-  Call call = daemon_call();
-  const Loc loc = Loc::of(group_.inodes().intern(listed.gfid));
-  const auto there = group_.wind(child, call, Lookup{.loc = loc});
-  if (there)
-    listed.type = there->stat.type();
-  else if (is_gone(there.error().code))
-    drop_from_index(child, index, listed);
-}
-
-/// The caller records an incomplete heal, because it may retry the object. Suspends.
-void HealDaemon::heal_listed(std::size_t child, const Index& index, Listed& listed,
-                             HealCrawl& crawl) {
-  const InodePtr inode = group_.inodes().intern(listed.gfid, listed.type);
-  listed.outcome = heal_paced(inode, listed.estimate);
-  if (listed.outcome == Healed::clean && is_still_listed(child, index, listed))
-    clear_index_entries(inode);
-  if (listed.outcome != Healed::incomplete) record_outcome(listed.gfid, listed.outcome, crawl);
-}
-
-/// False if another daemon has healed the object meanwhile.
-/// cost  1 round trip. Suspends.
-bool HealDaemon::is_still_listed(std::size_t child, const Index& index, const Listed& listed) {
-  Call call = daemon_call();
-  for (std::size_t list = 0; list < index.lists.size(); ++list)
-    if (listed.lists[list] &&
-        group_.wind(child, call, Lookup{.loc = Loc::of(index.lists[list], listed.gfid.text())}))
-      return true;
-  return false;
-}
-
-/// Errors are ignored, because the next sweep finds the entry again. Suspends.
-void HealDaemon::drop_from_index(std::size_t child, const Index& index, const Listed& listed) {
-  Call call = daemon_call();
-  for (std::size_t list = 0; list < index.lists.size(); ++list) {
-    if (!listed.lists[list]) continue;
-    const Loc place = Loc::of(index.lists[list], listed.gfid.text());
-    if (index_keys::lists[list].text == index_keys::changes_list.text)
-      (void)group_.wind(child, call, Rmdir{.loc = place, .xflags = 1});
-    else
-      (void)group_.wind(child, call, Unlink{.loc = place});
+    backlog.clear_queue();
   }
-}
 
-/// Sends an xattrop of zeros. Each brick finds the counters zero and drops its index entry.
-void HealDaemon::clear_index_entries(const InodePtr& inode) {
-  Call call = daemon_call();
-  (void)group_.wind_all(group_.up(), call, work_.zeros(inode));
+  void heal_file(Listed& file) {
+    heal_listed(file, {});
+    if (file.outcome == Healed::healed || file.outcome == Healed::clean)
+      daemon_.backlog_.remove(file.estimate);
+  }
+
+  /// Files without a margin must not wait for the windows before theirs, or for a long descent. A
+  /// second fiber therefore reads the whole index once, and heals only those.
+  void begin_search() {
+    if (std::exchange(has_searched_, true) || waiting_.is_skipping()) return;
+    search_.spawn([this] {
+      for (IndexReader reader(group_, daemon_call(), child_, true);
+           !reader.is_done() && goes_on();) {
+        const Result<std::vector<IndexEntry>> entries = reader.next(search_entries);
+        if (!entries) return;  // the sweep meets the same error, and reports it
+        daemon_.for_each_parallel(child_, *entries, [&](const IndexEntry& one) { rescue(one); });
+      }
+    });
+  }
+
+  /// The sweep comes to the file later, and reports a failure then.
+  void rescue(const IndexEntry& entry) {
+    if (entry.type != S_IFREG || !is_current()) return;
+    Listed file{entry};
+    examine(file);
+    if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid)) return;
+    if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
+      daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
+  }
+
+  // --- One object -------------------------------------------------------------------------------
+
+  /// An object that cannot be examined comes last; its heal reports the error. Suspends.
+  void examine(Listed& listed) {
+    listed.estimate = daemon_.work_.estimate(daemon_call(), inode_of(listed))
+                          .value_or(HealEstimate{.margin = children_max});
+  }
+
+  /// The caller records an incomplete heal, because it may retry the object. Suspends.
+  void heal_listed(Listed& listed, RunningHeal heal) {
+    const InodePtr inode = inode_of(listed);
+    heal.estimate = listed.estimate;
+    const Result<Healed> outcome = daemon_.heal_paced(inode, std::move(heal));
+    listed.outcome = outcome ? std::optional(*outcome) : std::nullopt;
+    // Each brick finds the counters zero after an xattrop of zeros, and drops its index entry.
+    if (Call call = daemon_call(); outcome == Healed::clean && reader_.still_lists(listed))
+      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));
+    if (outcome != Healed::incomplete) daemon_.record_outcome(listed.gfid, outcome, crawl_);
+  }
+
+  void record_incomplete(const Listed& listed) {
+    daemon_.record_outcome(listed.gfid, Healed::incomplete, crawl_);
+  }
+
+  HealDaemon& daemon_;
+  ChildGroup& group_;
+  const std::size_t child_;
+  HealCrawl& crawl_;
+  WaitingObjects& waiting_;
+  IndexReader reader_;
+  const std::uint32_t generation_ = group_.generation();
+  const bool may_restart_ = daemon_.fruitless_restarts_ < fruitless_restarts_max;
+  std::vector<Listed> created_directories_;
+  Mutex healing_created_;
+  std::size_t created_with_margin_ = 0;
+  bool has_met_files_ = false, has_searched_ = false;
+  Nursery search_;
+};
+
+Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
+  waiting_[child].begin({group_.generation(), wakes_});
+  TRY_VOID(Sweep(*this, child, crawl).run());
+  if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+  return Void{};
 }
 
 }  // namespace ashlar::cluster

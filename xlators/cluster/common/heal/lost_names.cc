@@ -85,7 +85,7 @@ Result<Void> HealDaemon::restore_names(const InodePtr& directory) {
                            describe(look.loc));
       (void)group_.wind(child, call, report);  // only the brick's statistics depend on it
     }
-    TRY_VOID(heal_paced(group_.inodes().intern(found->stat), {.margin = 1}));
+    TRY_VOID(heal_paced(group_.inodes().intern(found->stat), {.estimate = {.margin = 1}}));
     // The files in a restored directory are in the heal index now.
     if (found->stat.is_dir()) wake();
     return Void{};

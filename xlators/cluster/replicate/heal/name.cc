@@ -546,6 +546,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   }
   replicas_.forget(*inode);
   TRY_VOID(make(call, child, place, source, stat, is_there, std::move(counters)));
+  on_created(place.pargfid(), stat);
   return is_there ? advance_ctime(group_, call, child, **found.answers[source]) : Void{};
 }
 

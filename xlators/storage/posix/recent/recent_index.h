@@ -34,7 +34,7 @@ class RecentIndex {
 
   RecentIndex(const Brick& brick, const Log& log) : brick_(brick), log_(log) {}
 
-  /// Continues the index of the previous process, if the marker shows that it is complete. Suspends.
+  /// Continues the previous process's index, if the marker shows that it is complete. Suspends.
   /// errors  the index is unusable, and the marker cannot be removed
   Result<Void> load();
   bool is_kept() const { return !intervals_.empty(); }

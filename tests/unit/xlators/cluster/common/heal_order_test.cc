@@ -13,6 +13,7 @@
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "xlators/cluster/common/heal/backlog.h"
+#include "xlators/cluster/common/heal/waiting_objects.h"
 
 namespace ashlar {
 namespace {
@@ -106,6 +107,53 @@ TEST_F(HealOrderTest, HealsWhileABrickKeepsReconnecting) {
     EXPECT_GT(std::ranges::count(seen, Write::name), 0);
     daemon->stop();
   }));
+}
+
+/// Brick 2 misses the creation of two levels of directories, with `files` files in the lower one.
+void make_missed_tree(SimGroup& group, int files) {
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  group.stop(2);
+  const InodePtr lower = make_directory(client, make_directory(client, client.root(), "a"), "b");
+  for (int i = 0; i < files; ++i) make_file(client, lower, std::to_string(i), "data");
+  this_fiber::sleep_for(3s);
+  graph->stop();
+}
+
+TEST_F(HealOrderTest, FillsCreatedFilesBeforeItHasCreatedAllNames) {
+  constexpr int files = 200;
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+      make_missed_tree(group, files);
+      group.start(2);
+      auto daemon = start_daemon(group);
+      this_fiber::sleep_for(20s);
+      const auto& seen = SimGroup::gate(*daemon, 2).seen;
+      const auto last_name = std::find(seen.rbegin(), seen.rend(), Mknod::name).base();
+      EXPECT_GT(std::count(seen.begin(), last_name, Write::name), files / 2);
+      EXPECT_TRUE(index_of(group.path(0)).empty());
+      daemon->stop();
+    }));
+}
+
+TEST(WaitingObjects, SkipsOnlyAfterAFruitlessSweepOnTheSameOccasion) {
+  const Gfid known = Gfid::reserved(7);
+  cluster::WaitingObjects waiting;
+  const auto sweep = [&](std::uint32_t generation, bool is_fruitless) {
+    waiting.begin({generation, 0});
+    const bool skips = waiting.skips(known);
+    EXPECT_FALSE(waiting.skips(Gfid::from_random(1, 2)));
+    waiting.add(known);
+    if (is_fruitless) waiting.confirm();
+    return skips;
+  };
+  EXPECT_FALSE(sweep(1, true));
+  EXPECT_TRUE(sweep(1, false));
+  EXPECT_FALSE(sweep(1, true)) << "the last sweep has healed something";
+  EXPECT_FALSE(sweep(2, true)) << "a connection has changed";
+  for (int i = 1; i < 12; ++i) EXPECT_TRUE(sweep(2, true));
+  EXPECT_FALSE(sweep(2, true));
 }
 
 TEST_F(HealOrderTest, PostsTheLossAndTheReturnOfQuorum) {
