@@ -103,9 +103,9 @@ Result<Void> Rebalance::visit_batch(std::deque<Directory>& batch) {
 /// directory of the batch, which would then get the commit hash without a check of that name. So
 /// such files migrate when all listings have ended, and one directory at a time. Suspends
 void Rebalance::visit_together(std::deque<Directory>& batch) {
-  const auto step = [&](Directory& one, Result<Void> (Rebalance::*run)(Directory&)) {
+  const auto step = [&](Directory& one, Result<Void> (Rebalance::*action)(Directory&)) {
     if (!one.outcome || one.is_skipped) return Void{};
-    const Result<Void> done = (this->*run)(one);
+    const Result<Void> done = (this->*action)(one);
     if (one.outcome) one.outcome = done;
     return Void{};
   };
