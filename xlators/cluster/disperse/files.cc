@@ -117,6 +117,8 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   const LockRef held(locks_, std::move(acquired));
   std::lock_guard no_writes(held->writing);
   Result<Fsync::Reply> reply = held->sync_on_quorum(call, fd);
+  // A disk error reports the loss of the writes, so their rollback must not report it again.
+  if (!reply && is_disk_error(reply.error().code)) group_.has_unsynced_writes(*fd->inode()) = false;
   if (auto earlier = std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt))
     return std::unexpected(*std::move(earlier));
   if (!reply) return reply;

@@ -16,8 +16,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   ChildSet up_to_date;      ///< The bricks that had every change when they were last asked.
   std::uint64_t epoch = 0;  ///< GoodBricks::epoch() at that time; 0 if `up_to_date` is invalid.
   Nanos learned{0};         ///< When the bricks answered.
-  std::optional<Error> sync_error;  ///< Of an internal sync; the next fsync reports it.
-  MissedChanges missed_changes;     ///< See ChildGroup::missed_changes().
+  std::optional<Error> sync_error;   ///< Of an internal sync; the next fsync reports it.
+  bool has_unsynced_writes = false;  ///< Of this client, since its last successful sync.
+  MissedChanges missed_changes;      ///< See ChildGroup::missed_changes().
   Nanos checked_after{0};  ///< The earliest time for the next check, see Disperse::check_later().
 
   bool is_healed_now = false;

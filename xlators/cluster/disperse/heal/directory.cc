@@ -210,11 +210,21 @@ Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const Ino
 
 /// Whether enough fragments are consistent; stale fragments do not count. Returns nothing if that
 /// is unknown because a holder did not answer.
+///
+/// If one of `witnesses` has carried out the file's removal, a rollback does not count: the removal
+/// may be completed, but the file must not stay without its acknowledged writes. A clean fragment
+/// shows that every brick had the whole file, and that no client has changed it since.
 /// cost  0, or 2 round trips if a change is under way, or was interrupted. Suspends.
 std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
-                                         const Holders& holders) {
-  if (group_.is_enough(most_that_fit(holders.answered, holders.xattrs))) return true;
+                                         const Holders& holders, ChildSet witnesses) {
+  bool is_being_removed = false;
+  if (!(witnesses - group_.unverified() - holders.all).empty())
+    for (const std::size_t child : holders.answered - group_.unverified())
+      is_being_removed |= holders.xattrs[child].dirty.data == 0 && holders.xattrs[child].size > 0;
+  if (!is_being_removed && group_.is_enough(most_that_fit(holders.answered, holders.xattrs)))
+    return true;
   HeldLock held(group_, file, {}, call);
+  if (is_being_removed) held.forbid_rollback();
   const Result<Void> begun = held.begin(false);
   if (begun) held.end();
   if (!begun && !held.answered().contains(holders.all)) return std::nullopt;
@@ -291,7 +301,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     // more.
     const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
     if (!is_kept || !may_be_broken) continue;
-    const std::optional<bool> is_readable = is_decodable(call, object, holders);
+    const std::optional<bool> is_readable = is_decodable(call, object, holders, members - unfilled);
     // A file that may be lost must not take the name from another file.
     if (!is_readable && !candidates.empty()) return Healed::incomplete;
     if (is_readable == false) {

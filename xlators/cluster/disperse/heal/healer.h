@@ -117,7 +117,8 @@ class Healer final : public HealWork {
                                                       const Inspection& found, std::size_t most);
   Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
-  std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders);
+  std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders,
+                                   ChildSet witnesses);
   bool is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
                        const Lookup::Reply& directory);
   Result<Healed> propagate_name(Call& call, const HeldLock& held, const Loc& place,

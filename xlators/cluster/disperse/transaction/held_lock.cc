@@ -186,6 +186,7 @@ void HeldLock::admit(ChildSet members, const Replies& seen) {
   }
   group_.record_atomic_writers(seen.atomic_writers, sessions_);
   find_base();
+  detect_rollback();
 }
 
 /// Determines the members. `answers` came with the lock; the other bricks are asked now.
@@ -300,6 +301,7 @@ std::uint64_t HeldLock::next_step() {
 void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   size_ = size;
   if (!has_atomic_writes_) return;
+  if (lock_.call.pid != pids::self_heal) group_.has_unsynced_writes(*lock_.inode) = true;
   stored_size_ = size;
   version_.data += step;
   behind_data_ = group_.all() - done;

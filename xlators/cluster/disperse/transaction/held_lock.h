@@ -34,6 +34,8 @@ class HeldLock : public SharedLock {
   /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
   /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
   Result<Void> begin(bool writes, SetattrWithLock* change = nullptr);
+  /// Makes begin() fail with EIO instead of rolling the file back to its last synced state.
+  void forbid_rollback() { may_roll_back_ = false; }
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
   /// in Group::atomic_writers().
   void request_with_create(Create& op);
@@ -208,6 +210,7 @@ class HeldLock : public SharedLock {
   Result<Void> sync_internally();
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
+  void detect_rollback();
   void record_failed_sync(const Answers<Fsync>& answers);
   void withdraw_marks(ChildSet children);
 
@@ -243,6 +246,7 @@ class HeldLock : public SharedLock {
   Nanos granted_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
+  bool may_roll_back_ = true;
 
   std::optional<SyncPoint> base_;        // durable on all members
   std::optional<Nanos> unsynced_since_;  // the first write after base_

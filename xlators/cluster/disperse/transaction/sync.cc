@@ -1,6 +1,7 @@
 // Syncs under a lock, tracks the state to which bricks can roll back, and marks damaged fragments.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -62,6 +63,23 @@ void HeldLock::find_base() {
   }
 }
 
+/// The brick that has lost this client's writes may stay down, and cannot report the loss then. A
+/// fragment shows the rollback until the next write, and the members include one that took part.
+void HeldLock::detect_rollback() {
+  bool& is_unsynced = group_.has_unsynced_writes(*lock_.inode);
+  if (!is_unsynced) return;
+  for (const std::size_t child : members_) {
+    if (!fragments_[child].is_rolled_back) continue;
+    reached("disperse: a writer finds that its writes were rolled back");
+    is_unsynced = false;
+    sync_error_ =
+        group_.raise(Errno::io, "too many bricks have lost earlier writes, which are rolled back")
+            .error();
+    sync_error_->xdata.set_int(recovery_keys::earlier_loss, 1);
+    return;
+  }
+}
+
 Result<std::optional<SyncPoint>> HeldLock::base_for_write(std::uint64_t offset, std::uint64_t bytes,
                                                           std::uint64_t new_size) {
   if (!has_atomic_writes_) return std::nullopt;
@@ -119,6 +137,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   if (has_atomic_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));
   base_ = current_point();
   unsynced_since_.reset();
+  group_.has_unsynced_writes(*lock_.inode) = false;
   leaves_records_ |= std::exchange(has_undo_log_, false);
   return std::move(**answers[done.front()]);
 }

@@ -623,6 +623,55 @@ TEST_F(DurabilityTest, ASyncThatTooFewBricksCompletedDoesNotPreventTheRollback) 
   }));
 }
 
+/// The writer never reaches the brick that lost power again, so that brick cannot report the loss.
+TEST_F(DurabilityTest, ARollbackOfAcknowledgedWritesFailsTheNextFsync) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    settle();
+    // A rollback would wait for the third brick if one of the others were verified.
+    group.cut_power(0);
+    group.start(0);
+    settle();
+    group.cut_power(1);
+    this_fiber::sleep_for(1s);
+    scene.write(100, 5000);
+    group.cut_power(2);
+    settle();
+    group.start(1);
+    settle();
+    const Result<Fsync::Reply> synced = scene.sync();
+    ASSERT_TRUE(scene.client.content("f") == scene.content) << "the write is rolled back";
+    EXPECT_FALSE(synced);
+    EXPECT_TRUE(scene.sync()) << "the loss is reported once";
+  }));
+}
+
+TEST_F(DurabilityTest, AnInterruptedUnlinkIsCompletedIfTheOtherFragmentsHaveLostTheData) {
+  REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    settle();
+    make_file(client, "f", noise(9000));
+    settle();
+    for (const std::size_t brick : {1, 2})
+      SimGroup::gate(*graph, brick).before = [](std::string_view name) {
+        return name == "unlink" ? Errno::notconn : Errno::ok;
+      };
+    Loc name = Loc::of(client.root(), "f");
+    name.inode = client.inode(client.lookup("f").value().stat);
+    EXPECT_FALSE(client.send(Unlink{.loc = name}));
+    name = {};
+    graph->stop();
+    ASSERT_FALSE(std::filesystem::exists(group.path(0) + "/f"));
+    group.cut_power(1);
+    put_data(group.path(1) + "/f", "");
+    group.start(1);
+    verify_and_heal(group);
+    const Result<std::string> content = read_anew(group);
+    EXPECT_TRUE(!content && content.error() == Errno::noent) << content.value_or("").size();
+  }));
+}
+
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
   REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
     Scene scene(group);
