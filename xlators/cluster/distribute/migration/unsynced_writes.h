@@ -12,6 +12,7 @@
 
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/unsynced_changes.h"
+#include "protocol/recovery_keys.h"
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
@@ -102,7 +103,9 @@ class UnsyncedWrites : Component {
 
   std::unexpected<Error> report_loss(const Inode& inode, const char* cause) const {
     log_.error("fsync of <gfid:{}> fails: {}; write the data again", inode.gfid().text(), cause);
-    return raise(Errno::io, cause);
+    std::unexpected<Error> lost = raise(Errno::io, cause);
+    lost.error().xdata.set_int(recovery_keys::earlier_loss, 1);
+    return lost;
   }
 
   std::map<Child, Nanos> down_since_;

@@ -1,4 +1,5 @@
 // The order of syncs across subvolumes, and disks that fail to read or to sync.
+#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
@@ -100,8 +101,10 @@ TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithW
         ASSERT_TRUE(writer.send(Fstat{.fd = fd}));
         if (outage == Outage::lasting)
           distribute.notify(*distribute.children()[file.source], ChildDown{});
-        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(),
-                  is_synced_first || outage != Outage::lasting);
+        const Result<Fsync::Reply> synced = writer.send(Fsync{.fd = fd});
+        EXPECT_EQ(synced.has_value(), is_synced_first || outage != Outage::lasting);
+        EXPECT_TRUE(synced || synced.error().xdata.contains(recovery_keys::earlier_loss))
+            << "features/shard must be able to tell the report from a failure of its own sync";
         EXPECT_TRUE(writer.send(Fsync{.fd = fd})) << "the loss is reported once";
       });
 }
