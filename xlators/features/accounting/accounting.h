@@ -46,7 +46,7 @@ class Accounting final : public EveryFopXlator<Accounting> {
 
   template <class F>
   Result<typename F::Reply> serve(Call& call, F& op) {
-    if constexpr (ChangesObject<F> || EntryWrite<F> || AnyOf<F, Put, Statfs>) {
+    if constexpr (ChangesObject<F> || EntryWrite<F> || AnyOf<F, Put, Statfs, Fsync>) {
       const Admission admission(*this);
       return quota_ ? track(call, op) : next(call, op);
     } else if constexpr (std::same_as<F, Ipc>) {
@@ -89,6 +89,7 @@ class Accounting final : public EveryFopXlator<Accounting> {
   template <ChangesObject F>
   Result<typename F::Reply> track(Call& call, F& op);
   Result<Statfs::Reply> track(Call& call, Statfs& op);
+  Result<Fsync::Reply> track(Call& call, Fsync& op);
   template <ChangesObject F>
   Result<Void> admit(const Call& call, const F& op, Change& change);
   bool fits(const Call& call, const Dict& xdata, const Charge& before, const Charge& after);

@@ -211,4 +211,14 @@ ASHLAR_TRACK(Fremovexattr) ASHLAR_TRACK(Xattrop) ASHLAR_TRACK(Fxattrop) ASHLAR_T
   return reply;
 }
 
+/// A failed write-back can leave the file shorter, or with holes.
+Result<Fsync::Reply> Accounting::track(Call& call, Fsync& op) {
+  if (!op.fd) return next(call, op);
+  const InodePtr inode = op.fd->inode();
+  tracker().charge_of(inode);  // the charge must be loaded while it still matches the ledger
+  Result<Fsync::Reply> reply = next(call, op);
+  if (!reply) Change(tracker(), inode).finish(std::nullopt);
+  return reply;
+}
+
 }  // namespace ashlar::quota

@@ -484,6 +484,19 @@ TEST_F(AccountingTest, AnAllocationThatChangesWithoutAFopLeavesNoDrift) {
   });
 }
 
+TEST_F(AccountingTest, DataThatAFailedSyncHasDiscardedIsNoLongerCharged) {
+  run(1, [&] {
+    const Gfid file = mknod(Gfid::root(), "file");
+    await_count();
+    const InodePtr cached = inode(file);
+    ASSERT_EQ(write(file, 0, 8192), Errno::ok);
+    fs::resize_file(brick.path() + "/file", 0);
+    // The brick rejects a descriptor that it has not opened, which stands for a disk error here.
+    EXPECT_NE(outcome(Fsync{.fd = FdPtr(new Fd(cached, O_RDWR))}), Errno::ok);
+    EXPECT_EQ(bytes_in(Gfid::root()), 0);
+  });
+}
+
 TEST_F(AccountingTest, ADirectoryMovesUnderALimitIfItFitsAndLinksCountOnce) {
   run(1, [&] {
     const Gfid root = Gfid::root(), site = mkdir(root, "site"), tree = mkdir(root, "tree");
