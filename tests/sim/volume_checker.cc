@@ -137,7 +137,12 @@ void VolumeChecker::repeat() {
     if (is_over_) return;
     const bool may_be_killed = !cluster_.is_calm;
     const Outcome outcome = run(fsck::Mode::repair, may_be_killed && random_.one_in(3));
-    if (expects_nothing_) expect(outcome, "without faults", [](const auto&) { return false; });
+    // The clients may have been apart in an earlier phase, in which a write can fail halfway.
+    const auto is_from_failed_write = [&](const fsck::Finding& one) {
+      return one.kind == fsck::Kind::shard_size && !one.objects.empty() &&
+             cluster_.interrupted_files.contains(one.objects.front());
+    };
+    if (expects_nothing_) expect(outcome, "without faults", is_from_failed_write);
   }
 }
 
