@@ -137,6 +137,26 @@ def test_a_lock_that_one_brick_has_granted_outlasts_that_brick(box):
 
 
 @timeout(300)
+def test_an_unlinked_open_file_outlasts_the_restart_of_a_brick(box):
+    _, arbiter, volume, mount = set_up(box)
+    for lost in (0, 1):
+        with open(mount / "temporary", "w+b", buffering=0) as held:
+            held.write(b"before")
+            os.fsync(held.fileno())
+            os.unlink(mount / "temporary")
+            kill_brick(volume, lost)
+            store(mount / "file", "without a brick")
+            restart_and_heal(volume, arbiter)
+            volume.wait_for_bricks(mount, 2)
+            held.write(b", after")
+            os.fsync(held.fileno())
+            fcntl.lockf(held, fcntl.LOCK_EX)
+            os.posix_fadvise(held.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            assert os.pread(held.fileno(), 100, 0) == b"before, after"
+        assert not arbiter.stale(), "the file must not cost the other files their redundancy"
+
+
+@timeout(300)
 def test_a_user_keeps_a_file_open_while_a_brick_is_replaced_and_a_set_is_added(box):
     nodes = make_pool(box, 2)
     arbiter = ThinArbiter(box.node(glusterd=False), port=24017)

@@ -11,6 +11,7 @@
 #include "core/xlator.h"
 #include "protocol/cluster/file_lock.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/missing_file.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
@@ -207,12 +208,16 @@ class ChildGroup {
       return Void{};
     });
     if (examines_answers_) {
-      ChildSet unusable = all() - up();
-      for (const std::size_t child : failed(answers))
-        if (const Errno code = answers[child]->error().code;
-            code == Errno::notconn || code == Errno::badfd || is_disk_error(code))
+      ChildSet unusable = all() - up(), lacking = without_object(answers);
+      // A child that reports an earlier loss works again.
+      for (const std::size_t child : failed(answers) - with_earlier_loss(answers)) {
+        const Error& error = answers[child]->error();
+        if (error.xdata.contains(missing_file::key))
+          lacking.add(child);
+        else if (error == Errno::notconn || error == Errno::badfd || is_disk_error(error.code))
           unusable.add(child);
-      examine_answers(targets - unusable, unusable, without_object(answers));
+      }
+      examine_answers(targets - unusable, unusable, lacking);
     }
     return answers;
   }

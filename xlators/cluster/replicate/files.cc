@@ -102,7 +102,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   group_.release_on_down_children(call, op);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
-  if (done.empty() || !group_.quorum().is_met(done))
+  if (!replicas_.has_quorum(call, keep->inode(), done, failed(answers)))
     return std::unexpected(shortfall(group_, answers));
   return std::move(**answers[done.front()]);
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
+#include "core/reached.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
@@ -102,6 +103,13 @@ ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
           .down = group_.all() - group_.up()};
 }
 
+ReplicaState GoodReplicas::read(const Answers<Lookup>& answers, std::size_t child) const {
+  ReplicaState replica = read(**answers[child]);
+  replica.down |=
+      (group_.all() - succeeded(answers) - failed(answers)) | failed_with(answers, Errno::notconn);
+  return replica;
+}
+
 void GoodReplicas::learn(Inode& inode, const ReplicaStates& seen, std::uint64_t asked_at) {
   learn(inode, assess(seen, group_.arbiters()), asked_at);
 }
@@ -188,15 +196,42 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
     return std::unexpected(most_relevant_error(answers));
   }
   ReplicaStates seen(group_.size());
-  for (const std::size_t child : succeeded(answers)) seen[child] = read(**answers[child]);
+  for (const std::size_t child : succeeded(answers)) seen[child] = read(answers, child);
+  const ChildSet lacking = without_object(answers);
+  if (group_.thin_arbiter() != nullptr && !lacking.empty() &&
+      seen[answered(seen).front()]->stat.nlink == 0)
+    TRY_VOID(adopt_sole_holder(*keep, answered(seen).front()));
+  else if (InodeState* known = find_state(*keep); known && answered(seen) == group_.all())
+    known->sole_holder = {};
   // The replicas that are left of a removed file must not be served from the cache later.
-  if (const ChildSet lacking = without_object(answers); !lacking.empty() &&
-                                                        group_.quorum().is_met(lacking) &&
-                                                        !group_.quorum().is_met(answered(seen)))
+  if (!lacking.empty() && group_.quorum().is_met(lacking) &&
+      !group_.is_quorum(answered(seen), *keep))
     forget(*keep);
   else
     learn(*keep, seen, asked_at);
   return seen;
+}
+
+/// A brick drops an unlinked file when it restarts, and the blame of the other replica with it. The
+/// client therefore relies on what it knew about the remaining replica.
+/// errors  stale: that replica was not good, or may have missed changes since
+Result<Void> GoodReplicas::adopt_sole_holder(Inode& file, std::size_t holder) {
+  InodeState& known = state(file);
+  if (!known.readable.data.contains(holder) || known.checked_at < group_.connected_at[holder]) {
+    known.sole_holder = {};
+    forget(file);
+    return group_.raise(Errno::stale);
+  }
+  reached("replicate: one brick serves an unlinked file without the vote of the thin arbiter");
+  known.sole_holder = ChildSet::of(holder);
+  return Void{};
+}
+
+bool GoodReplicas::has_quorum(const Call& caller, const InodePtr& inode, ChildSet having,
+                              ChildSet lacking) {
+  if (group_.is_quorum(having, *inode)) return true;
+  return group_.thin_arbiter() != nullptr && !having.empty() && !lacking.empty() &&
+         look(caller, inode) && group_.is_quorum(having, *inode);
 }
 
 Result<ChildSet> GoodReplicas::distrust_unverified(ChangeType type, const Call& caller,
@@ -237,7 +272,7 @@ Result<ReplicaStates> GoodReplicas::look_at_quorum(const Call& caller, const Ino
   const InodePtr keep = inode;
   for (int i = 0; i < looks_max; ++i) {
     TRY(ReplicaStates seen, look(caller, keep));
-    if (group_.quorum().is_met(answered(seen))) return seen;
+    if (group_.is_quorum(answered(seen), *keep)) return seen;
     if (is_gone(caller, keep)) return group_.raise(Errno::stale);
     if (group_.up() != group_.all()) break;
   }

@@ -74,9 +74,15 @@ class GoodReplicas {
     return state(directory).merged_in == group_.generation();
   }
 
+  /// As Group::is_quorum(), but first finds out whether `having` is the sole holder of the object.
+  /// cost  0; with a thin arbiter, 1 round trip if the other child lacks the object. May suspend.
+  bool has_quorum(const Call& caller, const InodePtr& inode, ChildSet having, ChildSet lacking);
   /// Adds to a lookup's xdata what assess() needs.
   void request(Dict& xdata) const;
   ReplicaState read(const Lookup::Reply& reply) const;
+  /// As above, for the answer of `child`. A child that has not answered counts as down, even if it
+  /// has returned since.
+  ReplicaState read(const Answers<Lookup>& answers, std::size_t child) const;
   /// Caches an assessment. `asked_at` is epoch() from before the children were asked.
   void learn(Inode& inode, const ReplicaStates& seen, std::uint64_t asked_at);
   void learn(Inode& inode, const Readable& readable, std::uint64_t asked_at);
@@ -128,6 +134,7 @@ class GoodReplicas {
   std::size_t choose(ChildSet good, const Gfid& gfid, bool is_dir) const;
 
  private:
+  Result<Void> adopt_sole_holder(Inode& file, std::size_t holder);
   bool is_whole(const Readable& readable) const;
 
   Group& group_;

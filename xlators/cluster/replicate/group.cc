@@ -72,6 +72,11 @@ bool Group::seek_quorum(ChildSet children) {
   return quorum_.is_met(children);
 }
 
+bool Group::is_sole_holder(ChildSet children, Inode& object) const {
+  const auto* known = thin_arbiter_ ? object.slots().get<InodeState>(index()) : nullptr;
+  return known != nullptr && !children.empty() && children == known->sole_holder;
+}
+
 bool Group::may_get_quorum(ChildSet children) const {
   return quorum_.is_met(children) ||
          (thin_arbiter_ && children.size() == 1 && thin_arbiter_->may_vote_for(children.front()));

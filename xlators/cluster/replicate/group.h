@@ -27,6 +27,16 @@ class Group : public ChildGroup {
   /// As Quorum::is_met(), but first requests the vote of a thin arbiter if that is needed. Call it
   /// before and after the other child is blamed. Suspends only with a thin arbiter.
   bool seek_quorum(ChildSet children);
+  /// As above, for a request that concerns only this object. See InodeState::sole_holder.
+  bool seek_quorum(ChildSet children, Inode& object) {
+    return is_sole_holder(children, object) || seek_quorum(children);
+  }
+  bool is_quorum(ChildSet children, Inode& object) const {
+    return !children.empty() && (quorum_.is_met(children) || is_sole_holder(children, object));
+  }
+  bool is_sole_holder(ChildSet children, Inode& object) const;
+  /// When the present connection to each child was made.
+  std::array<Nanos, children_max> connected_at{};
   /// As seek_quorum(), but requests a vote only if the other child is down.
   bool is_enough_to_lock(ChildSet holders) {
     return holders == up() ? seek_quorum(holders) : quorum_.is_met(holders);

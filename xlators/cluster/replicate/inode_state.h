@@ -52,6 +52,9 @@ struct InodeState final : Slot {
   /// For a directory whose replicas keep blaming each other because of names in split brain: the
   /// group's generation in which heal gave every replica all other names.
   std::uint32_t merged_in = 0;
+  /// With a thin arbiter: the child that alone still has this unlinked file, or none. It is a
+  /// quorum for the file, because the other child can never have it again.
+  ChildSet sole_holder;
   MissedChanges missed_changes;  ///< See ChildGroup::missed_changes().
   bool waits_for_heal = false;   ///< In the queue of background heals.
   bool is_split_brain = false;   ///< The result of the last background heal.

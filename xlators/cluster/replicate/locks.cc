@@ -6,8 +6,12 @@ namespace ashlar::replicate {
 
 template <class F>
 Result<typename F::Reply> Replicate::pass_lock(Call& call, F& op) {
-  return cluster::pass_lock(group_, call, op,
-                            [this](ChildSet holders) { return group_.is_enough_to_lock(holders); });
+  InodePtr file;
+  if constexpr (FdFop<F>)
+    if (op.fd) file = op.fd->inode();
+  return cluster::pass_lock(group_, call, op, [this, file](ChildSet holders) {
+    return (file && group_.is_sole_holder(holders, *file)) || group_.is_enough_to_lock(holders);
+  });
 }
 
 Result<Inodelk::Reply> Replicate::fop(Call& call, Inodelk& op) { return pass_lock(call, op); }
@@ -21,6 +25,8 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
     return raise(Errno::opnotsupp, "set locks.mandatory-locking to optimal for mandatory locks");
+  // This finds out whether the file has a sole holder. The lock reports any failure itself.
+  if (inode && group_.thin_arbiter()) (void)replicas_.readable(call, inode);
   const auto send = [&] {
     return mandatory_.applies_to(op) ? mandatory_.lock(call, op) : pass_lock(call, op);
   };

@@ -443,7 +443,7 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
     return std::unexpected(std::move(changed));
   }
   ReplicaStates seen(group_.size());
-  for (const std::size_t child : same) seen[child] = replicas_.read(**answers[child]);
+  for (const std::size_t child : same) seen[child] = replicas_.read(answers, child);
   const InodePtr inode = inodes().intern(stat);
   Readable readable = assess(seen, group_.arbiters());
   leave_out_new(answers, readable);

@@ -7,6 +7,7 @@
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/missing_file.h"
 #include "protocol/lock_keys.h"
 #include "xlators/protocol/client/client.h"
 
@@ -158,7 +159,10 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
     if (!std::exchange(fd->is_missing, code == Errno::noent || code == Errno::stale))
       log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
                    describe(opened.error()));
-    return raise(fd->is_missing ? Errno::badfd : code);
+    if (!fd->is_missing) return raise(code);
+    std::unexpected<Error> missing = raise(Errno::badfd);
+    missing.error().xdata.set_int(missing_file::key, 1);
+    return missing;
   }
   fd->is_missing = false;
   fd->number = number;

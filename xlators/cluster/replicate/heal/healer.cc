@@ -89,7 +89,7 @@ Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& mor
                    .seen = ReplicaStates(group_.size()),
                    .witnesses = {}};
   for (const std::size_t child : succeeded(found.answers))
-    found.seen[child] = replicas_.read(**found.answers[child]);
+    found.seen[child] = replicas_.read(found.answers, child);
   found.witnesses = witnesses_of(found.seen);
   ThinArbiter* arbiter = group_.thin_arbiter();
   if (arbiter == nullptr) return found;

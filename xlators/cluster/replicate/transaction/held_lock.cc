@@ -17,7 +17,7 @@ ChildSet HeldLock::members() const { return group_.same_session(locked_ - failed
 
 Result<Void> HeldLock::check_quorum() const {
   const ChildSet left = members();
-  if (!left.empty() && group_.quorum().is_met(left)) return Void{};
+  if (group_.is_quorum(left, *inode())) return Void{};
   const ChildSet willing = group_.all() - refusing_;
   if (willing.empty() || !group_.quorum().is_met(willing)) return std::unexpected(refusal_);
   return group_.raise(Errno::notconn);
@@ -103,7 +103,10 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
                                          : wait_lock(group_, lock_, group_.up());
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
-  if (!outcome.unreachable.empty() && outcome.lacking.empty()) group_.seek_quorum(members());
+  const bool has_quorum = replicas_.has_quorum(lock_.call, inode(), members(),
+                                               group_.up() - members() - outcome.refused);
+  if (!has_quorum && !outcome.unreachable.empty() && outcome.lacking.empty())
+    group_.seek_quorum(members());
   Result<Void> begun = check_there(outcome.lacking);
   // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
   const bool is_fd_bad = outcome.error == Errno::badfd &&
@@ -166,7 +169,7 @@ Result<Void> HeldLock::record_names(const std::vector<std::string>& names) {
 }
 
 Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
-  group_.seek_quorum(members());
+  group_.seek_quorum(members(), *inode());
   TRY_VOID(check_quorum());
   if (!needs_pre_op()) return false;
   std::lock_guard turn(xattrop_mutex_);
@@ -257,7 +260,7 @@ Result<Void> HeldLock::check_good() const {
 /// cost  0 or 1 round trip; 1 more with an arbiter, and 1 more if the changelogs were not read yet
 Result<Void> HeldLock::blame_outsiders() {
   for (;;) {
-    group_.seek_quorum(members());
+    group_.seek_quorum(members(), *inode());
     TRY_VOID(check_quorum());
     const ChildSet targets = members();
     const ChildSet guilty = (group_.all() - targets) - blamed_;

@@ -134,7 +134,7 @@ class Removal {
     look.xdata.set_int(keys::dht_linkto, 256);
     ReplicaStates seen(group_.size());
     const auto found = group_.wind_all(targets, call_, look);
-    for (const std::size_t child : succeeded(found)) seen[child] = replicas_.read(**found[child]);
+    for (const std::size_t child : succeeded(found)) seen[child] = replicas_.read(found, child);
     const Readable readable = assess(seen, group_.arbiters());
     const ChildSet good = readable.metadata;
     if (succeeded(found).empty()) return group_.wind_all(targets, call_, op);

@@ -217,12 +217,17 @@ class Transaction {
     return members;
   }
   bool is_quorum(ChildSet children) const {
-    return !children.empty() && group_.quorum().is_met(children);
+    return is_sole_holder(children) || (!children.empty() && group_.quorum().is_met(children));
+  }
+  bool is_sole_holder(ChildSet children) const {
+    return refs_.size() == 1 && group_.is_sole_holder(children, *refs_.front().held->inode());
   }
 
   /// The child that has the vote of a thin arbiter is a majority by itself.
   std::size_t voters() const { return group_.quorum().is_arbitrated() ? 1 : group_.size(); }
-  bool seek_quorum(ChildSet children) { return !children.empty() && group_.seek_quorum(children); }
+  bool seek_quorum(ChildSet children) {
+    return is_sole_holder(children) || (!children.empty() && group_.seek_quorum(children));
+  }
 
   /// A child that dropped out of one lock is excluded from the others too.
   void agree_on_members() {
@@ -511,6 +516,10 @@ class Transaction {
     }
     if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
       roll_back(answers);
+      // Readers and heal must prefer a replica that has the whole write to one that has a part.
+      if constexpr (std::same_as<F, Write>)
+        if (const ChildSet torn = succeeded(answers) - ok; !torn.empty())
+          blame_unless_last(group_, replicas_, op_.fd->inode(), torn);
       leave_in_doubt();
       return uncertain<F>(group_, answers, safe.error());
     }

@@ -39,6 +39,8 @@ class Gate final : public EveryFopXlator<Gate> {
       if (const Errno code = on_bytes ? on_bytes(F::name, op.offset, size_of(op)) : Errno::ok;
           code != Errno::ok)
         return raise(code);
+    if constexpr (std::same_as<F, Write>)
+      if (write_bytes_max < op.data.size()) op.data = op.data.slice(0, write_bytes_max);
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (std::same_as<F, Read>)
       if (reply && on_read) on_read(op, *reply);
@@ -56,6 +58,8 @@ class Gate final : public EveryFopXlator<Gate> {
   std::function<Errno(std::string_view)> before, after;
   /// As `before`, for reads, checksums and writes: the fop, its offset and its size.
   std::function<Errno(std::string_view, std::uint64_t, std::uint64_t)> on_bytes;
+  /// The brick writes no more than this of each write, as a disk does that becomes full.
+  std::size_t write_bytes_max = SIZE_MAX;
   /// May change the xdata of a request.
   std::function<void(Dict&)> on_xdata;
   /// May change the xdata of a reply or an error.

@@ -301,6 +301,19 @@ TEST_F(DiskErrorTest, SynchronousWritesThatFailOnDifferentBricksLeaveOneCopyGood
   });
 }
 
+TEST_F(DiskErrorTest, AFailedWriteIsNotReadFromTheReplicaThatHasOnlyAPartOfIt) {
+  const OptionMap options = {{"read-subvolume-index", "0"}, {"quorum-type", "auto"}};
+  with_disks({.bricks = 2, .options = options}, [](FailingDisks& disks) {
+    disks.make(4 * sector);
+    disks.gate(0).write_bytes_max = sector;
+    const std::string written(4 * sector, 'x');
+    EXPECT_EQ(disks.code_of(disks.client.write(disks.fd, 0, written)), Errno::nospc);
+    settle();
+    const std::string found = disks.client.content("f").value_or("error");
+    EXPECT_TRUE(found == written || found == disks.content);
+  });
+}
+
 TEST_F(DiskErrorTest, BlameThatDoesNotFitFailsTheChangeWithTheBricksErrno) {
   with_disks({}, [](FailingDisks& disks) {
     disks.make(100);

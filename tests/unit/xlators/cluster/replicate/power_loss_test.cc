@@ -129,6 +129,40 @@ TEST_F(PowerLossTest, AnUnverifiedReplicaIsNotServedAlone) {
   });
 }
 
+/// The returning brick may be the better one, so heal must not choose between the two without it.
+TEST_F(PowerLossTest, HealDoesNotChooseAnUnverifiedSourceWhileABrickReturns) {
+  with_file({.has_arbiter = true}, [](SimGroup& group, GroupClient&) {
+    const auto is_blamed = [&] {
+      return xattrs_of(group.path(2) + "/f").contains("trusted.afr." + SimGroup::child(0));
+    };
+    group.stop(0);
+    group.cut_power(1);
+    const std::array<char, 12> unfinished_write = {0, 0, 0, 1};
+    ASSERT_EQ(::lsetxattr((group.path(1) + "/f").c_str(), "trusted.afr.dirty",
+                          unfinished_write.data(), unfinished_write.size(), 0),
+              0);
+    std::ofstream(group.path(1) + "/f") << "old";
+    group.start(1);
+    auto graph = group.start_client({{"data-self-heal", "on"}});
+    GroupClient healer(*graph, 2);
+    settle();
+    bool has_returned = false;
+    SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+      if (fop == "inodelk" && !std::exchange(has_returned, true)) {
+        group.start(0);
+        settle();
+      }
+      return Errno::ok;
+    };
+    (void)healer.lookup("f");  // it starts the heal, whether or not it succeeds
+    this_fiber::sleep_for(std::chrono::seconds(30));
+    graph->stop();
+    ASSERT_TRUE(has_returned);
+    EXPECT_FALSE(is_blamed());
+    expect_healed_to(group, "new content");
+  });
+}
+
 TEST_F(PowerLossTest, AWriteBlamesTheUnverifiedReplicaSoThatASecondPowerLossCannotReviveIt) {
   with_file({}, [](SimGroup& group, GroupClient& client) {
     lose_content(group, 0, "old and longer content");
