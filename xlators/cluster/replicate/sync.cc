@@ -83,10 +83,12 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
     if ((good & done).empty()) return std::unexpected(shortfall(group_, answers));
   }
   if (const ChildSet absent = group_.all() - done - with_disk_error(answers); !absent.empty()) {
-    done = blame_unsynced(group_, directory, done, absent);
+    const ChildSet synced = std::exchange(done, blame_unsynced(group_, directory, done, absent));
     pending_heal_ |= done;
     if (!(absent & group_.up()).empty()) replicas_.forget(*directory);
-    if (!is_enough()) return raise(Errno::notconn);
+    // If an rmdir has overtaken the sync, no directory is left that could hold the blame.
+    if (!is_enough() && !replicas_.is_gone(call, directory)) return raise(Errno::notconn);
+    done = synced;
   }
   return std::move(**answers[done.front()]);
 }

@@ -284,6 +284,24 @@ TEST_F(IncompleteReplicaTest, AnInternalFsyncdirDoesNotHideALossFromTheApplicati
   });
 }
 
+TEST_F(IncompleteReplicaTest, AnRmdirThatOvertakesAnFsyncdirIsNoLossOfQuorum) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.has_arbiter = true}, {.redundancy = 1}})
+    with(plan, [&](GroupClient& client) {
+      const InodePtr directory = make_directory(client, client.root(), "d");
+      settle();
+      // The last brick gets the sync only when the directory is gone.
+      SimGroup::gate(*graph, 2).before = [&](std::string_view fop) {
+        if (fop == Fsyncdir::name)
+          in_other_client([](GroupClient& other) {
+            EXPECT_TRUE(other.send(Rmdir{.loc = Loc::of(other.root(), "d")}));
+          });
+        return Errno::ok;
+      };
+      EXPECT_EQ(outcome(client, Fsyncdir{.fd = Fd::anonymous(directory, O_RDONLY)}), Errno::ok);
+      EXPECT_FALSE(std::filesystem::exists(group->path(2) + "/d"));
+    });
+}
+
 TEST_F(IncompleteReplicaTest, FsyncdirFailsIfItReachesOnlySinks) {
   with({.has_arbiter = true}, [&](GroupClient& client) {
     const FdPtr root = open_root(client);
