@@ -1,6 +1,7 @@
 """A node of GlusterFS with one feature switched on in each volume is checked and taken over."""
 
 import json
+import os
 import re
 import shlex
 import shutil
@@ -74,6 +75,22 @@ def check_file(node, name):
     mount = node.mount(node, name)
     assert (mount / "file").read_text() == name * 1000, name
     mount.unmount()
+
+
+def test_the_check_warns_of_simple_quota_and_on_arm_of_the_old_hash(box):
+    node = box.node(box.theirs)
+    Volume.create(node, "plain", bricks=2)
+    power_off([node])
+
+    def warns_of(words):
+        return any(state == "warning" and words in text for state, text in check_classic(box, node)[1]["plain"])
+
+    assert warns_of("cluster.lookup-optimize off") == (os.uname().machine == "aarch64")
+    assert not warns_of("simple quota")
+    # GlusterFS 10 cannot set this option of GlusterFS 11.
+    with open(node.state / "vols/plain/info", "a") as info:
+        info.write("features.simple-quota-pass-through=false\n")
+    assert warns_of("simple quota")
 
 
 @timeout(500)
