@@ -1,7 +1,7 @@
 project('ashlar', 'cpp',
   version: '0.3.0',
   license: 'MIT',
-  meson_version: '>=1.0.0',
+  meson_version: '>=0.63.0',
   default_options: [
     'cpp_std=none', 'buildtype=release', 'b_ndebug=false', 'warning_level=2',
     'prefix=/usr/local', 'localstatedir=/var', 'sysconfdir=/etc',
@@ -72,6 +72,12 @@ assert(not (minimal and get_option('tests')), 'The tests need the whole product:
 root_inc = include_directories('.')
 xlator_dir = get_option('libdir') / 'ashlar' / 'xlator'
 doc_dir = get_option('datadir') / 'doc' / 'ashlar'
+
+# The generators read TOML. RHEL 9 has Python 3.9 as python3, and offers 3.11 under its own name.
+python = find_program('python3', version: '>=3.11', required: false)
+if not python.found()
+  python = find_program('python3.11')
+endif
 
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt')

@@ -4,7 +4,7 @@ libedit_dep = dependency('libedit')
 command_table = custom_target('command table',
   input: ['make_command_table.py', 'commands.toml'],
   output: ['command_patterns.inc', 'command_help.inc'],
-  command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+  command: [python, '@INPUT@', '@OUTPUT@'])
 
 configure_file(output: 'libexec_dir.h', configuration: {
   'ASHLAR_LIBEXEC_DIR': '"@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar')})

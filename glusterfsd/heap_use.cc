@@ -24,7 +24,11 @@ HeapUse heap_use() {
     ++total.areas;
     return true;
   };
+#ifdef ASHLAR_MIMALLOC_THEAP
+  mi_theap_visit_blocks(mi_theap_get_default(), false, add, &use);
+#else
   mi_heap_visit_blocks(mi_heap_get_default(), false, add, &use);
+#endif
   return use;
 }
 #else

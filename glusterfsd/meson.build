@@ -2,7 +2,12 @@
 # more small files than with the C library's. Sanitizers bring one of their own. libgfapi takes that of the program.
 allocator_dep = declare_dependency()
 if get_option('b_sanitize') == 'none'
-  allocator_dep = declare_dependency(compile_args: '-DASHLAR_MIMALLOC',
+  allocator_args = ['-DASHLAR_MIMALLOC']
+  # Newer releases of mimalloc 3 call the heap of a thread a theap.
+  if cpp.has_header_symbol('mimalloc.h', 'mi_theap_get_default')
+    allocator_args += '-DASHLAR_MIMALLOC_THEAP'
+  endif
+  allocator_dep = declare_dependency(compile_args: allocator_args,
     dependencies: cpp.find_library('mimalloc', has_headers: 'mimalloc.h'))
 endif
 

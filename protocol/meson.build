@@ -1,4 +1,4 @@
-nlohmann_json_dep = dependency('nlohmann_json')
+nlohmann_json_dep = dependency('nlohmann_json', version: '>=3.11')
 
 # The RPC library carries these objects, because every user of them links that library.
 protocol_sources = files('heal.cc', 'local_file.cc')

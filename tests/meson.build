@@ -4,6 +4,7 @@ is_sanitized = get_option('b_sanitize') != 'none'
 subdir('lib')
 subdir('unit')
 subdir('sim')
+subdir('platforms')
 add_languages('c', native: false)
 subdir('capi')
 subdir('fuzz')

@@ -187,6 +187,43 @@ TEST(Glfs4, RequestsComeBackAsTheyWere) {
   EXPECT_EQ(back->xdata, op.xdata);
 }
 
+/// Checks that `op` has `wire` in the word at `offset` of its encoding, and returns it decoded.
+template <class F>
+F sent_with_word(OneInode& world, const F& op, std::size_t offset, std::uint32_t wire) {
+  XdrWriter out;
+  glfs4::encode_request(out, op, world);
+  EXPECT_EQ(XdrReader(out.view().subspan(offset)).u32(), wire);
+  XdrReader in(out.view());
+  Error fd_error;
+  return glfs4::decode_request<F>(in, world, {}, fd_error).value();
+}
+
+// This test can fail only where the host's values differ; tests/platforms/arm64 runs it there.
+TEST(Glfs4, FlagsOfOpenTravelWithTheValuesOfX86) {
+  OneInode world;
+  const FdPtr fd(new Fd(world.table.root(), 3));
+  const std::map<std::int32_t, std::uint32_t> wire_values = {
+      {O_RDWR | O_APPEND, 02002},
+      {O_DIRECT, 040000},
+      {O_DIRECTORY, 0200000},
+      {O_NOFOLLOW, 0400000},
+      {O_WRONLY | O_DIRECT | O_NOFOLLOW, 0440001}};
+  for (const auto& [flags, wire] : wire_values) {
+    const auto bits = static_cast<std::uint32_t>(flags);
+    EXPECT_EQ(
+        sent_with_word(world, Open{.loc = Loc::of(world.table.root()), .flags = flags}, 16, wire)
+            .flags,
+        flags);
+    EXPECT_EQ(
+        sent_with_word(world, Create{.loc = Loc::of(world.table.root(), "name"), .flags = flags},
+                       16, wire)
+            .flags,
+        flags);
+    EXPECT_EQ(sent_with_word(world, Read{.fd = fd, .flag = bits}, 36, wire).flag, bits);
+    EXPECT_EQ(sent_with_word(world, Write{.fd = fd, .flag = bits}, 36, wire).flag, bits);
+  }
+}
+
 TEST(Glfs4, WritesMustCarryTheBytesTheyAnnounce) {
   OneInode world;
   Write op{.fd = FdPtr(new Fd(world.table.root(), 3)),
