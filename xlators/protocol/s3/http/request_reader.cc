@@ -31,6 +31,10 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
     input.consume(put(boost::asio::const_buffer(input.view().data(), input.view().size()), error));
     if (error == http::error::need_more) return false;
     if (error == http::error::header_limit) return too_large();
+    // Newer versions of Beast limit the line before a chunk themselves, and report it in this way.
+    if (error == http::error::bad_chunk_extension &&
+        input.view().find("\r\n", 2) == std::string_view::npos)
+      return too_large();
     if (error)
       return refuse(codes::bad_request,
                     fmt::format("The request is not valid HTTP: {}.", error.message()));
