@@ -10,7 +10,8 @@ namespace ashlar::cluster {
 /// more links. Such a child must not lose the file: its copy may be one of few that have all
 /// changes, or hold the record of which child lacks some. Used only while a child may have missed
 /// an entry change.
-inline ChildSet with_last_link(const Answers<Lookup>& found) {
+/// trusted  children whose other names count even if most children lack them
+inline ChildSet with_last_link(const Answers<Lookup>& found, ChildSet trusted = {}) {
   ChildSet several, one;
   for (const std::size_t child : succeeded(found)) {
     const Iatt& stat = (*found[child])->stat;
@@ -18,7 +19,7 @@ inline ChildSet with_last_link(const Answers<Lookup>& found) {
   }
   // If most children have a single link, the other links are gone, and a child that has more is
   // stale.
-  return several.size() >= one.size() ? one : ChildSet();
+  return several.size() >= one.size() || !(several & trusted).empty() ? one : ChildSet();
 }
 
 /// Sends an unlink that `last_holders` refuse if it would remove their last link. Heal later moves
@@ -44,15 +45,17 @@ inline Lookup lookup_of_removed(const Rename& op) {
 /// Calls `send`, which removes a name on all `targets`. Children on which it is the last link first
 /// keep the file as an anonymous inode, until heal gives it the name that they lack. If that fails,
 /// `send` is not called and all targets get the same error.
+/// trusted  as for with_last_link()
 /// cost  that of `send`, and of AnonymousInodes::keep_during if needed. Suspends.
 template <class F, class Send>
 Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<Lookup>& found,
-                             Send send) {
+                             Send send, ChildSet trusted = {}) {
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*found[child])->stat; };
-  const ChildSet last_holders = with_last_link(found);
+  const ChildSet last_holders = with_last_link(found, trusted);
   AnonymousInodes anonymous(group);
   if (last_holders.empty() || !anonymous.are_used()) return send();
-  const Iatt& file = stat((succeeded(found) - last_holders).front());
+  const ChildSet others = succeeded(found) - last_holders;
+  const Iatt& file = stat(((others & trusted).empty() ? others : others & trusted).front());
   ChildSet keepers;
   for (const std::size_t child : last_holders& targets)
     if (stat(child).gfid == file.gfid && file.is_regular() && (stat(child).mode & 07777) != S_ISVTX)

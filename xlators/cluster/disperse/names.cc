@@ -196,7 +196,8 @@ Result<Void> check_removal(Group& group, Call& call, const std::list<LockRef>& l
   if (std::ranges::none_of(locks, is_in_doubt)) return Void{};
   const Answers<Lookup> found = group.wind_all(members, call, look);
   const ChildSet having = succeeded(found);
-  if (group.is_quorum(having) || group.is_quorum(without_object(found))) return Void{};
+  // A quorum with the old name is no proof: the replaced file may have had no fragment to spare.
+  if (having == members || group.is_quorum(without_object(found))) return Void{};
   std::set<Gfid> checked;
   for (const std::size_t holder : having) {
     const Iatt& file = (*found[holder])->stat;
@@ -271,7 +272,9 @@ Answers<F> Disperse::send(ChildSet targets, [[maybe_unused]] ChildSet unfilled, 
         if (const ChildSet last_holders = cluster::with_last_link(found);
             !last_holders.empty() && group_.is_quorum(targets - last_holders))
           return cluster::unlink_one_of_several(group_, targets, last_holders, call, op);
-      return cluster::send_keeping_file<F>(group_, targets, found, to_all);
+      // An interrupted rename may have given the file its other name on a single member. If it has
+      // destroyed the file that it replaced, heal needs all fragments of this one.
+      return cluster::send_keeping_file<F>(group_, targets, found, to_all, targets);
     }
   if constexpr (AnyOf<F, Mknod, Create>)
     if ((targets != group_.all() || !is_clean()) && recreated_gfid(op) &&

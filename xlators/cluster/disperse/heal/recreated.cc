@@ -21,8 +21,13 @@ struct Healer::RecreatedObject {
 Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found) {
   // A brick that did not answer may have a later version.
   if (inode->type() == S_IFREG) return found.size == 0 && found.answered == group_.all();
-  if (!inode->is_dir()) return true;
   const bool may_have_names = found.answered == group_.all();
+  // So may the bricks that have since lost the object, and together they may have been a quorum.
+  // Nothing removes the root.
+  if (!may_have_names && !inode->is_root() &&
+      group_.is_enough(found.fresh | (group_.all() - found.answered)))
+    return false;
+  if (!inode->is_dir()) return true;
   for (const std::size_t child : may_have_names ? found.fresh : found.right | found.fresh) {
     TRY(const std::vector<std::string> names, names_on(group_, call, inode, child));
     if (!names.empty()) return false;

@@ -442,6 +442,100 @@ TEST_F(FaultTest, TheSourceOfAnInterruptedRenameIsNotRemovedBeforeHeal) {
       }));
 }
 
+/// Sends a fop that only `brick` receives, and whose caller therefore gets an error.
+template <class F>
+void send_to_one(SimGroup& group, GroupClient& client, std::size_t brick, F op) {
+  for (std::size_t other = 0; other < group.size(); ++other)
+    SimGroup::gate(client.graph(), other).before = [=](std::string_view fop) {
+      return fop == F::name && other != brick ? Errno::notconn : Errno::ok;
+    };
+  EXPECT_FALSE(client.send(std::move(op)));
+  for (std::size_t other = 0; other < group.size(); ++other)
+    SimGroup::gate(client.graph(), other).before = {};
+  this_fiber::sleep_for(3s);
+}
+
+/// "g" has four good fragments, and loses one of them to a rename that reaches only brick 3. Four
+/// or five bricks then have the source under its old name, and only "g" needs their fragments.
+void remove_the_source_that_a_quorum_has(SimGroup& group, bool is_rename, bool has_both_names) {
+  SCOPED_TRACE(fmt::format("{}, both names: {}", is_rename ? "rename" : "unlink", has_both_names));
+  auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(1s);
+  for (const char* name : {"f", "g", "h"}) make_file(client, name, name);
+  this_fiber::sleep_for(3s);
+  const Loc f = named(client, "f"), g = named(client, "g"), h = named(client, "h");
+  group.stop(1);
+  group.stop(2);
+  ASSERT_TRUE(client.write(open_file(client, "g"), 0, "G"));
+  this_fiber::sleep_for(3s);
+  group.start(1);
+  GroupTest::settle();
+  send_to_one(group, client, 3, Rename{.from = f, .to = g});
+  if (has_both_names) {
+    // The heal fails, because "g" needs the brick that is down.
+    (void)client.send(Getxattr{.loc = Loc::of(client.root()), .name_ = "trusted.ec.heal"});
+    EXPECT_TRUE(std::filesystem::exists(group.path(3) + "/f"));
+  }
+  const bool is_removed = is_rename ? client.send(Rename{.from = h, .to = f}).has_value()
+                                    : client.send(Unlink{.loc = f}).has_value();
+  EXPECT_EQ(is_removed, has_both_names);
+  group.start(2);
+  GroupTest::settle();
+  heal_all(group);
+  EXPECT_EQ(outcome_of(client.content("g")), "f");
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    EXPECT_FALSE(has_anonymous_inodes(group.path(brick))) << brick;
+  graph->stop();
+}
+
+TEST_F(FaultTest, TheTargetOfAnInterruptedRenameSurvivesTheRemovalOfItsSource) {
+  const SimGroup::Plan plan{.bricks = 6, .redundancy = 2, .options = {{"background-heals", "0"}}};
+  for (const bool is_rename : {false, true})
+    for (const bool has_both_names : {false, true})
+      REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+        remove_the_source_that_a_quorum_has(group, is_rename, has_both_names);
+      }));
+}
+
+/// Brick 0 has lost the directory to a failed rmdir, and brick 2 has missed its only entry.
+TEST_F(FaultTest, ARecreatedDirectoryDoesNotOutvoteABrickThatIsDown) {
+  const SimGroup::Plan plan{.bricks = 3, .redundancy = 1, .options = {{"background-heals", "0"}}};
+  REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    const auto heal = [&](const InodePtr& directory) {
+      // The outcome on the bricks is checked instead.
+      (void)client.send(Getxattr{.loc = Loc::of(directory), .name_ = "trusted.ec.heal"});
+    };
+    this_fiber::sleep_for(1s);
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    make_file(client, "g", "old");
+    this_fiber::sleep_for(3s);
+    const Loc d = named(client, "d"), g = named(client, "g");
+    group.stop(2);
+    make_file(client, directory, "f", "new");
+    this_fiber::sleep_for(3s);
+    send_to_one(group, client, 0, Rename{.from = Loc::of(directory, "f"), .to = g});
+    EXPECT_FALSE(client.send(Rmdir{.loc = d}));
+    ASSERT_FALSE(std::filesystem::exists(group.path(0) + "/d"));
+    group.start(2);
+    GroupTest::settle();
+    heal(client.root());
+    ASSERT_TRUE(std::filesystem::is_empty(group.path(0) + "/d"));
+    group.stop(1);
+    GroupTest::settle();
+    heal(directory);
+    EXPECT_FALSE(client.list(directory)) << "no brick that is up knows the entries";
+    group.start(1);
+    GroupTest::settle();
+    heal_all(group);
+    EXPECT_EQ(outcome_of(client.content(directory, "f")), "new");
+    EXPECT_EQ(outcome_of(client.content("g")), "old");
+    graph->stop();
+  }));
+}
+
 TEST_F(FaultTest, ARepeatedUnlinkCompletesAnInterruptedOne) {
   REQUIRE_BRICKS(simulate(1, two_and_one, [](SimGroup& group) {
     auto graph = group.start_client();
