@@ -177,6 +177,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   if (extends) asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
   ChangedShards changed(state);
+  PendingWrite pending(state, offset, end);
   const auto answers = parallel(parts, [&](const Part& part) {
     return write_part(caller, file, op, part, offset, held, changed);
   });
@@ -189,7 +190,8 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     if (!answers[i]) return std::unexpected(answers[i].error());
     const Write::Reply& reply = *answers[i];
     blocks += blocks_gained(reply.prestat, reply.poststat, has_reserved_space(before));
-    has_grown |= reply.poststat.size > reply.prestat.size;
+    has_grown |= reply.poststat.size > reply.prestat.size ||
+                 pending.may_follow_growth(parts[i].block * file.block_size() + reply.prestat.size);
     if (is_whole) written += reply.written;
     is_whole = is_whole && reply.written == parts[i].size;
   }
@@ -197,6 +199,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   if (has_grown || blocks != 0)
     TRY_VOID(sizes_.count(caller, file, offset + written, blocks, held));
   TRY_VOID(sizes_.confirm(caller, file, offset + written, held));
+  pending.set_covered();
   TRY_VOID(cover_growth(caller, file, offset + written));  // it may have been unlinked meanwhile
   if (parts.front().block == 0)
     state.observe(answers.front()->poststat);

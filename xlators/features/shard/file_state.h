@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "core/inode.h"
@@ -90,6 +92,8 @@ struct FileState {
   /// The size on which the replicas are known to agree. A size that was only read may come from an
   /// interrupted update, which heal can undo.
   std::uint64_t confirmed_size = 0;
+  /// The offsets and ends of the writes in progress; see PendingWrite.
+  std::list<std::pair<std::uint64_t, std::uint64_t>> pending_writes;
   /// An update that extends the file from `size` has failed. Its blocks are still to be added if
   /// the size turns out to be unchanged.
   struct FailedGrowth {
@@ -203,6 +207,35 @@ class ChangedShards {
  private:
   FileState& state_;
   std::vector<WrittenShard> shards_;
+};
+
+/// A write from its first request until the size covers it. A client notices another client's
+/// truncation when a write lengthens a block, but only the first of several writes may do so.
+class PendingWrite {
+ public:
+  PendingWrite(FileState& state, std::uint64_t offset, std::uint64_t end)
+      : state_(state),
+        own_(state.pending_writes.emplace(state.pending_writes.end(), offset, end)) {}
+  /// After a failure, the next write reads the size, because it may find the block long enough.
+  ~PendingWrite() {
+    state_.pending_writes.erase(own_);
+    if (!is_covered_) state_.confirmed_size = 0;
+  }
+  PendingWrite(const PendingWrite&) = delete;
+  PendingWrite& operator=(const PendingWrite&) = delete;
+
+  /// Whether another write in progress may have lengthened a block to `end`, an offset in the file.
+  bool may_follow_growth(std::uint64_t end) const {
+    return std::ranges::any_of(state_.pending_writes, [&](const auto& other) {
+      return &other != &*own_ && other.first < end && end <= other.second;
+    });
+  }
+  void set_covered() { is_covered_ = true; }
+
+ private:
+  FileState& state_;
+  decltype(FileState::pending_writes)::iterator own_;
+  bool is_covered_ = false;
 };
 
 using FileStatePtr = std::shared_ptr<FileState>;

@@ -60,6 +60,36 @@ class LostSizeLock : public ShardTest {
   }
 };
 
+using FailedSizeUpdate = LostSizeLock;
+
+/// The writer has missed a truncation. Its first write lengthens block 0 again, so the reply to the
+/// second shows no growth.
+TEST_F(FailedSizeUpdate, AWriteBelowItsDataStillExtendsTheFile) {
+  for (const bool is_concurrent : {false, true})
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const FdPtr fd = create(user, "f");
+      write(user, fd, 0, pattern(200));
+      ASSERT_TRUE(user.send(Flush{.fd = fd}));
+      ASSERT_TRUE(other.send(Ftruncate{.fd = open(other, "f"), .offset = 0}));
+      this_fiber::sleep_for(std::chrono::seconds(3));
+      Nursery second;
+      bool has_failed = false;
+      gate(0).before = gate(1).before = [&](std::string_view fop) {
+        if ((fop != Fxattrop::name && fop != Fstat::name) || std::exchange(has_failed, true))
+          return Errno::ok;
+        if (is_concurrent) second.spawn([&] { write(user, fd, 0, "second"); });
+        this_fiber::sleep_for(std::chrono::seconds(1));
+        return Errno::io;
+      };
+      EXPECT_FALSE(user.write(fd, 100, pattern(100)));
+      second.join();
+      gate(0).before = gate(1).before = {};
+      if (!is_concurrent) write(user, fd, 0, "second");
+      EXPECT_EQ(read(other, open(other, "f")), "second") << "concurrent: " << is_concurrent;
+    });
+}
+
 TEST_F(LostSizeLock, ADelayedAppendOverwritesNoLaterOne) {
   for_each_race([&](Race& race) {
     Interruption loss(*lane, race.lost_hosts, [&] { EXPECT_TRUE(append(race.other, "other")); });
