@@ -82,6 +82,17 @@ std::size_t prefer_linkto(const Answers<Lookup>& answers, ChildSet having, std::
   return chosen;
 }
 
+/// Fails if an object seems to be gone, but a child may still have it. Heal would restore it from
+/// there if its removal was interrupted, and without its name that cannot be ruled out.
+Result<Void> check_no_return(Group& group, const Answers<Lookup>& answers) {
+  const ChildSet having = succeeded(answers), lacking = without_object(answers);
+  if (lacking.empty() || lacking == group.all()) return Void{};
+  if (!having.empty() && group.quorum().is_met(having)) return Void{};
+  return group.raise(Errno::notconn,
+                     "a brick may still have the removed file; start the bricks that are down, and "
+                     "let self-heal run");
+}
+
 }  // namespace
 
 bool Replicate::is_hidden(const Inode& parent, std::string_view entry, const Call& call) const {
@@ -108,6 +119,7 @@ Lookup Replicate::request_of(const Lookup& op) const {
   request.xdata.erase(lookup_keys::may_be_old);
   request.xdata.erase(lookup_keys::for_certain);
   request.xdata.erase(lookup_keys::fewest_links);
+  request.xdata.erase(cluster::settle_name_key);
   replicas_.request(request.xdata);
   request.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   return request;
@@ -304,6 +316,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     asked_at = replicas_.epoch();
     answers = send_lookup(call, op);
   }
+  if (op.xdata.contains(cluster::settle_name_key)) TRY_VOID(check_no_return(group_, answers));
   if (op.loc.is_named() && !without_gfid(answers).empty()) {
     if (heal_name_if_possible(call, op, answers) == Healed::split_brain)
       return std::unexpected(name_in_split_brain(op.loc));

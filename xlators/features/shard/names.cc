@@ -190,6 +190,7 @@ Result<Open::Reply> Shard::handle(Call& call, Open& op) {
 /// Records the marker's size. The file may still be open and grow, and the marker must then follow.
 void Shard::record_removal(const Removals::Name& name) {
   if (!name.inode || !name.is_last) return;
+  removals_.acknowledge(name);
   if (const FileStatePtr state = known(name.inode->gfid())) state->marker_size = name.marker_size;
 }
 

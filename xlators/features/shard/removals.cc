@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/settle_name_key.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/names/replace_condition.h"
 
@@ -142,6 +143,10 @@ void Removals::end(const Call&, const Name& name) {
   wake();
 }
 
+void Removals::acknowledge(const Name& name) {
+  if (name.is_marker_locked) acknowledged_.insert(name.inode->gfid());
+}
+
 /// Locks the gfid as a name in the root, as SizeKeeper::lock does, because the file may migrate.
 Result<Void> Removals::lock_file(const Name& name, EntrylkCmd cmd) {
   Call call{.lk_owner = name.owner};
@@ -218,7 +223,12 @@ void Removals::work() {
     if (is_wanted_) pause = pause_min;
     is_wanted_ = false;
     check_watched();
+    std::set<Gfid> unlisted = acknowledged_;
     const Result<std::vector<Gfid>> files = list();
+    if (files) {
+      for (const Gfid& file : *files) unlisted.erase(file);
+      for (const Gfid& file : unlisted) acknowledged_.erase(file);
+    }
     std::size_t left = watched_.size() + (files ? files->size() : 1);
     if (!files)
       log_.debug("cannot list {}/{}: {}", directory_name, markers_name, describe(files.error()));
@@ -321,7 +331,8 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
 
 /// Returns the attributes of block 0, even if the file is unlinked but open, or nothing if it is
 /// gone. A wrong "gone" would delete the shards of a file in use, so the lookup is made twice. In
-/// between, the removal is synced, because a power loss could undo it.
+/// between, the removal is synced, because a power loss could undo it. Heal can undo a removal that
+/// was interrupted, so every replica must confirm one that this client has not seen succeed.
 /// cost  3 round trips
 Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
   for (int attempt = 0; attempt < 2; ++attempt) {
@@ -329,6 +340,7 @@ Result<std::optional<Iatt>> Removals::base_of(const Gfid& file) {
     if (attempt > 0) TRY_VOID(store_.sync_names(call));
     Lookup op{.loc = Loc::of(owner_.inodes().intern(file))};
     op.xdata.set_int(keys::unlinked_lookup, 1);
+    if (!acknowledged_.contains(file)) op.xdata.set_int(cluster::settle_name_key, 1);
     const Result<Lookup::Reply> found = owner_.next(call, op);
     if (found) return found->stat;
     if (!is_gone(found.error())) return std::unexpected(found.error());

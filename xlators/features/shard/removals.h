@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "core/xlator.h"
 #include "xlators/features/shard/size_keeper.h"
@@ -43,6 +44,8 @@ class Removals {
                      const HoldSize& hold_size);
   /// Unlocks after the removal, whether or not it succeeded. Suspends; cost 0 to 1 round trip
   void end(const Call& caller, const Name& name);
+  /// Records that the bricks have acknowledged the removal, which heal therefore cannot undo.
+  void acknowledge(const Name& name);
   /// Writes a marker that covers at least `size` bytes. The caller holds the size lock.
   /// Suspends; cost 2 round trips, 3 to change an existing marker
   Result<Void> add_marker(const Call& caller, const Gfid& file, std::uint64_t block_size,
@@ -103,6 +106,8 @@ class Removals {
   /// Marked files that still exist, with the time at which this client first saw each.
   std::map<Gfid, Nanos> kept_since_;
   std::map<Gfid, Watched> watched_;
+  /// Files that may still have shards, and whose last name this client has removed.
+  std::set<Gfid> acknowledged_;
   bool is_wanted_ = false;
   Condition wanted_;
   Nursery nursery_;

@@ -62,6 +62,8 @@ class HeldLock : public SharedLock {
   /// Whether another client's change was interrupted here, so that unblamed replicas may differ.
   /// cost  0, or 1 round trip the first time. Suspends.
   bool finds_doubt();
+  /// As finds_doubt(), from what the bricks have reported so far. Does not suspend.
+  bool has_found_doubt() const { return has_found_doubt_; }
   /// Adds the names of a change that a child missed to the index of changed names, if pre_op() did
   /// not.
   /// cost  1 round trip for each name with granular entry heal. Suspends.

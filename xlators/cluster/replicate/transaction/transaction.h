@@ -7,6 +7,7 @@
 #include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/common/directory_removal.h"
+#include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/replicate/failed_sync.h"
@@ -415,7 +416,8 @@ class Transaction {
   }
 
   /// If too few children are known to be good, checks that a quorum has the name. Otherwise the
-  /// removal could be neither completed nor rolled back.
+  /// removal could be neither completed nor rolled back. After an interrupted change, good replicas
+  /// may differ too, and a rename would move another object on each.
   /// cost  0, or 1 round trip.
   /// errors  notconn: too few have it
   Result<Void> find_names_to_remove() {
@@ -423,7 +425,9 @@ class Transaction {
     ChildSet known = targets - behind_;
     for (const auto& ref : refs_)
       if (ref.uses_changelog && ref.held->good()) known &= *ref.held->good();
-    if (is_quorum(known)) return Void{};
+    const auto has_doubt = [](const auto& ref) { return ref.held->has_found_doubt(); };
+    if (is_quorum(known) && (!std::same_as<F, Rename> || std::ranges::none_of(refs_, has_doubt)))
+      return Void{};
     Lookup look;
     if constexpr (std::same_as<F, Rename>)
       look.loc = op_.from;
@@ -435,6 +439,11 @@ class Transaction {
     ChildSet having;
     for (const std::size_t child : succeeded(answers))
       if (wanted.is_null() || (*answers[child])->stat.gfid == wanted) having.add(child);
+    if (is_quorum(known)) {
+      if (is_quorum(without_object(answers))) return Void{};
+      having = most_alike(succeeded(answers),
+                          [&](std::size_t child) { return identity_of((*answers[child])->stat); });
+    }
     if (having.empty() || is_quorum(having)) return Void{};
     return group_.raise(Errno::notconn,
                         "too few of the reachable bricks have this name; it needs heal");

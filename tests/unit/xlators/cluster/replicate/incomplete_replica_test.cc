@@ -1030,6 +1030,82 @@ TEST_F(IncompleteReplicaTest, ASourceThatLosesDataDuringHealGetsItBackFromTheSin
 
 // --- Bricks that stop during a change -----------------------------------------------------------
 
+constexpr std::uint64_t first_shard_offset = 64 << 20;
+
+/// A file with one shard. It is not in the root, whose sync would blame a brick that is down.
+struct ShardedFile {
+  ShardedFile(SimGroup& group, GroupClient& client)
+      : loc(Loc::of(make_directory(client, client.root(), "d"), "f")) {
+    const FdPtr fd = client.create(loc.parent, loc.name).value().fd;
+    EXPECT_TRUE(client.write(fd, first_shard_offset, "tail"));
+    EXPECT_TRUE(client.send(Flush{.fd = fd}));
+    shard = fmt::format("{}/.shard/{}.1", group.path(0), fd->gfid().text());
+    GroupTest::settle();
+  }
+  Loc loc;
+  std::string shard;  ///< Its path on brick 0.
+};
+
+/// The unlink misses the last brick, and its client dies before it can blame that brick.
+TEST_F(IncompleteReplicaTest, AFileThatHealRestoresAfterAnInterruptedUnlinkHasItsShards) {
+  for (const std::size_t bricks : {2U, 3U})
+    with({.bricks = bricks, .above = {"features/shard"}}, [&](GroupClient& client) {
+      const ShardedFile file(*group, client);
+      const auto is_dead = std::make_shared<bool>(false);
+      for (std::size_t brick = 0; brick < bricks; ++brick)
+        SimGroup::gate(*graph, brick).before = [=](std::string_view fop) {
+          if (fop == Unlink::name && brick + 1 < bricks) return Errno::ok;
+          *is_dead = *is_dead || fop == Unlink::name;
+          return *is_dead ? Errno::notconn : Errno::ok;
+        };
+      EXPECT_FALSE(client.send(Unlink{.loc = file.loc}));
+      ASSERT_FALSE(std::filesystem::exists(group->path(0) + "/d/f"));
+      for (std::size_t brick = 0; brick < bricks; ++brick)
+        group->network.cut(SimGroup::host(brick));
+      without(bricks - 1, [&] { in_other_client([](GroupClient&) {}); });
+      EXPECT_TRUE(std::filesystem::exists(file.shard));
+      in_other_client([&](GroupClient& other) {
+        const auto found = other.lookup(named(other, "d").inode, "f");
+        ASSERT_TRUE(found);
+        const FdPtr fd = other.send(Open{.loc = Loc::of(other.inode(found->stat))}).value().fd;
+        EXPECT_EQ(other.read(fd, first_shard_offset).value_or("?"), "tail");
+      });
+    });
+}
+
+TEST_F(IncompleteReplicaTest, TheShardsOfARemovedFileGoWhileABrickIsDown) {
+  with({.above = {"features/shard"}}, [&](GroupClient& client) {
+    const ShardedFile file(*group, client);
+    ASSERT_TRUE(std::filesystem::exists(file.shard));
+    without(2, [&] {
+      EXPECT_TRUE(client.send(Unlink{.loc = file.loc}));
+      settle();
+      EXPECT_FALSE(std::filesystem::exists(file.shard));
+    });
+  });
+}
+
+/// After the first rename, "b" is one file on brick 0 and another on brick 1.
+TEST_F(IncompleteReplicaTest, ARenameOfANameOnWhichTheReplicasDifferReplacesNothing) {
+  with({}, [&](GroupClient& client) {
+    without(2, [&] {
+      for (const char* name : {"a", "b", "c"}) make_file(client, name, name);
+      settle();
+      const Loc a = named(client, "a"), b = named(client, "b"), c = named(client, "c");
+      SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+        return fop == Rename::name ? Errno::notconn : Errno::ok;
+      };
+      EXPECT_FALSE(client.send(Rename{.from = a, .to = b}));
+      ASSERT_FALSE(std::filesystem::exists(group->path(0) + "/a"));
+      EXPECT_FALSE(client.send(Rename{.from = b, .to = c}));
+      SimGroup::gate(*graph, 1).before = {};
+      EXPECT_TRUE(std::filesystem::exists(group->path(0) + "/b"));
+    });
+    heal_all(*group);
+    EXPECT_EQ(client.content("c").value_or("?"), "c");
+  });
+}
+
 /// A brick sets the xattrs of a new file one by one, and may stop after the first of shard's two.
 TEST_F(IncompleteReplicaTest, AShardedFileWhoseCreationWasInterruptedIsUsable) {
   with({.above = {"features/shard"}}, [&](GroupClient& client) {
