@@ -38,6 +38,9 @@ Result<Void> DirectoryFops::check_mds(Call& call, const InodePtr& inode, Child m
                                       const Error& why) {
   const Result<LayoutPtr> seen = directories_.refresh_layout(call, inode);
   if (!seen && is_absent(seen.error().code)) return std::unexpected(seen.error());
+  // An rmdir or a rename that replaces the directory has yet to reach the other copies.
+  if (seen && is_absent(why.code) && (**seen)[mds].presence == Presence::missing)
+    return std::unexpected(why);
   // The change of the counter marks a decommissioned copy as the MDS again after it has lost that
   // role, so its mark proves nothing about a copy that cannot be asked.
   const bool may_have_moved = is_decommissioned_[mds] && !is_absent(why.code);

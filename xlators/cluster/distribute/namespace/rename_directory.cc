@@ -65,12 +65,15 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
   const Result<Void> stored = recovery_.store(lock.call, record, inode, all_, {});
   Result<Rename::Reply> reply =
       stored ? rename_copies(op, lock, *source, victim, moved) : std::unexpected(stored.error());
-  attempt.is_committing = moved.size() + 1 >= all_.size();
+  // With a victim, the resolution also completes a rename that lacks its last step.
+  attempt.is_committing = moved.size() + (victim ? 2 : 1) >= all_.size();
   if (!reply && is_transient(reply.error().code)) return reply;
   // The replaced directory gets its ranges and its MDS back, which only this client knows.
   const bool is_settled =
       reply || recovery_.rename_back(lock.call, record, moved, moved, victim, victim_xattrs);
   if (is_settled && recovery_.erase(lock.call, record, inode, all_)) attempt.unfinished.reset();
+  if (!is_settled && victim)
+    return raise(Errno::notconn, "the rename could not be undone, and may still be completed");
   // The new parent may not exist on all subvolumes yet.
   attempt.must_restart = !reply && is_absent(reply.error().code);
   if (!reply) return reply;

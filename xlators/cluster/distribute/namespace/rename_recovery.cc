@@ -7,15 +7,17 @@
 // a file       The new name has a linkto file with its gfid, or the data has only the new name,
 //              or the data has the new name and the file to be replaced has lost it.
 // a directory  No copy with the record has the old name, or a copy with the new name has already
-//              lost the record.
+//              lost the record. A rename that has replaced the copy of another directory on the
+//              hashed subvolume is first continued, because undoing it frees the name for a moment.
 //
-// No step here changes that answer, and the record is removed last, so this recovery can be
+// No other step changes that answer, and the record is removed last, so this recovery can be
 // interrupted too. A client that does not know the record may have changed the names since. Every
 // step therefore checks the gfid, and the renamed file never loses its last name.
 #include "xlators/cluster/distribute/namespace/rename_recovery.h"
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "core/reached.h"
 #include "protocol/cluster/settle_name_key.h"
@@ -202,7 +204,14 @@ Result<bool> RenameRecovery::resolve_directory(Call& call, const RenameRecord& r
   }
   // A copy that still has the old name after the commit point is one that the rename did not know,
   // or one that has lost power. Heal renames it.
-  const bool is_committed = !has_old_name || has_ended;
+  bool is_committed = !has_old_name || has_ended;
+  if (!is_committed && !record.victim.is_null() && found.to_hashed &&
+      std::ranges::count(moved, *found.to_hashed) > 0) {
+    const std::size_t moved_before = moved.size();
+    TRY(is_committed, rename_remaining(call, record, found, moved));
+    for (const Child child : moved | std::views::drop(moved_before))
+      if (std::ranges::count(lacking, child) == 0) lacking.push_back(child);
+  }
   if (!is_committed) {
     reached("distribute: an interrupted rename of a directory is undone");
     std::optional<DirectoryView> victim = directories_.merge(record.victim, found.to);
@@ -218,6 +227,31 @@ Result<bool> RenameRecovery::resolve_directory(Call& call, const RenameRecord& r
   }
   TRY_VOID(erase(call, record, found.inode, found.holders));
   return is_committed;
+}
+
+/// Renames the copies that still have the old name, and adds their subvolumes to `moved`. Returns
+/// false if a subvolume refuses, for example because the directory to be replaced has an entry.
+Result<bool> RenameRecovery::rename_remaining(Call& call, const RenameRecord& record,
+                                              const Found& found, std::vector<Child>& moved) {
+  std::vector<Child> remaining;
+  for (const Child child : all_)
+    if (carries(found.from[child], record)) remaining.push_back(child);
+  // The hashed subvolume reserves the old name until the commit point.
+  std::ranges::stable_partition(remaining, [&](Child child) { return child != found.from_hashed; });
+  for (const Child child : remaining) {
+    Rename onward{.from = loc_of(record.from), .to = loc_of(record.to)};
+    onward.from.inode = found.inode;
+    if (shows_object(found.to[child], record.victim))
+      onward.to.inode = inodes().intern(record.victim, S_IFDIR);
+    else if (found.to[child])
+      return false;
+    const Result<Rename::Reply> renamed = at(child, call, onward);
+    if (!renamed && is_transient(renamed.error().code)) return std::unexpected(renamed.error());
+    if (!renamed) return false;
+    moved.push_back(child);
+  }
+  reached("distribute: an interrupted rename that replaces a directory is completed");
+  return true;
 }
 
 Result<Void> RenameRecovery::rename_back(const Call& caller, const RenameRecord& record,

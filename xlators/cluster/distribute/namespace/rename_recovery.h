@@ -48,6 +48,8 @@ class RenameRecovery : NameComponent {
   bool carries(const Result<Lookup::Reply>& answer, const RenameRecord& record) const;
   Result<Outcome> lock_and_resolve(Call& call, const RenameRecord& record);
   Result<bool> resolve_directory(Call& call, const RenameRecord& record, const Found& found);
+  Result<bool> rename_remaining(Call& call, const RenameRecord& record, const Found& found,
+                                std::vector<Child>& moved);
   Result<bool> resolve_file(Call& call, const RenameRecord& record, const Found& found);
   Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
   Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);

@@ -75,10 +75,11 @@ bool ReplyEvaluator::depends_on(const RenameRecord& record, const Loc& loc,
   };
   // A file keeps its old name beyond the commit point, which is on the new name's hashed subvolume.
   if (std::ranges::none_of(answers, is_copy)) return !is_new_name || !hashed || !answers[*hashed];
-  // A directory loses its old name at the commit point, and its record only after it.
-  return is_new_name && std::ranges::none_of(answers, [&](const auto& answer) {
-           return is_copy(answer) && !rename_at(answer);
-         });
+  // A directory loses its old name at the commit point, and its record only after it. If it
+  // replaces another directory, the resolution may still take it to that point.
+  return (is_new_name || !record.victim.is_null()) &&
+         std::ranges::none_of(
+             answers, [&](const auto& answer) { return is_copy(answer) && !rename_at(answer); });
 }
 
 bool ReplyEvaluator::is_mixed(const Answers<Lookup>& answers) const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -175,6 +176,70 @@ TEST_F(InterruptedRename, ADirectoryHasOneOfItsNamesAndTheReplacedOneIsWholeOrGo
           if (!has_died) break;
         }
     EXPECT_GT(recorded, 0U);
+  });
+}
+
+/// The rename has replaced the copy on the hashed subvolume of the new name, where a miss is final.
+TEST_F(InterruptedRename, TheNameOfAReplacedDirectorySurvivesAnInterruptedResolution) {
+  with(2, [&] {
+    PathClient user = client();
+    for (int changes = 0;; ++changes) {
+      SCOPED_TRACE(testing::Message() << "after " << changes << " changes");
+      const std::string from = new_name(0), to = new_name(1);
+      ASSERT_TRUE(user.mkdir(from) && user.make_file(from + "/f", "x") && user.mkdir(to));
+      ASSERT_TRUE(rename_and_die(from, to, [](std::size_t brick, std::string_view fop) {
+        return brick == 0 && fop == "rename";
+      }));
+      PathClient resolver = gated_client();
+      int left = changes;
+      gate(0).before = gate(1).before = [&](std::string_view fop) {
+        if (is_change(fop) || fop == "mkdir") --left;
+        return left < 0 ? Errno::notconn : Errno::ok;
+      };
+      std::ignore = resolver.stat(to);
+      graphs.back()->stop();
+      graphs.pop_back();
+      EXPECT_TRUE(is_on(1, to));
+      EXPECT_TRUE(user.stat(to));
+      EXPECT_NE(user.content(from + "/f").has_value(), user.content(to + "/f").has_value());
+      if (left >= 0) break;
+    }
+  });
+}
+
+TEST_F(InterruptedRename, ADirectoryThatHasGainedAnEntryIsNotReplacedByTheResolution) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string from = new_name(0), to = new_name(1);
+    ASSERT_TRUE(user.mkdir(from) && user.make_file(from + "/f", "x") && user.mkdir(to));
+    const std::string entry = name_on(0, to, "e");
+    Mknod make{.loc = Loc::of(user.inode(user.stat(to).value()), entry), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, Gfid::reserved(99));
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t brick, std::string_view fop) {
+      return brick == 0 && fop == "rename";
+    }));
+    ASSERT_TRUE(user.send(make));
+    EXPECT_TRUE(user.stat(to + "/" + entry));
+    EXPECT_EQ(user.content(from + "/f"), "x");
+    EXPECT_EQ(records_under(from) + records_under(to), 0U);
+  });
+}
+
+TEST_F(InterruptedRename, TheOldNameOfADirectoryThatMayYetReplaceAnotherCannotBeLookedUp) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string from = new_name(0), to = new_name(1);
+    ASSERT_TRUE(user.mkdir(from) && user.mkdir(to));
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t brick, std::string_view fop) {
+      return brick == 0 && fop == "rename";
+    }));
+    bricks[1]->stop();
+    this_fiber::sleep_for(1s);
+    const Result<Iatt> found = user.stat(from);
+    EXPECT_EQ(found ? Errno::ok : found.error().code, Errno::notconn);
+    bricks[1]->start();
+    this_fiber::sleep_for(20s);
+    EXPECT_FALSE(user.stat(from));
   });
 }
 

@@ -83,5 +83,40 @@ TEST_F(DirectoryMds, AChangeOfADirectoryThatIsRemovedMeanwhileReportsNoOutage) {
   });
 }
 
+/// The rename has replaced the MDS and a second copy, but not yet the third.
+TEST_F(DirectoryMds, AChangeOfADirectoryThatARenameIsReplacingReportsNoOutage) {
+  for (const bool sets_xattr : {false, true})
+    with(3, [&] {
+      ASSERT_TRUE(client().stat(""));
+      const std::string from = name_on(2, "", "s"), to = name_on(0, "", "d");
+      PathClient renamer = gated_client();
+      Gate& last_copy = gate(2);
+      PathClient user = gated_client();
+      ASSERT_TRUE(renamer.mkdir(from) && user.mkdir(to));
+      const auto directory = user.stat(to);
+      ASSERT_TRUE(directory);
+      last_copy.before = [](std::string_view fop) {
+        if (fop == Rename::name) this_fiber::sleep_for(std::chrono::seconds(4));
+        return Errno::ok;
+      };
+      Nursery renaming;
+      gate(1).before = [&](std::string_view fop) {
+        if (fop != Setattr::name && fop != Setxattr::name) return Errno::ok;
+        renaming.spawn([&] { EXPECT_TRUE(renamer.rename(from, to)); });
+        this_fiber::sleep_for(std::chrono::seconds(2));
+        return Errno::ok;
+      };
+      const Loc loc = Loc::of(user.inode(*directory));
+      Setxattr label{.loc = loc};
+      label.dict.set_bytes(DictKey("user.colour"), "red");
+      const Setattr chmod{.loc = loc, .stbuf = {.mode = 0700}, .valid = setattr_valid::mode};
+      const auto code_of = [](const auto& reply) { return reply ? Errno::ok : reply.error().code; };
+      const Errno code = sets_xattr ? code_of(user.send(label)) : code_of(user.send(chmod));
+      renaming.join();
+      gate(1).before = last_copy.before = {};
+      EXPECT_TRUE(code == Errno::noent || code == Errno::stale) << static_cast<int>(code);
+    });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
