@@ -299,7 +299,7 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
     if constexpr (std::same_as<F, Rmdir>)
       if (const Gfid gfid = cache_.find_name(op.loc); !op.loc.inode && !gfid.is_null())
         op.loc.inode = inodes().intern(gfid, cache_.object(gfid)->type);
-    OwnChange change(cache_, directories_, op);
+    OwnChange change(cache_, directories_, call, op);
     call.time_flags |= tracked_flag;
     TRY_VOID(changes_.drain(changes_.end()));
     if constexpr (std::same_as<F, Unlink>) opens_.open_files_in(op.loc.pargfid());

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "protocol/fops/slow_clock.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -47,12 +49,14 @@ Directory* OwnChange::changed_directory(const Loc& loc) {
 }
 
 /// The reply describes one subvolume's copy of the directory, and applications see the latest times
-/// of all copies. That is the time of this change, unless the mtime was set to a future date.
+/// of all copies. That is the time of this change, unless the mtime was set to a future date. With
+/// a stamp from a slow clock, each copy that the change reaches advances its own ctime instead.
 void OwnChange::update_parent(const Loc& loc, const Iatt& postparent) {
   Object* parent = cache_.object(loc.pargfid());
   if (!parent) return;
   Iatt& stat = parent->stat;
   if (!stat.is_valid() || postparent.gfid != stat.gfid || stat.mtime > stat.ctime ||
+      (stamp_ != FileTime{} && is_from_slow_clock(stamp_, stat.ctime)) ||
       !cache_.activity.is_alone(object_key(stat.gfid), began_)) {
     stat = {};
     return;

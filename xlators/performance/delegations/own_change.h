@@ -16,8 +16,8 @@ namespace ashlar::delegation {
 class OwnChange {
  public:
   template <class F>
-  OwnChange(Cache& cache, Directories& directories, const F& op)
-      : cache_(cache), directories_(directories), touched_(touched_by(op)) {
+  OwnChange(Cache& cache, Directories& directories, const Call& call, const F& op)
+      : cache_(cache), directories_(directories), touched_(touched_by(op)), stamp_(call.time) {
     const Effects effects = effects_of(op);
     if constexpr (std::same_as<F, Link>) touch_entry(op.from);
     if (effects.removed) touch_entry(*effects.removed);
@@ -74,6 +74,7 @@ class OwnChange {
   Cache& cache_;
   Directories& directories_;
   Touched touched_;
+  FileTime stamp_;  ///< Zero if the client does not stamp its changes.
   Tick began_ = 0;
 };
 

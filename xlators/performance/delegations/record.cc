@@ -6,14 +6,15 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/compound/atomic_put.h"
 
 namespace ashlar::delegation {
 namespace {
 
 /// Whether the name leads to the record's object. Suspends.
-Result<bool> is_in_place(Xlator& self, const Record& record) {
-  Call call = caller_flags::for_housekeeping();
+Result<bool> is_in_place(Xlator& self, const Record& record, std::uint32_t flags) {
+  Call call = caller_flags::for_housekeeping({.time_flags = flags});
   Lookup look{.loc = Loc::of(record.loc().parent, record.loc().name)};
   const Result<Lookup::Reply> found = self.next(call, look);
   if (found) return found->stat.gfid == record.object;
@@ -60,15 +61,17 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
 
 template <class F>
 Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
+  const std::uint32_t flags = is_repeated && NewEntry<F> ? generation::repeats_creation_flag : 0;
   bool is_done = false;
   if (is_repeated && !std::same_as<F, Setattr>) {
-    TRY(const bool exists, is_in_place(self, record));
+    TRY(const bool exists, is_in_place(self, record, flags));
     is_done = exists == NewEntry<F>;
   }
   Call call = record.call;
+  call.time_flags |= flags;
   if constexpr (std::same_as<F, Create>) {
     if (is_done) {
-      call = caller_flags::for_housekeeping({.pid = call.pid});
+      call = caller_flags::for_housekeeping({.pid = call.pid, .time_flags = flags});
       Open open{.loc = Loc::of(self.inodes().intern(record.object, S_IFREG)), .flags = O_WRONLY};
       TRY(const Open::Reply opened, self.next(call, open));
       return fill_new_file(self, record, opened.fd);

@@ -6,6 +6,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
@@ -241,7 +242,8 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
     // The file may have migrated to a brick that this graph does not have.
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
-      if (is_outdated_) return outdated();
+      if (is_outdated_ && (call.time_flags & generation::repeats_creation_flag) == 0)
+        return outdated();
     // Other clients no longer change the names on a brick that has left the volume.
     if constexpr (std::same_as<F, Lookup>)
       if (options_.has_left && op.loc.is_named()) return outdated();

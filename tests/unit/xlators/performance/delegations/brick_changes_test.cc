@@ -91,6 +91,63 @@ TEST_F(BrickChangeTest, AListingOmitsRemovedNamesAfterARecall) {
   });
 }
 
+/// Each change then advances the ctime of every copy that it reaches by a nanosecond.
+TEST_F(BrickChangeTest, TheCtimeOfADirectoryIsRightAfterTheClockHasGoneBack) {
+  run("2", [&] {
+    App holder = mount("holder");
+    const InodePtr directory = holder.mkdir(holder.name("d"));
+    lane.shift_clock(-1h);
+    for (int i = 0; i < 8; ++i) {
+      const Loc from = Loc::of(directory, fmt::format("a{}", i));
+      const Loc to = Loc::of(directory, fmt::format("b{}", i));
+      holder.create(from, "x");
+      holder.send(Rename{.from = from, .to = to});
+      for (const InodePtr& listed : {holder.root(), directory}) holder.list(listed);
+      holder.stat("d");
+      holder.send(Unlink{.loc = to});
+      Lookup uncached{.loc = Loc::of(holder.root(), "d")};
+      uncached.xdata.set_int(DictKey("test.uncached"), 1);
+      const FileTime cached = holder.stat("d").ctime;
+      EXPECT_EQ(cached.nsec, holder.send(uncached).stat.ctime.nsec) << i;
+    }
+    EXPECT_GT(counter(holder, "grants"), 0U);
+  });
+}
+
+/// The brick restarts with a newer volfile, so the client's graph is outdated when it reconnects.
+TEST_F(BrickChangeTest, AnOutdatedGraphRepeatsALoggedCreationWhoseConnectionBroke) {
+  std::string generation = "1-a";
+  adapt_brick = [&](GraphSpec& spec) { spec.back().options["ashlar.generation"] = generation; };
+  adapt_client = [](GraphSpec& spec) {
+    for (XlatorSpec& one : spec) {
+      if (one.type != "protocol/client") continue;
+      one.options["ashlar.generation"] = "1-a";
+      one.options["ashlar.reconnect-wait"] = "0";
+      one.options["ashlar.is-switching"] = one.options["ashlar.keeps-sets"] = "on";
+    }
+  };
+  run("1", [&] {
+    App app = mount("app", "write");
+    const InodePtr directory = app.mkdir(app.name("d"));
+    app.create(Loc::of(directory, "first"), "data");
+    this_fiber::sleep_for(3s);
+    // An idle client reads the directory's size from the bricks again, and renews its lease.
+    for (int i = 0; i < 2; ++i) app.send(Stat{.loc = Loc::of(directory)});
+    this_fiber::sleep_for(2 * round_trip);
+    ASSERT_EQ(time_of([&] { app.create(Loc::of(directory, "f"), "data"); }), 0s);
+    const std::string path = volume.bricks[0].path + "/d/f";
+    for (int i = 0; i < 1000 && !std::filesystem::exists(path); ++i) this_fiber::sleep_for(1ms);
+    stop_brick(0);
+    generation = "2-b";
+    start_brick(0);
+    this_fiber::sleep_for(70s);
+    EXPECT_EQ(counter(app, "failed-changes"), 0U);
+    std::error_code missing;
+    EXPECT_EQ(std::filesystem::file_size(path, missing), 4U);
+    EXPECT_EQ(app.error_of("absent"), Errno::notconn);
+  });
+}
+
 TEST_F(BrickChangeTest, ANewOwnerOfTheRootIsSeenAndHasItsRights) {
   run("replica3", [&] {
     App app = mount("app");
