@@ -64,6 +64,9 @@ class Cluster {
   /// Whether the brick has lost power and self-heal has not yet compared it with its peers. Suspends.
   bool is_unverified(std::size_t brick);
   DiskFaults& disk(std::size_t brick) { return bricks_[brick]->disk; }
+  bool has_waiting_requests() const {
+    return std::ranges::any_of(bricks_, [](const auto& brick) { return brick->disk.waiting > 0; });
+  }
   /// A new disk takes the place of the brick's. Its group heals it from then on. False: that cannot
   /// be now.
   bool renew_brick(std::size_t brick);
@@ -151,7 +154,7 @@ class Cluster {
   std::map<std::string, std::size_t> deletions;
   /// Files with a change of data that has failed.
   std::set<Gfid> interrupted_files;
-  /// Files whose deletion has failed, and may have left a link in the recycle bin.
+  /// Files whose deletion was interrupted, and may have left a link in the recycle bin.
   std::set<Gfid> interrupted_deletions;
 
  private:

@@ -11,8 +11,9 @@ namespace ashlar::sim {
 struct DiskFaults {
   bool is_full = false;
   Nanos delay{0};
-  bool is_frozen = false;  ///< Changes and syncs wait.
-  bool is_hung = false;    ///< Every request waits.
+  bool is_frozen = false;           ///< Changes and syncs wait.
+  bool is_hung = false;             ///< Every request waits.
+  mutable std::size_t waiting = 0;  ///< The requests that wait, and will go on in any order.
 };
 
 /// What a brick's disk does. A killed brick's last change is whatever passed here before. Its size
@@ -47,8 +48,10 @@ class Disk final : public EveryFopXlator<Disk> {
   /// Like a system call, this cannot be interrupted.
   void await_recovery() const {
     const Shield shield;
+    ++faults->waiting;
     while ((faults->is_hung || faults->is_frozen) && !is_killed)
       this_fiber::sleep_for(std::chrono::milliseconds(200));
+    --faults->waiting;
   }
   template <class F>
   Result<typename F::Reply> answer(Call& call, F& op) {

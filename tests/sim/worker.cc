@@ -19,6 +19,7 @@ void Worker::run(int bursts) {
         cluster_.selection().admits(fmt::format("burst{}.{}", owner_, ++bursts_))) {
       Domain& domain = domains_.enter(place);
       burst(domain, random);
+      if (process_->is_killed && !domain.is_raced()) await_last_request();
       Domains::leave(domain);
     }
     this_fiber::sleep_for(Nanos(plan_.below(300'000'000)));
@@ -26,6 +27,13 @@ void Worker::run(int bursts) {
     if (cluster_.shape().has_delegations() && plan_.one_in(4))
       this_fiber::sleep_for(Nanos(plan_.below(6'000'000'000)));
   }
+}
+
+/// A dead client's request that waits for a disk may take effect whenever the disk goes on, so the
+/// turn lasts until then. In a set with redundancy, its lock must keep later changes waiting.
+void Worker::await_last_request() {
+  if (cluster_.shape().has_redundancy()) return;
+  while (cluster_.has_waiting_requests()) this_fiber::sleep_for(10ms);
 }
 
 void Worker::finish() {
@@ -122,6 +130,10 @@ void Worker::call(Process& process, const std::function<void()>& action) {
 void Worker::drop_lost_files() {
   for (Opened& file : opened_) {
     if (file.fd()) continue;
+    // The graph switch has recorded that a logged change of the file, maybe its creation, is lost.
+    if (cluster_.shape().has_write_delegations && !cluster_.is_calm &&
+        !front::SyncErrors(process_->sync_errors).take(file.gfid))
+      domain_->doubt_since_checkpoint();
     if (!(file.had_lock && cluster_.fault_phases > 0) && !may_be_nameless(file.gfid))
       wrong("{} loses {} in a graph switch", user_, file.what);
     close(file);
@@ -309,6 +321,14 @@ void Worker::make_special() {
     note(session_->make(place->loc, gfid, Mknod{.mode = S_IFREG | 0600}), step, what);
 }
 
+bool Worker::note_unlink(const Session::Place& place, const Step& step, const std::string& path) {
+  const bool is_done = note(session_->send(Unlink{.loc = place.loc}), step, "unlink " + path);
+  // The call of a killed process returns here, although it has skipped its remaining steps.
+  if (cluster_.shape().has_bin && (!is_done || process_->is_killed))
+    cluster_.interrupted_deletions.insert(place.stat->gfid);
+  return is_done;
+}
+
 void Worker::unlink() {
   const std::string path = path_there([](const Object& one) { return !one.is_dir; });
   const Step step = steps::unlink(path);
@@ -317,10 +337,7 @@ void Worker::unlink() {
   if (place->stat->is_dir()) return refused(step, Errno::isdir, "unlink " + path);
   const std::string failures = session_->failures_to_keep();
   const Step sent = steps::in_directory({place->loc.pargfid(), path}, steps::unlink);
-  if (!note(session_->send(Unlink{.loc = place->loc}), sent, "unlink " + path)) {
-    if (cluster_.shape().has_bin) cluster_.interrupted_deletions.insert(place->stat->gfid);
-    return;
-  }
+  if (!note_unlink(*place, sent, path)) return;
   // An empty file may be a temporary one, and a logged unlink may be lost with its client.
   if (cluster_.shape().has_bin && !cluster_.shape().has_write_delegations && !domain_->is_raced() &&
       place->stat->size > 0 && session_->failures_to_keep() == failures)

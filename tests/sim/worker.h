@@ -57,6 +57,7 @@ class Worker {
   void make(const std::string& path, bool is_dir);
   void make_special();
   void unlink();
+  bool note_unlink(const Session::Place& place, const Step& step, const std::string& path);
   void rmdir();
   void rename_any();
   void rename(const std::string& from, const std::string& to);
@@ -89,6 +90,7 @@ class Worker {
   void adopt(FdPtr fd, const std::string& path);
   void close(Opened& file);
   void close_most();
+  void await_last_request();
   // worker_streams.cc
   void stream(const Opened& file);
   std::size_t blocks_at_most(const Gfid& gfid) const;

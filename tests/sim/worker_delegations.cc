@@ -30,8 +30,7 @@ void Worker::extract_files() {
     const auto place = session_->find(path);
     if (!place || domain_->is_vague()) continue;
     cluster_.progress.count_operation();
-    if (place->stat && !place->stat->is_dir())
-      note(session_->send(Unlink{.loc = place->loc}), steps::unlink(path), "unlink " + path);
+    if (place->stat && !place->stat->is_dir()) note_unlink(*place, steps::unlink(path), path);
     const std::size_t open_before = opened_.size();
     make(path, false);
     if (opened_.size() == open_before) continue;
