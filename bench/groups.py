@@ -8,7 +8,7 @@ import recovery
 import rows
 from costs import (caching, checksums, clones, data_recovery, failing_bricks, kubernetes, many_clients, redundancy,
                    response_times, restarts, rolling_reboot, sharing, volume_check)
-from scale import heal, power_loss
+from scale import heal, power_loss, walks
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
@@ -22,4 +22,5 @@ COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy,
 SCALE = [
     *power_loss.EXPERIMENTS,
     *heal.EXPERIMENTS,
+    *walks.EXPERIMENTS,
 ]

@@ -66,6 +66,10 @@ def _status(pid: int, field: str) -> int:
     return next(int(line.split()[1]) for line in lines if line.startswith(f"{field}:"))
 
 
+def is_traced(pid: int) -> bool:
+    return _status(pid, "TracerPid") != 0
+
+
 def peak_mib(pid: int) -> float:
     """Returns the most memory that the process has had in RAM."""
     return _status(pid, "VmHWM") / 1024
@@ -84,7 +88,7 @@ def file_system_calls(pids: Sequence[int]) -> Iterator[SystemCalls]:
         words = ["strace", "-f", "-qq", "-c", "-U", "calls,name", "-e", "trace=%file,getdents64", "-o", summary.name]
         with subprocess.Popen([*words, *(f"--attach={pid}" for pid in pids)]) as tracer:
             try:
-                wait_for("strace", lambda: all(_status(pid, "TracerPid") for pid in pids))
+                wait_for("strace", lambda: all(map(is_traced, pids)))
                 yield calls
             finally:
                 tracer.send_signal(signal.SIGINT)

@@ -25,7 +25,7 @@ def _wait_for_sweeps(volume: Any, count: int) -> None:
 def _backlog(kind: str) -> Experiment:
     """The last brick is down, and the others blame it for every file."""
 
-    @at_two_sizes(f"heal backlog, {kind}", Cost("daemon's memory", "MiB", growth_at_most=1.5),
+    @at_two_sizes(f"heal backlog on {kind}", Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   Cost("calls of a later sweep", "per entry", at_most=0.1),
                   Cost("calls for the progress", "calls", growth_at_most=2), usual=100_000, smoke=200)
     def measure(box: Any, files: int) -> Values:
@@ -54,7 +54,7 @@ def _backlog(kind: str) -> Experiment:
 def _replaced_brick(kind: str) -> Experiment:
     """All files are in one directory."""
 
-    @at_two_sizes(f"replaced brick, {kind}", Cost("files with data at half of the names", "of all", at_least=0.3),
+    @at_two_sizes(f"replaced brick on {kind}", Cost("files with data at half of the names", "of all", at_least=0.3),
                   Cost("requests", "per file", growth_at_most=1.2), Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   Cost("rate", "files/s"), usual=10_000, smoke=200)
     def measure(box: Any, files: int) -> Values:

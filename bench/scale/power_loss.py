@@ -51,7 +51,7 @@ def _recover(volume: Any) -> float:
 
 
 def _power_loss(kind: str) -> Experiment:
-    @at_two_sizes(f"power loss, {kind}", Cost("file system calls", "calls", growth_at_most=2),
+    @at_two_sizes(f"power loss on {kind}", Cost("file system calls", "calls", growth_at_most=2),
                   Cost("requests", "requests", growth_at_most=2), Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   usual=30_000, smoke=200)
     def measure(box: Any, files: int) -> Values:

@@ -29,7 +29,8 @@ class Passes {
     for (const std::string& obstacle : obstacles) resolver_.add_problem(obstacle);
     if (resolver_.repairs()) volume_.pin_connections();
     TRY_VOID(volume_.lock());
-    TRY_VOID(check_bricks());
+    find_start();
+    if (!ahead_) TRY_VOID(check_bricks());
     TRY_VOID(check_names());
     if (volume_.is_sharded()) TRY_VOID(check_shards());
     if (!obstacles.empty()) return Void{};
@@ -39,13 +40,67 @@ class Passes {
   }
 
  private:
-  /// The suspects of one brick that can be judged only when all missing handles are known.
-  struct BrickScan {
-    const Brick& brick;
-    std::uint32_t position = 0;
-    std::vector<Suspect> dangling = {}, nameless = {}, records = {};
-    std::vector<Gfid> restored = {};  ///< Directories that the scan could not list before.
+  struct BrickScan : ScanPosition {
+    const Brick* target = nullptr;
+    ScanPosition settled = {};  ///< As it was between two steps of the walk.
+    std::uint32_t position() const {
+      return settled.next ? settled.next->position : HandleWalk::positions;
+    }
   };
+
+  // --- Position ---------------------------------------------------------------------------------
+
+  void find_start() {
+    for (const Brick& brick : volume_.bricks())
+      if (brick.is_usable) scans_.push_back({{brick.name}, &brick, {brick.name}});
+    const std::optional<Position>& earlier = settings_.earlier_position;
+    if (!earlier || !is_resumable() || earlier->min_age_s != settings_.min_age_s ||
+        !std::ranges::equal(earlier->scans, scans_, {}, &ScanPosition::brick, &ScanPosition::brick))
+      return;
+    for (std::size_t i = 0; i < scans_.size(); ++i)
+      scans_[i] = {earlier->scans[i], scans_[i].target, earlier->scans[i]};
+    handleless_.insert(earlier->handleless.begin(), earlier->handleless.end());
+    ahead_ = earlier->ahead;
+    for (const Entry& file : earlier->wrong_sizes) wrong_sizes_.emplace(file.gfid, file.name);
+    summary_.objects = earlier->objects;
+    summary_.skipped = earlier->skipped;
+    summary_.young = earlier->young;
+    summary_.is_continued = true;
+    resolver_.restore(earlier->findings);
+  }
+
+  bool is_resumable() const { return settings_.mode == Mode::report && !resolver_.has_problems(); }
+
+  /// The passes over the bricks and over the names each count as one half.
+  void publish_position(double pass_done) {
+    constexpr Nanos interval = std::chrono::seconds(2);
+    const Nanos now = volume_.top().lane().now();
+    if (!settings_.on_position || now < published_at_ + interval) return;
+    published_at_ = now;
+    std::optional<Position> position;
+    if (is_resumable()) {
+      position = Position{.min_age_s = settings_.min_age_s,
+                          .handleless = {handleless_.begin(), handleless_.end()},
+                          .ahead = ahead_,
+                          .findings = resolver_.findings(),
+                          .objects = summary_.objects,
+                          .skipped = summary_.skipped,
+                          .young = summary_.young};
+      for (const BrickScan& scan : scans_) position->scans.push_back(scan.settled);
+      for (const auto& [gfid, path] : wrong_sizes_) position->wrong_sizes.push_back({gfid, path});
+    }
+    const double done = ((ahead_ ? 1 : 0) + std::min(pass_done, 0.99)) / 2;
+    settings_.on_position(static_cast<std::uint64_t>(1000 * done), position);
+  }
+
+  /// The handles of one brick of each subvolume approximate the names of the volume.
+  double expected_objects() const {
+    std::map<std::string, std::uint64_t> handles;
+    for (const BrickScan& scan : scans_) handles[scan.target->subvolume->name()] = scan.handles;
+    double sum = 1;
+    for (const auto& [subvolume, count] : handles) sum += static_cast<double>(count);
+    return sum;
+  }
 
   Resolver::Examine examine_at(Xlator& xlator, std::uint32_t number) {
     return [this, &xlator, number](const Suspect& suspect, Mode mode) {
@@ -56,15 +111,13 @@ class Passes {
   // --- Bricks -----------------------------------------------------------------------------------
 
   Result<Void> check_bricks() {
-    for (const Brick& brick : volume_.bricks())
-      if (brick.is_usable) scans_.push_back({brick});
     for (const Result<Void>& done : parallel(scans_, [&](BrickScan& one) { return scan_all(one); }))
       TRY_VOID(done);
     const bool is_certain = !resolver_.has_problems();
     const auto lacks_handle = [&](const Suspect& one) { return handleless_.contains(one.gfid); };
     std::set<std::pair<std::string, Gfid>> seen;
     for (BrickScan& scan : scans_) {
-      Xlator& subvolume = *scan.brick.subvolume;
+      Xlator& subvolume = *scan.target->subvolume;
       for (std::vector<Suspect>* suspects : {&scan.dangling, &scan.records}) {
         std::erase_if(*suspects, lacks_handle);
         TRY_VOID(resolver_.resolve(*suspects, examine_on(scan), is_certain));
@@ -77,14 +130,13 @@ class Passes {
       };
       TRY_VOID(resolver_.resolve(scan.nameless, examine, is_certain));
     }
-    scans_.clear();
     return Void{};
   }
 
   /// A directory without a handle hides its entries from the scan, and makes the handles of its
   /// subdirectories dangle. So these are scanned again until no more handles are restored.
   Result<Void> scan_all(BrickScan& scan) {
-    TRY_VOID(scan_from(scan, {}));
+    if (const std::optional<ScanRequest> first = scan.next) TRY_VOID(scan_from(scan, *first));
     do {
       std::vector<Gfid> directories = std::exchange(scan.restored, {});
       for (const Suspect& one : std::exchange(scan.dangling, {})) directories.push_back(one.gfid);
@@ -97,10 +149,11 @@ class Passes {
   Result<Void> scan_from(BrickScan& scan, const ScanRequest& first) {
     for (std::optional<ScanRequest> next = first; next;) {
       resolver_.pause();
-      Result<ScanReply> reply = ask<ScanReply>(*scan.brick.xlator, volume_.call(), scan_ipc, *next);
-      if (!reply) return resolver_.add_failure("brick " + scan.brick.name, reply.error());
+      Result<ScanReply> reply =
+          ask<ScanReply>(*scan.target->xlator, volume_.call(), scan_ipc, *next);
+      if (!reply) return resolver_.add_failure("brick " + scan.target->name, reply.error());
       for (const std::string& problem : reply->step.problems)
-        resolver_.add_problem(fmt::format("brick {}: {}", scan.brick.name, problem));
+        resolver_.add_problem(fmt::format("brick {}: {}", scan.target->name, problem));
       std::vector<Suspect> names;
       for (Suspect& suspect : reply->step.suspects)
         (suspect.kind == Kind::missing_handle    ? names
@@ -110,9 +163,13 @@ class Passes {
             .push_back(std::move(suspect));
       TRY_VOID(resolve_missing_handles(scan, std::move(names)));
       next = reply->next;
-      if (!first.is_single) scan.position = next ? next->position : HandleWalk::positions;
+      if (first.is_single) continue;
+      scan.next = next;
+      scan.handles += reply->step.objects;
+      scan.settled = static_cast<const ScanPosition&>(scan);
       const std::uint32_t slowest =
-          std::ranges::min_element(scans_, {}, &BrickScan::position)->position;
+          std::ranges::min_element(scans_, {}, &BrickScan::position)->position();
+      publish_position(static_cast<double>(slowest) / HandleWalk::positions);
       settings_.on_progress(
           fmt::format("Scanning bricks: {}%", slowest * 100 / HandleWalk::positions));
     }
@@ -137,9 +194,9 @@ class Passes {
 
   Resolver::Examine examine_on(BrickScan& scan) {
     return [this, &scan](const Suspect& suspect, Mode mode) -> Result<Verdict> {
-      TRY(Verdict finding, examine_at(*scan.brick.xlator, examine_handle_ipc)(suspect, mode));
+      TRY(Verdict finding, examine_at(*scan.target->xlator, examine_handle_ipc)(suspect, mode));
       if (!finding) return finding;
-      finding->condition = fmt::format("brick {}: {}", scan.brick.name, finding->condition);
+      finding->condition = fmt::format("brick {}: {}", scan.target->name, finding->condition);
       if (suspect.kind != Kind::missing_handle) return finding;
       if (suspect.gfid.is_null()) return assign_gfid(scan, suspect, mode, *finding);
       if (!finding->is_repaired) return finding;
@@ -151,7 +208,7 @@ class Passes {
 
   /// A lookup that offers a gfid makes the volume adopt what was created directly on a brick.
   Result<Verdict> assign_gfid(BrickScan& scan, const Suspect& suspect, Mode mode, Finding finding) {
-    const Xlator* const set = scan.brick.set;
+    const Xlator* const set = scan.target->set;
     const bool is_fragment = set && set->type() == "cluster/disperse";
     if ((is_fragment || !volume_.stripes().empty()) &&
         (finding.bytes > 0 || suspect.is_directory)) {
@@ -162,7 +219,7 @@ class Passes {
     // Heal would remove the name from a brick whose directory is stale.
     TRY(const bool awaits_heal, volume_.awaits_heal(suspect.parent));
     if (awaits_heal) return fail(Errno::again, {}, "its directory awaits self-heal");
-    Xlator& subvolume = *scan.brick.subvolume;
+    Xlator& subvolume = *scan.target->subvolume;
     Lookup look{.loc = Loc::of(subvolume.inodes().intern(suspect.parent, S_IFDIR), suspect.name)};
     look.xdata.set_gfid(keys::gfid_req, subvolume.lane().new_gfid());
     // All copies of a directory must get the same gfid.
@@ -172,7 +229,7 @@ class Passes {
     if (!found && !is_gone(found.error())) return std::unexpected(found.error());
     if (found && found->stat.is_dir()) scan.restored.push_back(found->stat.gfid);
     TRY(const Verdict left,
-        examine_at(*scan.brick.xlator, examine_handle_ipc)(suspect, Mode::report));
+        examine_at(*scan.target->xlator, examine_handle_ipc)(suspect, Mode::report));
     return left ? finding : finding.repaired("looked the name up");
   }
 
@@ -205,7 +262,9 @@ class Passes {
     const Lookup look{.loc = Loc::of(volume_.top().inodes().root())};
     if (const auto root = send(volume_.distribute(), volume_.call(), look); !root)
       return resolver_.add_failure("/", root.error());
-    std::vector<NamesRequest> ahead = {{Gfid::root(), "", volume_.is_sharded()}};
+    if (!ahead_) ahead_.emplace().push_back({Gfid::root(), "", volume_.is_sharded()});
+    std::vector<NamesRequest>& ahead = *ahead_;
+    const double expected = expected_objects();
     while (!ahead.empty()) {
       resolver_.pause();
       const std::size_t rest = ahead.size() - std::min(ahead.size(), directories_at_once);
@@ -225,6 +284,7 @@ class Passes {
         TRY_VOID(resolve_names(std::move(replies[i]->step)));
         TRY_VOID(check_stripes(batch[i]));
       }
+      publish_position(static_cast<double>(summary_.objects) / expected);
       settings_.on_progress(fmt::format("Checking names: {} objects", summary_.objects));
     }
     return Void{};
@@ -274,6 +334,7 @@ class Passes {
     for (std::optional<Gfid> next = Gfid::null(); next;) {
       request.first = *next;
       const std::uint32_t percent = HandleWalk::position_of(*next) * 100 / HandleWalk::positions;
+      publish_position(1);
       settings_.on_progress(fmt::format("Checking shards: {}%", percent));
       const auto reply = ask<ShardsReply>(volume_.top(), volume_.call(), list_shards_ipc, request);
       if (!reply) return resolver_.add_failure("/.shard", reply.error());
@@ -309,6 +370,8 @@ class Passes {
   Summary& summary_;
   Resolver resolver_{volume_, settings_, summary_};
   std::vector<BrickScan> scans_;
+  std::optional<std::vector<NamesRequest>> ahead_;  ///< See Position.
+  Nanos published_at_ = volume_.top().lane().now();
   /// The gfid of each name that a scan has seen without a handle, unless that was repaired.
   std::multiset<Gfid> handleless_;
   std::map<Gfid, std::string> wrong_sizes_;  ///< With their paths.

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/check/position.h"
 #include "core/xlator.h"
 #include "protocol/check/messages.h"
 
@@ -24,6 +25,11 @@ struct Settings {
   /// Receives a sentence for each thing that could not be checked or repaired.
   std::function<void(const std::string&)> on_problem;
   std::function<void(const std::string&)> on_progress = [](const std::string&) {};
+  /// Is called every few seconds with the progress in thousandths, and the position if a later run
+  /// may continue from it. A repair never may, because it relies on a fresh scan. It may suspend.
+  std::function<void(std::uint64_t, const std::optional<Position>&)> on_position = {};
+  /// Is ignored unless it fits this check and the volume's bricks.
+  std::optional<Position> earlier_position = {};
 };
 
 struct Summary {
@@ -31,6 +37,7 @@ struct Summary {
   std::uint64_t problems = 0;
   std::uint64_t skipped = 0;  ///< Suspects that await self-heal.
   std::uint64_t young = 0;    ///< Findings that were ignored because of their age.
+  bool is_continued = false;  ///< It began at Settings::earlier_position.
   bool is_read_only = false;  ///< The findings were only reported, whatever the mode.
 
   bool is_complete() const { return problems == 0 && skipped == 0; }

@@ -5,6 +5,7 @@
 // An obstacle is a sentence that says why the report cannot be complete.
 #include <fmt/format.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -14,8 +15,10 @@
 
 #include "client/check/check.h"
 #include "client/journal/connection.h"
+#include "client/places.h"
 #include "core/name_text.h"
 #include "core/units.h"
+#include "protocol/check/progress_file.h"
 #include "protocol/json/bytes.h"
 
 namespace ashlar::fsck {
@@ -102,6 +105,7 @@ class Printer {
   std::uint64_t remaining() const { return left_[0] + left_[1] + left_[2]; }
 
   void print_summary(const Summary& summary) const {
+    if (summary.is_continued) fmt::print("Continued a check that had been interrupted.\n");
     fmt::print("Checked {}: ", counted(summary.objects, "object"));
     if (findings_ == 0)
       fmt::print("no findings.");
@@ -136,6 +140,7 @@ class Printer {
                            {"volCheck",
                             {{"complete", failure.empty() && summary.is_complete()},
                              {"readOnly", summary.is_read_only},
+                             {"continued", summary.is_continued},
                              {"objects", summary.objects},
                              {"remaining", remaining()},
                              {"young", summary.young},
@@ -153,6 +158,50 @@ class Printer {
   std::array<std::uint64_t, 3> left_{};  ///< By remedy.
   Json json_findings_ = Json::array();
   std::vector<std::string> problems_;
+};
+
+/// The progress of a check for `gluster health`, and its position for the next check.
+class CheckFiles {
+ public:
+  explicit CheckFiles(const std::string& volume)
+      : progress_path_(ProgressFile::path(places::run_dir, volume)),
+        position_path_(fmt::format("{}/check-{}.position", places::run_dir, volume)) {}
+
+  /// Returns the position of a check that was interrupted within the last day.
+  std::optional<Position> read_position(std::int64_t now_s) const {
+    constexpr std::int64_t age_max_s = 86400;
+    struct stat st{};
+    if (::stat(position_path_.c_str(), &st) != 0 || st.st_mtime < now_s - age_max_s) return {};
+    Dict message;
+    message.set_bytes(message_key, read_file(position_path_, SIZE_MAX).value_or(""));
+    Result<Position> position = from_xdata<Position>(message);
+    return position ? std::optional(*std::move(position)) : std::nullopt;
+  }
+
+  void write(std::uint64_t permille, const std::optional<Position>& position, Nanos now) {
+    if (!first_) first_ = {permille, now};
+    const auto seconds =
+        static_cast<std::uint64_t>((now - first_->second) / std::chrono::seconds(1));
+    const std::uint64_t left_s =
+        permille > first_->first ? seconds * (1000 - permille) / (permille - first_->first) : 0;
+    Errno code = replace_file(progress_path_, ProgressFile{::getpid(), permille, left_s}.encode(),
+                              SyncPolicy::none);
+    if (code == Errno::ok && position)
+      code = replace_file(position_path_, *to_xdata(*position).get_bytes(message_key),
+                          SyncPolicy::none);
+    if (code != Errno::ok)
+      Log("check").warning("cannot save the progress in {}: {}", places::run_dir, describe(code));
+  }
+
+  /// A check that was refused leaves the files of the one that is running.
+  void finish(bool has_ended) const {
+    if (first_) ::unlink(progress_path_.c_str());
+    if (has_ended) ::unlink(position_path_.c_str());
+  }
+
+ private:
+  const std::string progress_path_, position_path_;
+  std::optional<std::pair<std::uint64_t, Nanos>> first_;  ///< The first progress, and its time.
 };
 
 int check_main(const std::vector<std::string>& words) {
@@ -182,11 +231,18 @@ int check_main(const std::vector<std::string>& words) {
                            .purpose = "check a volume",
                            .log_level = LogLevel::info,
                            .loads_shard = true};
+  CheckFiles files(volume);
   const Result<Void> outcome =
       journal::with_graph(volume, tool, [&](Xlator& top, const journal::ConfirmGraph& confirm) {
         settings.confirm_graph = confirm;
+        settings.earlier_position = files.read_position(top.lane().wall_time().sec);
+        settings.on_position = [&](std::uint64_t permille,
+                                   const std::optional<Position>& position) {
+          files.write(permille, position, top.lane().now());
+        };
         return run(top, settings, summary);
       });
+  files.finish(outcome.has_value());
   return printer.finish(outcome, summary);
 }
 

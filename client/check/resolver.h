@@ -5,6 +5,8 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "client/check/check.h"
 #include "client/check/volume.h"
@@ -27,6 +29,10 @@ class Resolver {
   Result<Void> resolve(std::span<const Suspect> suspects, const Examine& examine,
                        bool is_certain = true);
   void report(const Finding& finding);
+  /// Reports the findings of an earlier run. report() does not repeat them.
+  void restore(const std::vector<Finding>& findings);
+  /// All that were reported, unless the check repairs.
+  const std::vector<Finding>& findings() const { return findings_; }
   void add_problem(const std::string& text);
   /// Records the failure of a request. A repair ends if the cause is a brick that has gone.
   Result<Void> add_failure(std::string_view object, const Error& error);
@@ -52,6 +58,8 @@ class Resolver {
   qos::Pacer pacer_ = qos::Pacer::below(volume_.top());
   /// Objects whose ctime a repair has advanced. They were old enough before.
   std::set<Gfid> touched_;
+  std::vector<Finding> findings_;
+  std::set<std::pair<std::string, std::string>> restored_;  ///< Paths and conditions.
 };
 
 }  // namespace ashlar::fsck

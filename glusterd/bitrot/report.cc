@@ -13,9 +13,13 @@ void Bitrot::collect(Services& services, NodeFacts& facts) {
     if (!has_option(services, brick, "features.bitrot")) return std::nullopt;
     const auto status = ask_brick(services, brick, msg::node_bitrot, {{"action", "status"}});
     if (!status) return std::nullopt;
+    const bool is_renewing = number_in(*status, "renewing") != 0;
+    if (number_in(*status, "paused") == 0 && (is_renewing || number_in(*status, "scrubbing") != 0))
+      facts.walks.push_back({brick.volume, is_renewing ? "checksumming" : "scrub",
+                             number_in(*status, "permille"), number_in(*status, "seconds_left")});
     return ChecksumFacts{.is_enabled = number_in(*status, "enabled") != 0,
                          .is_paused = number_in(*status, "paused") != 0,
-                         .is_renewing = number_in(*status, "renewing") != 0,
+                         .is_renewing = is_renewing,
                          .is_overdue = number_in(*status, "overdue") != 0,
                          .damaged_files = number_in(*status, "damaged_files"),
                          .unprotected_files = number_in(*status, "unprotected_files"),

@@ -15,6 +15,7 @@
 #include "glusterd/health/pool_report.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/monitor/node_metrics.h"
+#include "protocol/check/progress_file.h"
 #include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
@@ -127,6 +128,11 @@ NodeReport Health::node(Age age) {
   for (const VolumeFacts& volume : facts.volumes)
     if (const std::optional<RebalanceTask> task = services_.rebalances.find(volume.name))
       report.volumes[volume.name].task = task_report(*task);
+  for (const VolumeFacts& volume : facts.volumes)
+    if (const auto check = fsck::ProgressFile::read(
+            fsck::ProgressFile::path(services_.settings.run_directory, volume.name)))
+      report.volumes[volume.name].walks.push_back(
+          {volume.name, "check", check->permille, check->seconds_left});
   add_loads(facts, report);
   const auto& events = services_.events.recent();
   for (auto event = events.rbegin();

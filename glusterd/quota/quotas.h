@@ -30,6 +30,7 @@ class Quotas final : public Feature, public Component {
 
   std::vector<Component*> components() override { return {this}; }
   OperationGroups operations() const override;
+  void collect(Services& services, NodeFacts& facts) override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
   const char* section_name() const override { return "quotas"; }

@@ -10,6 +10,7 @@
 #include "glusterd/commands/reporting.h"
 #include "glusterd/quota/quotas.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/quota/saved_count.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -81,6 +82,26 @@ void Quotas::check(Services& services, const NodeFacts&, Findings& all) {
   }
   if (std::ranges::all_of(surveys, [](const auto& one) { return one.has_value(); }))
     all.otherwise_good("quota", "usage is known, and below the soft limits");
+}
+
+void Quotas::collect(Services& services, NodeFacts& facts) {
+  parallel(facts.bricks, [&](const BrickFacts& brick) {
+    if (!has_option(services, brick, "features.quota")) return Void{};
+    const VolumeRecord* record = services.cluster.state().find(brick.volume);
+    if (record == nullptr) return Void{};
+    const auto report = ask_brick(services, brick, msg::brick_operation,
+                                  {{"action", "quota"},
+                                   {"request", "report"},
+                                   {"version", std::to_string(record->volume.quota_version)}});
+    const auto number = [&](KeyName key) {
+      return option_text::parse_int(text_in(*report, std::string(key.text)));
+    };
+    if (report && number(quota::count_permille))
+      facts.walks.push_back(
+          {brick.volume, "quota-count", static_cast<std::uint64_t>(*number(quota::count_permille)),
+           static_cast<std::uint64_t>(number(quota::count_seconds_left).value_or(0))});
+    return Void{};
+  });
 }
 
 void Quotas::add_metrics(Services&, const NodeFacts&, MetricsText& out) const {

@@ -90,10 +90,18 @@ Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
   TRY_VOID(nodes_.send(snapshot, requests::prepare));
   TRY_VOID(pause_aligned(nodes_, snapshot));
   TRY_VOID(nodes_.send(snapshot, requests::resume));
+  // The bricks go on copying while their node is out of reach.
+  constexpr Nanos silence_max = std::chrono::minutes(1);
+  Nanos answered_at = lane_.now();
   for (Nanos pause = std::chrono::milliseconds(10);;
        pause = std::min<Nanos>(2 * pause, std::chrono::milliseconds(500))) {
     if (this_fiber::sleep_for(pause) == Wake::canceled) return refuse("glusterd is stopping");
-    TRY(const std::vector<nlohmann::json> answers, nodes_.send(snapshot, requests::status));
+    const Outcome<std::vector<nlohmann::json>> polled = nodes_.send(snapshot, requests::status);
+    if (!polled && polled.error().op_errno == cli_protocol::op_errno::node_down &&
+        lane_.now() - answered_at < silence_max)
+      continue;
+    TRY(const std::vector<nlohmann::json> answers, polled);
+    answered_at = lane_.now();
     Progress progress{.warnings = warnings};
     bool is_copied = true;
     for (std::size_t i = 0; i < answers.size(); ++i) {

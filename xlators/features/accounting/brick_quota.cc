@@ -25,6 +25,7 @@ std::unique_ptr<BrickQuota> BrickQuota::start(Xlator& owner, const Options& opti
                 describe(saved.error()));
   if (!saved || saved->quota_version != options.quota_version) saved = SavedState{};
   auto quota = std::make_unique<BrickQuota>(owner, options, *std::move(saved));
+  quota->tracker_.find_saved_count();
   // The exact state must be gone before the first change, or a crash would bring it back.
   if (quota->tracker_.is_exact()) {
     const SavedState estimate = quota->estimate();
@@ -53,7 +54,9 @@ BrickQuota::BrickQuota(Xlator& owner, const Options& options, SavedState saved)
 void BrickQuota::stop_and_save() {
   nursery_.close();
   SavedState state = estimate();
-  state.is_exact = !wants_count_ && !has_new_repairs() && tracker_.unreadable() == 0 &&
+  const bool has_repairs = has_new_repairs();
+  if (has_repairs) tracker_.discard_saved_count();
+  state.is_exact = !wants_count_ && !has_repairs && tracker_.unreadable() == 0 &&
                    !tracker_.has_unrecorded_names();
   if (state.is_exact) state.ledger = tracker_.release_ledger();
   if (const Result<Void> saved = offload([&] { return file_.write(state); }); !saved)
@@ -93,6 +96,10 @@ Result<Dict> BrickQuota::report(const Dict& request) {
                                     : is_idle()          ? "exact"
                                                          : "recounting");
   reply.set_text(quota_keys::unreadable, std::to_string(tracker_.unreadable()));
+  if (const std::optional<Tracker::Progress> progress = tracker_.count_progress()) {
+    reply.set_text(count_permille, std::to_string(progress->permille));
+    reply.set_text(count_seconds_left, std::to_string(progress->seconds_left));
+  }
   reply.set_text(quota_keys::refusals, std::to_string(enforcer_.refusals()));
   reply.set_text(quota_keys::digest, digest_);
   return reply;
@@ -118,6 +125,7 @@ Result<Void> BrickQuota::update(const Dict& request) {
 // --- Background work ----------------------------------------------------------------------------
 
 void BrickQuota::request_count() {
+  tracker_.discard_saved_count();
   wants_count_ = true;
   changed_.notify_all();
 }
@@ -127,7 +135,7 @@ void BrickQuota::count_when_requested() {
     log_.info("counting the usage of {}", options_.directory);
     wants_count_ = false;
     is_counting_ = true;
-    const Result<Void> counted = tracker_.count();
+    const Result<Void> counted = tracker_.count(version_, wants_count_);
     is_counting_ = false;
     wants_count_ = wants_count_ || !counted;
     changed_.notify_all();

@@ -32,7 +32,9 @@ Result<SavedState> StateFile::read() const {
   SavedState state{.is_exact = !parts.empty() && parts[0].ends_with(exact_word)};
   if (parts.size() != (state.is_exact ? 7U : 5U) || !rest.empty())
     return fail(Errno::inval, "quota", path() + " is incomplete");
-  std::from_chars(parts[0].begin(), parts[0].end(), state.quota_version);
+  const char* const after =
+      std::from_chars(parts[0].begin(), parts[0].end(), state.quota_version).ptr;
+  if (after != parts[0].end()) std::from_chars(after + 1, parts[0].end(), state.counted_groups);
   TRY(state.limits, decode_limits(parts[1]));
   TRY(state.elsewhere, decode_usage(parts[2]));
   TRY(const UsageTable own, decode_usage(parts[3]));
@@ -46,6 +48,7 @@ Result<SavedState> StateFile::read() const {
 
 Result<Void> StateFile::write(const SavedState& state) const {
   std::string text = std::to_string(state.quota_version);
+  if (state.counted_groups != 0) text += ' ' + std::to_string(state.counted_groups);
   text.append(state.is_exact ? exact_word : estimate_word).append(separator);
   text.append(encode(state.limits)).append(separator);
   text.append(encode(state.elsewhere)).append(separator);

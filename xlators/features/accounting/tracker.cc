@@ -26,7 +26,9 @@ Tracker::Change::Change(Tracker& tracker, InodePtr inode)
       began_alone_(state_.changes++ == 0),
       number_(++state_.changes_begun) {
   tracker_.changing_.push_back(inode_.get());
-  if (Count* const count = tracker_.count_; count && gfid().bytes[0] == count->group)
+  ++tracker_.changes_;
+  tracker_.discard_saved_count();
+  if (Count* const count = tracker_.count_; count && count->is_in_batch(gfid()))
     count->touched.emplace(gfid(), inode_);
   if (state_.is_loaded) return;
   const std::lock_guard lock(state_.reading);

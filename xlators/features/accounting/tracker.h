@@ -11,9 +11,11 @@
 
 #include "core/files.h"
 #include "core/xlator.h"
+#include "protocol/brick/handle_walk.h"
 #include "protocol/qos/pacer.h"
 #include "protocol/quota_charge.h"
 #include "xlators/features/accounting/ledger.h"
+#include "xlators/features/accounting/state_file.h"
 
 namespace ashlar::quota {
 
@@ -78,7 +80,18 @@ class Tracker {
   /// Replaces the ledger with a count of all gfid handles, while fops continue. Suspends, and
   /// pauses while clients are active.
   /// errors  canceled · those of listing a directory of handles; the old ledger stays
-  Result<Void> count();
+  /// version  the quota-version, without which a saved count is not continued
+  /// is_obsolete  another count is wanted after this one, so this one is not worth saving
+  Result<Void> count(std::uint32_t version, const bool& is_obsolete);
+  /// Looks for the unfinished count of an earlier process. No fop may have begun yet. Suspends.
+  void find_saved_count();
+  /// A saved count is valid only while the brick stays unchanged. Suspends if there is one.
+  void discard_saved_count();
+  struct Progress {
+    std::uint64_t permille = 0, seconds_left = 0;
+  };
+  /// Empty unless a count is running.
+  std::optional<Progress> count_progress() const;
 
   /// Reads the sparse files again that were changed a while ago. File systems allocate and release
   /// blocks after a write has returned: XFS, for example, keeps spare blocks for minutes. Suspends.
@@ -106,11 +119,17 @@ class Tracker {
 
  private:
   /// A count takes the gfids in the order of their first byte. The objects with one first byte are
-  /// a group.
+  /// a group, and a batch of groups is read in the order of the disk.
   struct Count {
-    Ledger ledger;       ///< Of the groups before `group`.
-    unsigned group = 0;  ///< Being read.
-    /// The objects of the group that fops have touched meanwhile. What was read of them may be out
+    Ledger ledger;                      ///< Of the groups before `group`.
+    unsigned group = 0, end_group = 0;  ///< The batch that is being read.
+    unsigned first_group = 0;           ///< Where this process began, at `began_at`.
+    Nanos began_at{0};
+    double batch_done = 0;  ///< From 0 to 1.
+    bool is_in_batch(const Gfid& gfid) const {
+      return gfid.bytes[0] >= group && gfid.bytes[0] < end_group;
+    }
+    /// The objects of the batch that fops have touched meanwhile. What was read of them may be out
     /// of date, so their InodeState is used instead.
     std::unordered_map<Gfid, InodePtr, GfidHash> touched;
     std::vector<Gfid> with_unknown_names;
@@ -132,8 +151,11 @@ class Tracker {
   void report_unreadable(const Gfid& gfid, const Error& error);
 
   // count.cc
-  Result<Void> count_group(Count& count);
-  Result<Charges> read_group(Count& count);
+  void resume(Count& count, std::uint32_t version);
+  void save(Count& count, std::uint32_t version);
+  Result<Void> count_batch(Count& count);
+  Result<std::vector<HandleWalk::Handle>> list_batch(Count& count);
+  Result<Charges> read_batch(Count& count);
   Charge complete(Count& count, const Gfid& gfid, Result<Charge> charge);
   Result<Names> search_names(const std::vector<Gfid>& files, qos::Pacer pacer = {}) const;
 
@@ -145,6 +167,10 @@ class Tracker {
   Ledger ledger_;
   bool is_exact_;
   Count* count_ = nullptr;
+  const StateFile count_file_ = StateFile::of_count(brick_);
+  bool is_count_saved_ = false;  ///< Or being saved.
+  Mutex using_count_file_;
+  std::uint64_t changes_ = 0;     ///< How many have begun.
   std::vector<Inode*> changing_;  ///< One element for each Change.
   std::uint64_t unreadable_ = 0;
   /// The names ("PARENT-GFID/NAME") of files whose xattrs lack them or cannot be listed.

@@ -14,6 +14,7 @@
 #include "core/xlator.h"
 #include "fair_gate.h"
 #include "priorities.h"
+#include "protocol/check/messages.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/local_file.h"
@@ -34,6 +35,10 @@ bool has_storage_below(const Xlator& xlator) {
 }
 
 }  // namespace
+
+/// Marks the connection of a volume check. Its requests have the pid of a translator, but the check
+/// must not yield to them.
+struct CheckingClient final : Slot {};
 
 class IoThreads final : public EveryFopXlator<IoThreads> {
  public:
@@ -87,6 +92,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
 
   /// A busy brick must not look like one whose disk is stalled.
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
+    if (call.client && fsck::is_for_brick(op.op))
+      call.client->slots().get_or_make<CheckingClient>(index());
     return op.op == lag::probe_disk_ipc || op.op == lag::check_ipc ? next(call, op)
                                                                    : every(call, op);
   }
@@ -95,7 +102,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (options_.pass_through) return next(call, op);
     call.priority = priority_of<F>(call);
-    if (call.client && !qos::is_background(call)) {
+    if (call.client && !qos::is_background(call) &&
+        !call.client->slots().get<CheckingClient>(index())) {
       activity_.count();
       if constexpr (std::same_as<F, Read>) activity_.count_read();
     }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "protocol/disperse_keys.h"
+#include "protocol/quota/saved_count.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/fragments/last_change.h"
@@ -224,7 +225,8 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
   }
   // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned =
-      remove_tree(unlink_.get(), ".", false, {}, {Epochs::file_name, RecentIndex::marker_name});
+      remove_tree(unlink_.get(), ".", false, {},
+                  {Epochs::file_name, RecentIndex::marker_name, quota::saved_count_name});
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",
               path(), describe(cleaned));

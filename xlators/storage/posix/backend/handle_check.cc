@@ -135,26 +135,43 @@ class HandleScan {
   }
 
  private:
-  static constexpr std::uint64_t work_max = 8192;
+  /// A step reads one batch of handles, and so many entries of the directories among them.
+  static constexpr std::uint64_t batch_handles = 32768, work_max = 49152;
+
+  /// Returns whether each object is an ordinary file, in the order of the gfids. It reads them in
+  /// the order of the disk.
+  std::vector<std::pair<Gfid, bool>> read_batch(HandleWalk& walk, const Gfid& first) {
+    std::vector<HandleWalk::Handle> handles;
+    while (!walk.is_done() && handles.size() < batch_handles)
+      if (const Result<Void> listed = walk.append_next(handles); !listed)
+        add_problem(".glusterfs", listed.error());
+    std::ranges::sort(handles);
+    std::vector<std::pair<Gfid, bool>> batch;
+    for (const HandleWalk::Handle& handle : handles) {
+      if (handle.gfid < first) continue;
+      struct stat st{};
+      batch.emplace_back(handle.gfid,
+                         brick_.handle(handle.gfid).stat(st) == Errno::ok && st.st_nlink > 1);
+    }
+    std::ranges::sort(batch);
+    return batch;
+  }
 
   void walk(const fsck::ScanRequest& from) {
-    for (HandleWalk walk(brick_.path() + "/.glusterfs", from.position); !walk.is_done(); ++work_) {
-      if (work_ >= work_max) {
-        reply_.next = {.position = walk.cursor()};
-        return;
-      }
-      const Result<std::vector<Gfid>> gfids = walk.next();
-      if (!gfids) {
-        add_problem(".glusterfs", gfids.error());
+    HandleWalk walk(brick_.path() + "/.glusterfs", from.position);
+    for (const auto& [gfid, is_named] : read_batch(walk, from.gfid)) {
+      if (is_named) {
+        ++reply_.step.objects;
         continue;
       }
-      for (const Gfid& gfid : *gfids) {
-        if (gfid < from.gfid) continue;
-        visit({.position = HandleWalk::position_of(gfid),
-               .gfid = gfid,
-               .offset = gfid == from.gfid ? from.offset : 0});
-        if (reply_.next) return;
-      }
+      visit({.position = HandleWalk::position_of(gfid),
+             .gfid = gfid,
+             .offset = gfid == from.gfid ? from.offset : 0});
+      if (reply_.next) return;
+    }
+    if (!walk.is_done()) {
+      reply_.next = {.position = walk.cursor()};
+      return;
     }
     if (const Result<Void> done = find_records_without_file(); !done)
       add_problem("undo logs and change records", done.error());

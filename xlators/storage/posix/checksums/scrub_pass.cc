@@ -19,6 +19,8 @@ using bitrot::Blocks;
 using block_checksums::Sums;
 
 constexpr std::uint64_t step_blocks = 256, step_hole_blocks = 16384, step_files = 32;
+/// A batch of this size takes 24 MiB.
+constexpr std::size_t scrub_batch_handles = (1 << 20) - 8192;
 
 /// The checksums of what the disk has in some blocks.
 struct DiskSums {
@@ -112,12 +114,6 @@ Result<DiskSums> verify_step(FileChecksums& file, const Node& node, std::uint64_
   }
 }
 
-Gfid successor_of(Gfid gfid) {
-  for (std::size_t i = gfid.bytes.size(); i > 0; --i)
-    if (++gfid.bytes[i - 1] != 0) break;
-  return gfid;
-}
-
 /// O_DIRECT reads the disk and not the page cache, and evicts nothing from that.
 Descriptor open_for_scrub(const Node& handle) {
   constexpr int flags = O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOATIME;
@@ -130,7 +126,8 @@ Descriptor open_for_scrub(const Node& handle) {
 
 void ScrubPass::rewind() {
   walk_.reset();
-  files_.clear();
+  batch_ = std::vector<HandleWalk::Handle>();
+  next_.reset();
 }
 
 /// Removes the checksum files, in the directory for `prefix`, whose files are gone.
@@ -148,27 +145,29 @@ void ScrubPass::remove_orphans(const Gfid& prefix) const {
   }
 }
 
-/// Lists one more directory of handles. Returns false if there is none.
-bool ScrubPass::list_next_files(ScrubProgress& progress) {
+/// Lists one more directory of handles, and sorts the batch when it is complete.
+void ScrubPass::list_next_files(ScrubProgress& progress) {
   if (!walk_)
-    walk_.emplace(checksums_.brick().path() + "/.glusterfs",
-                  HandleWalk::position_of(progress.gfid));
-  if (walk_->is_done()) return false;
+    walk_.emplace(checksums_.brick().path() + "/.glusterfs", progress.first,
+                  progress.end != 0 ? progress.end : HandleWalk::positions);
   const Gfid prefix{.bytes = {static_cast<std::uint8_t>(walk_->cursor() / HandleWalk::fan_out)}};
-  const Result<std::vector<Gfid>> gfids = walk_->next();
-  if (walk_->cursor() % HandleWalk::fan_out == 0) remove_orphans(prefix);
-  if (gfids) {
-    files_.assign(std::ranges::lower_bound(*gfids, progress.gfid), gfids->end());
-  } else {
+  if (const Result<Void> listed = walk_->append_next(batch_); !listed) {
     ++progress.skipped;
-    checksums_.log().error("the scrubber skips a directory: {}", describe(gfids.error()));
+    checksums_.log().error("the scrubber skips a directory: {}", describe(listed.error()));
   }
-  return true;
+  if (walk_->cursor() % HandleWalk::fan_out == 0) remove_orphans(prefix);
+  if (!walk_->is_done() && (progress.end != 0 || batch_.size() < scrub_batch_handles)) return;
+  progress.end = walk_->cursor();
+  std::ranges::sort(batch_);
+  next_ = static_cast<std::size_t>(
+      std::ranges::lower_bound(batch_, progress.ino, {}, &HandleWalk::Handle::ino) -
+      batch_.begin());
 }
 
 /// Does one step in the file at `progress`. Returns true when the file is done.
-Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& blocks_read) const {
-  const Node handle = checksums_.brick().handle(progress.gfid);
+Result<bool> ScrubPass::scrub_part(const Gfid& gfid, ScrubProgress& progress,
+                                   std::uint64_t& blocks_read) const {
+  const Node handle = checksums_.brick().handle(gfid);
   struct stat st{};
   if (const Errno found = handle.stat(st); found != Errno::ok) return fail(found);
   if (!S_ISREG(st.st_mode) || is_linkto(st)) return true;
@@ -176,15 +175,15 @@ Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& block
   const Descriptor opened = open_for_scrub(handle);
   if (!opened || ::fstat(opened.get(), &st) != 0) return fail(last_errno());
   const Node node = Node::of_fd(opened.get());
-  if (const Errno checked = checksums_.check_length(progress.gfid, node, st); checked != Errno::ok)
+  if (const Errno checked = checksums_.check_length(gfid, node, st); checked != Errno::ok)
     return fail(checked);
-  const std::shared_ptr<FileChecksums> file = checksums_.of(progress.gfid, st.st_ino);
+  const std::shared_ptr<FileChecksums> file = checksums_.of(gfid, st.st_ino);
   TRY(const std::uint64_t covered, file->covered(node));
   // The brick removes a handle before the last name. A nameless file without checksums is a
   // leftover of GlusterFS, or its loss was accepted.
-  if (is_nameless && verifies_ && covered > 0) checksums_.report_nameless(progress.gfid);
+  if (is_nameless && verifies_ && covered > 0) checksums_.report_nameless(gfid);
   if (is_nameless) return true;
-  checksums_.recheck_name(progress.gfid);
+  checksums_.recheck_name(gfid);
   bool is_done = true;
   if (covered != Blocks::infinity) {
     TRY(const DiskSums disk, renew_step(checksums_.epochs(), *file, node));
@@ -205,22 +204,32 @@ Result<bool> ScrubPass::scrub_part(ScrubProgress& progress, std::uint64_t& block
 ScrubProgress ScrubPass::step(ScrubProgress progress) {
   std::uint64_t blocks_read = 0;
   for (std::uint64_t turn = 0; turn < step_files && blocks_read < step_blocks; ++turn) {
-    if (files_.empty()) {
-      progress.is_running = list_next_files(progress);
+    if (!next_) {
+      list_next_files(progress);
+      continue;
+    }
+    if (*next_ == batch_.size()) {
+      rewind();
+      progress.first = std::exchange(progress.end, 0);
+      progress.ino = progress.block = 0;
+      progress.is_running = progress.first < HandleWalk::positions;
       if (!progress.is_running) break;
       continue;
     }
-    if (std::exchange(progress.gfid, files_.front()) != files_.front()) progress.block = 0;
-    const Result<bool> is_done = scrub_part(progress, blocks_read);
+    const HandleWalk::Handle& file = batch_[*next_];
+    if (std::exchange(progress.ino, file.ino) != file.ino) progress.block = 0;
+    const Result<bool> is_done = scrub_part(file.gfid, progress, blocks_read);
     if (!is_done && is_done.error() != Errno::noent) {
       ++progress.skipped;
-      checksums_.log().warning("the scrubber skips <gfid:{}>: {}", progress.gfid.text(),
+      checksums_.log().warning("the scrubber skips <gfid:{}>: {}", file.gfid.text(),
                                describe(is_done.error()));
     }
     if (!is_done.value_or(true)) continue;
-    files_.pop_front();
     progress.block = 0;
-    progress.gfid = successor_of(progress.gfid);
+    ++progress.ino;
+    const double of_batch = static_cast<double>(++*next_) / static_cast<double>(batch_.size());
+    progress.fraction_done =
+        (progress.first + of_batch * (progress.end - progress.first)) / HandleWalk::positions;
   }
   return progress;
 }

@@ -1,9 +1,10 @@
-// One walk of the scrubber over all files of a brick, in the order of their gfids.
+// One walk of the scrubber over all files of a brick, in batches that are each read in the order
+// of the disk.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
+#include <vector>
 
 #include "protocol/brick/handle_walk.h"
 #include "xlators/storage/posix/checksums/checksums.h"
@@ -13,15 +14,14 @@ namespace ashlar::posix {
 /// How far a pass has come. It is saved, so that the pass continues after a restart.
 struct ScrubProgress {
   bool is_running = false;
-  Gfid gfid;                ///< The files before this one are done.
-  std::uint64_t block = 0;  ///< Within that file.
+  /// The positions (see HandleWalk) of the current batch. `end` is 0 until the batch is listed.
+  std::uint32_t first = 0, end = 0;
+  std::uint64_t ino = 0;    ///< The files of the batch with lower inode numbers are done.
+  std::uint64_t block = 0;  ///< Within the file with that number.
   std::uint64_t files = 0, skipped = 0;
   std::uint64_t elapsed_ms = 0;  ///< Without pauses and downtime.
-
-  /// In thousandths. Gfids are random, so the position among them is a fair estimate.
-  std::uint64_t permille() const {
-    return HandleWalk::position_of(gfid) * 1000 / HandleWalk::positions;
-  }
+  /// Gfids are random, so the position among them is a fair estimate. It is not saved.
+  double fraction_done = 0;
 };
 
 /// Gives each file checksums if it has none. One thread at a time; everything blocks.
@@ -37,14 +37,16 @@ class ScrubPass {
   void rewind();
 
  private:
-  bool list_next_files(ScrubProgress& progress);
+  void list_next_files(ScrubProgress& progress);
   void remove_orphans(const Gfid& prefix) const;
-  Result<bool> scrub_part(ScrubProgress& progress, std::uint64_t& blocks_read) const;
+  Result<bool> scrub_part(const Gfid& gfid, ScrubProgress& progress,
+                          std::uint64_t& blocks_read) const;
 
   Checksums& checksums_;
   const bool verifies_;
   std::optional<HandleWalk> walk_;
-  std::deque<Gfid> files_;  ///< What is left of the last directory of the walk.
+  std::vector<HandleWalk::Handle> batch_;
+  std::optional<std::size_t> next_;  ///< In `batch_`. Empty while the batch is being listed.
 };
 
 }  // namespace ashlar::posix

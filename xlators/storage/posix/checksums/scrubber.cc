@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 #include <iterator>
@@ -30,17 +31,49 @@ std::int64_t period_of(std::string_view frequency) {
   return frequency == "monthly" ? 30 * day : 14 * day;
 }
 
+/// Earlier releases save the next gfid instead of the batch. The batch is saved as a gfid that they
+/// take for its beginning: `first`, four bytes of zeros, `end` - 1 and `ino`.
+constexpr std::size_t saved_zeros_at = 2, saved_end_at = 6, saved_ino_at = 8;
+
 std::string encode_progress(const ScrubProgress& progress) {
-  return fmt::format("{:d} {} {} {} {} {}\n", progress.is_running, progress.gfid.text(),
-                     progress.block, progress.files, progress.skipped, progress.elapsed_ms);
+  Gfid place;
+  const auto put = [&](std::size_t begin, std::size_t end, std::uint64_t number) {
+    for (; end > begin; number >>= 8) place.bytes[--end] = static_cast<std::uint8_t>(number);
+  };
+  put(0, saved_zeros_at, progress.first);
+  if (progress.ino != 0) {
+    put(saved_end_at, saved_ino_at, progress.end - 1);
+    put(saved_ino_at, place.bytes.size(), progress.ino);
+  }
+  return fmt::format("{:d} {} {} {} {} {}\n", progress.is_running, place.text(), progress.block,
+                     progress.files, progress.skipped, progress.elapsed_ms);
 }
 
 void decode_progress(std::istream& in, ScrubProgress& progress) {
-  std::string gfid;
-  in >> progress.is_running >> gfid >> progress.block >> progress.files >> progress.skipped >>
+  std::string text;
+  in >> progress.is_running >> text >> progress.block >> progress.files >> progress.skipped >>
       progress.elapsed_ms;
-  progress.gfid = Gfid::parse(gfid).value_or(Gfid::null());
-  if (progress.block >= bitrot::Blocks::infinity) progress.block = 0;
+  const Gfid place = Gfid::parse(text).value_or(Gfid::null());
+  const auto get = [&](std::size_t begin, std::size_t end) {
+    std::uint64_t number = 0;
+    for (; begin < end; ++begin) number = number << 8 | place.bytes[begin];
+    return number;
+  };
+  progress.first = HandleWalk::position_of(place);
+  const auto end = static_cast<std::uint32_t>(get(saved_end_at, saved_ino_at) + 1);
+  const bool has_batch = get(saved_zeros_at, saved_end_at) == 0 && end > progress.first;
+  progress.ino = has_batch ? get(saved_ino_at, place.bytes.size()) : 0;
+  progress.end = progress.ino != 0 ? end : 0;
+  progress.fraction_done = static_cast<double>(progress.first) / HandleWalk::positions;
+  if (progress.ino == 0 || progress.block >= bitrot::Blocks::infinity) progress.block = 0;
+}
+
+/// Whether a scrub at its pace so far would take more than nine tenths of its period.
+bool is_behind_schedule(const ScrubProgress& progress, std::int64_t period_s) {
+  constexpr double usable_ms_per_s = 900, fraction_min = 0.001;
+  return static_cast<double>(progress.elapsed_ms) >
+         static_cast<double>(period_s) * usable_ms_per_s *
+             std::max(progress.fraction_done, fraction_min);
 }
 
 Errno write_scrub_state(const Checksums& checksums, const std::string& text, SyncPolicy policy) {
@@ -161,7 +194,8 @@ void Scrubber::work(ScrubPass& pass, ScrubProgress& progress) {
   settle_damage();
   const Nanos worked = lane_.now() - began;
   const std::uint32_t share = pacer_.share();
-  owed_sleep_ += std::max(worked * idle_factor_, worked * (qos::full_share - share) / share);
+  const int idle_factor = is_behind_schedule(after, period_s_) ? 0 : idle_factor_;
+  owed_sleep_ += std::max(worked * idle_factor, worked * (qos::full_share - share) / share);
   if (after.is_running && owed_sleep_ >= scrub_sleep_min)
     wait(lane_.now() + std::exchange(owed_sleep_, Nanos(0)));
   progress = after;
@@ -240,7 +274,8 @@ void Scrubber::save(SyncPolicy policy) {
 Dict Scrubber::status() const {
   const bool is_renewing = state_.renewal.is_running || is_renewal_wanted_;
   const ScrubProgress& active = is_renewing ? state_.renewal : state_.scrub;
-  const std::uint64_t done = active.is_running ? active.permille() : 0;
+  const std::uint64_t done =
+      active.is_running ? static_cast<std::uint64_t>(active.fraction_done * 1000) : 0;
   const DamageList::Contents known = checksums_.damage().contents();
   Dict dict;
   const auto set = [&dict](std::string_view name, auto number) {

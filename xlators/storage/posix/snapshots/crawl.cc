@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -65,21 +66,26 @@ Result<Void> Copier::step(std::vector<Level>& levels) {
 
 /// Blocks. Closes the listing when it has no more entries.
 Result<Void> Copier::read_entries(Level& level) {
-  constexpr std::size_t batch_max = 64;
+  constexpr std::size_t batch_max = 2048;
   DIR* const listing = level.listing.get();
-  while (level.entries.size() < batch_max) {
+  std::vector<std::pair<ino_t, std::string>> batch;
+  while (batch.size() < batch_max) {
     errno = 0;
     const dirent* const entry = ::readdir(listing);
     if (!entry && errno != 0) return fail(last_errno(), {}, "cannot list " + level.self.name);
     if (!entry) break;
-    const std::string name = entry->d_name;
+    const std::string_view name = entry->d_name;
     if (name == "." || name == ".." || (level.self.gfid.is_root() && name == names::private_dir))
       continue;
+    batch.emplace_back(entry->d_ino, name);
+  }
+  std::ranges::sort(batch);  // the order of the disk
+  for (const auto& [ino, name] : batch) {
     const Result<Gfid> gfid = identify(Node::of_name(::dirfd(listing), name));
     if (!gfid) return fail(gfid.error().code, {}, "cannot read the gfid of " + name);
     if (!gfid->is_null()) level.entries.push_back({name, *gfid});
   }
-  if (level.entries.empty()) level.listing.reset();
+  if (batch.empty()) level.listing.reset();
   return Void{};
 }
 

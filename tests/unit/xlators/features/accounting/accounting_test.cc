@@ -22,6 +22,7 @@
 #include "protocol/quota.h"
 #include "protocol/quota/client_keys.h"
 #include "protocol/quota/move.h"
+#include "protocol/quota/saved_count.h"
 #include "protocol/quota_charge.h"
 #include "protocol/quota_keys.h"
 #include "tests/lib/places.h"
@@ -355,6 +356,39 @@ TEST_F(AccountingTest, ACountDoesNotEndWhileADirectoryOfHandlesIsUnreadable) {
     this_fiber::sleep_for(std::chrono::seconds(5));
     EXPECT_EQ(state(), "counting");
     fs::remove(damaged);
+    expect_exact();
+  });
+}
+
+TEST_F(AccountingTest, AnInterruptedCountContinuesUnlessTheBrickHasChanged) {
+  run(1, [&] {
+    const std::string state_directory = brick.path() + "/.glusterfs/";
+    const Gfid directory = mkdir(Gfid::root(), "d");
+    for (int i = 0; i < 40; ++i)
+      ASSERT_EQ(link(mknod(directory, std::to_string(i).c_str()), Gfid::root(),
+                     std::to_string(i).c_str()),
+                Errno::ok);
+    await_count();
+    const auto interrupt_a_count = [&] {
+      control("recount");
+      while (control("report").get_int(count_permille).value_or(0) < 500)
+        this_fiber::sleep_for(std::chrono::microseconds(20));
+      stop();
+      ASSERT_TRUE(fs::exists(state_directory + "unlink/" + saved_count_name));
+    };
+    interrupt_a_count();
+    start();
+    std::int64_t lowest = 1000;
+    for (; state() != "exact"; this_fiber::sleep_for(std::chrono::microseconds(20)))
+      lowest = std::min(lowest, control("report").get_int(count_permille).value_or(1000));
+    EXPECT_GE(lowest, 250);
+    expect_exact();
+
+    interrupt_a_count();
+    start();
+    for (int i = 0; i < 40; ++i) mknod(directory, fmt::format("new{}", i).c_str());
+    EXPECT_FALSE(fs::exists(state_directory + "unlink/" + saved_count_name));
+    crash_and_start();
     expect_exact();
   });
 }
