@@ -1,7 +1,6 @@
 // Turns the bricks' Traffic into histograms and counters.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -28,7 +27,6 @@ void add_brick_sample(MetricsText& out, const BrickFacts& brick,
 void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& traffic) {
   for (std::size_t kind = 0; kind < request_kind_names.size(); ++kind) {
     const RequestCounts& counts = traffic.requests[kind];
-    if (std::ranges::all_of(counts.buckets, [](auto count) { return count == 0; })) continue;
     const TrafficLabel label{"kind", std::string(request_kind_names[kind])};
     double below = 0;
     for (std::size_t i = 0; i < counts.buckets.size(); ++i) {
