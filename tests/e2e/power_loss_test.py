@@ -1,14 +1,15 @@
 """What survives a power loss, on each volume type and brick file system (docs/reference/durability.md)."""
 
+import ctypes
 import errno
 import os
 import random
 import signal
 
-from lib import trees
+from lib import recovery, trees
 from lib.case import only_ashlar, timeout
 from lib.disks import FILE_SYSTEMS, FORMS, SHARDS, DiskVolume
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 
 MIB = 1 << 20
 REDUNDANT = ("replica2", "replica3", "arbiter", "disperse", "striped-replica", "2x3", "2xdisperse")
@@ -109,6 +110,99 @@ def one_brick_loses_power(box, form, file_system, options=(), commits_journal=Tr
     volume.wait_until_healed()
     volume.kill_brick(signal.SIGTERM, 1)
     trees.assert_same(expected, fresh_tree(volume))  # now the repaired brick is needed
+
+
+def change_quiet_files(top):
+    """No name in this directory changes, so each of its files needs an entry of its own."""
+    quiet = top / "quiet" / "old"
+    write(quiet / "overwritten", content("patch", 700), at=5000)
+    write(quiet / "appended", content("tail", 3000), at=30_000)
+    write(quiet / "large", content("middle", 100_000), at=4 * MIB - 50_000)
+    os.truncate(quiet / "truncated", 100)
+    os.chmod(quiet / "chmod", 0o600)
+    run(["fallocate", "--punch-hole", "--offset", 100, "--length", 10_000, quiet / "replaced"])
+
+
+def the_index_finds_the_lost_changes(box, form, file_system, options=()):
+    volume, mount = start(box, form, file_system, options)
+    model = box.local("model")
+    for top in (model, mount.path):
+        make_old_files(top)
+        (top / "quiet").mkdir()
+        make_old_files(top / "quiet")
+    mount.unmount()
+    recovery.age_indices(volume)
+    mount = volume.node.mount(volume.node, volume.name)
+    for top in (model, mount.path):
+        change_without_syncing(top)
+        change_quiet_files(top)
+    mount.unmount()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    volume.wait_until_healed()
+    from_index, by_scan = recovery.listings(volume)
+    assert from_index >= 2 and by_scan == 0
+    volume.kill_brick(signal.SIGTERM, 1)
+    trees.assert_same(tree_of(model), fresh_tree(volume))
+
+
+def write_back(path):
+    """Writes the file's dirty pages, as the kernel does after a while. This does not commit the journal."""
+    wait_write_and_wait, whole_file = 7, (ctypes.c_int64(0), ctypes.c_int64(0))
+    with open(path, "rb") as file:
+        assert ctypes.CDLL(None).sync_file_range(file.fileno(), *whole_file, wait_write_and_wait) == 0
+
+
+def test_replicas_agree_after_data_has_overtaken_the_journal(box):
+    """The first brick writes its data back, and all bricks lose power before they commit their journals.
+
+    With the default of `cluster.ensure-durability`, this can happen only until the client's transaction ends.
+    """
+    volume, mount = start(box, "replica3", "xfs", [("cluster.ensure-durability", "off")])
+    changes = {
+        "quiet/overwritten": lambda path: write(path, b"patch", at=5000),
+        "quiet/truncated": lambda path: (os.truncate(path, 5000), write(path, b"tail", at=5000)),
+        "quiet/punched": lambda path: run(["xfs_io", "-c", "fpunch 5000 100", path]),
+    }
+    (mount / "quiet").mkdir()
+    for name in changes:
+        write(mount / name, content(name, 8000))
+    for name, change in changes.items():
+        mount.unmount()
+        recovery.age_indices(volume)
+        mount = volume.node.mount(volume.node, volume.name)
+        change(mount / name)
+        mount.unmount()
+        write_back(volume.brick / name)
+        volume.lose_power(0, 1, 2)
+        volume.restore_power(0, 1, 2)
+        volume.wait_until_healed()
+        assert len({(brick / name).read_bytes() for brick in volume.bricks}) == 1, name
+        mount = volume.node.mount(volume.node, volume.name)
+    assert recovery.listings(volume)[1] == 0
+
+
+def test_a_brick_without_a_journal_keeps_no_index_and_scans(box):
+    volume, mount = start(box, "replica3", "ext4")
+    write(mount / "file", content("old", 8000))
+    mount.unmount()
+    recovery.age_indices(volume)
+    volume.kill_brick(signal.SIGTERM, 2)
+    volume.disks[2].unmount()
+    run(["tune2fs", "-O", "^has_journal", volume.disks[2].image])
+    volume.restore_power(2)
+    volume.lose_power(0)
+    volume.restore_power(0)
+    volume.wait_until_healed()
+    assert recovery.listings(volume) == (2, 1)
+
+    # The daemon asks all bricks at once to begin an index.
+    volume.stop()
+    (volume.brick / recovery.MARKER).unlink()
+    volume.start()
+    wait_for("a new index", (volume.brick / recovery.MARKER).exists)
+    volume.stop()
+    assert not (volume.bricks[2] / recovery.MARKER).exists()
 
 
 def write_and_sync(top):
@@ -254,6 +348,9 @@ def add_tests():
                 add_test(one_brick_loses_power, form, file_system, is_sharded)
         if form in REDUNDANT:
             add_test(one_brick_loses_power, form, "xfs", row % 2 == 0, commits_journal=False)
+    for row, form in enumerate(("replica3", "arbiter", "disperse", "disperse6")):
+        for column, file_system in enumerate(("xfs", "ext4")):
+            add_test(the_index_finds_the_lost_changes, form, file_system, (row + column) % 2 == 1)
     for form in ("replica3", "arbiter", "disperse"):
         add_test(two_bricks_lose_power_in_turn, form, "xfs", False)
 

@@ -45,6 +45,20 @@ bool changes_fragment_state(const Dict& xdata) {
          xdata.contains(disperse_keys::writes_committed);
 }
 
+/// Returns the first byte that the fop may replace in the file's present blocks. A truncation and a
+/// new hole do that too, because they fill the rest of a block with zeros.
+template <class F>
+std::optional<std::uint64_t> offset_of_overwrite(const F& op) {
+  const std::optional<Effects::Range> range = changed_range(op);
+  if (!range) return std::nullopt;
+  if constexpr (std::same_as<F, Write>) {
+    if (append_keys::is_append(op)) return std::nullopt;
+    if (write_ranges::has_list(op)) return 0;
+  }
+  const bool frees_all_blocks = AnyOf<F, Open, Truncate, Ftruncate> && range->begin == 0;
+  return frees_all_blocks ? std::nullopt : std::optional(range->begin);
+}
+
 template <class F>
 std::string describe_object(const F& op) {
   if constexpr (LocFop<F>) {
@@ -206,13 +220,8 @@ Result<Void> Posix::record_recent(Call& call, F& op, bool is_before) {
     if constexpr (LocFop<F>) {
       TRY(inode, inode_of(call, op.loc));
     }
-    std::optional<std::uint64_t> write_offset;
-    if constexpr (AnyOf<F, Write, Zerofill, CopyFileRange>)
-      if (is_before) write_offset = effects.data->begin;
-    if constexpr (std::same_as<F, Write>) {
-      if (is_before && write_ranges::has_list(op)) write_offset = 0;
-      if (append_keys::is_append(op)) write_offset.reset();
-    }
+    const std::optional<std::uint64_t> write_offset =
+        is_before ? offset_of_overwrite(op) : std::nullopt;
     if (inode) TRY_VOID(recent_->add(inode->gfid(), object_of(*inode).recent, write_offset));
   }
   return Void{};

@@ -4,8 +4,12 @@
 #include <linux/btrfs.h>
 #include <linux/magic.h>
 #include <sys/ioctl.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <filesystem>
+
+#include "core/files.h"
 #include "core/mount_identity.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/backend/backend.h"
@@ -24,12 +28,24 @@ Errno store_epoch(const Node& directory, std::string_view epoch, std::string_vie
   return set == Errno::ok ? directory.sync(false) : set;
 }
 
+/// ext2, and ext4 without its journal, have the same magic number as ext4. Only the driver of ext4
+/// can tell, and a device about which it says nothing counts as having no journal.
+bool has_ext4_journal(dev_t device) {
+  std::error_code error;
+  const std::filesystem::path disk = std::filesystem::read_symlink(
+      fmt::format("/sys/dev/block/{}:{}", major(device), minor(device)), error);
+  if (error) return false;
+  const Result<std::string> task =
+      read_file(fmt::format("/sys/fs/ext4/{}/journal_task", disk.filename().string()));
+  return task && !task->starts_with("<none>");
+}
+
 }  // namespace
 
 /// btrfs can commit one file ahead of earlier changes. Nothing survives on tmpfs.
 bool Brick::has_ordered_journal() const {
-  return file_system_ == XFS_SUPER_MAGIC || file_system_ == EXT4_SUPER_MAGIC ||
-         file_system_ == TMPFS_MAGIC;
+  if (file_system_ == EXT4_SUPER_MAGIC) return has_ext4_journal(device_);
+  return file_system_ == XFS_SUPER_MAGIC || file_system_ == TMPFS_MAGIC;
 }
 
 Errno Brick::commit_metadata() const {

@@ -73,10 +73,11 @@ Result<Void> RecentIndex::load() {
     if (::faccessat(brick_.unlink_dir(), marker_name, F_OK, 0) != 0) return fail(last_errno());
     return list_directory(recent_directory, brick_.private_dir());
   };
+  can_be_kept_ = offload([&] { return brick_.has_ordered_journal(); });
   const Result<std::vector<std::string>> names = offload(read_names);
   if (!names && names.error() == Errno::noent) return Void{};
   if (!names) return give_up("it cannot be read: " + describe(names.error()));
-  if (!brick_.has_ordered_journal()) return give_up("the file system is neither XFS nor ext4");
+  if (!can_be_kept_) return give_up("the file system is neither XFS nor ext4 with a journal");
   for (const std::string& name : *names) {
     std::int64_t start_s = 0;
     std::from_chars(name.data(), name.data() + name.size(), start_s);
@@ -178,9 +179,10 @@ Result<Void> RecentIndex::give_up(const std::string& reason) {
   ++period_;
   intervals_.clear();
   log_.warning(
-      "the brick gives up its index of recent changes, because {}; it begins a new one when all "
-      "bricks of its set are up, and until then recovery from a power loss examines all files",
-      reason);
+      "the brick gives up its index of recent changes, because {}; recovery from a power loss "
+      "examines all files{}",
+      reason,
+      can_be_kept_ ? " until all bricks of its set are up and it has begun a new index" : "");
   return Void{};
 }
 
@@ -200,7 +202,7 @@ void RecentIndex::begin_period() {
 
 void RecentIndex::trim() {
   const std::unique_lock turn(reshaping_, std::try_to_lock);
-  if (!turn || !brick_.has_ordered_journal()) return;
+  if (!turn || !can_be_kept_) return;
   if (const Errno code = is_kept() ? drop_old_intervals() : start_anew(); code != Errno::ok)
     log_.warning("cannot update {}/.glusterfs/{}: {}; the brick tries again later", brick_.path(),
                  recent_directory, describe(code));

@@ -39,7 +39,7 @@ class RecentIndex {
   Result<Void> load();
   bool is_kept() const { return !intervals_.empty(); }
 
-  /// Call this before a change, and again after it. `write_offset` is given before a write that may
+  /// Call this before a change, and again after it. `write_offset` is given before a fop that may
   /// replace data in place. If the entry cannot be made, the index is given up. May suspend.
   /// errors  the index cannot be given up either, so the change must not be made
   /// cost  1 syscall for an object's first change in a period; a commit of the journal if a file is
@@ -75,6 +75,7 @@ class RecentIndex {
 
   const Brick& brick_;
   const Log& log_;
+  bool can_be_kept_ = false;        ///< The file system writes its metadata in order.
   std::deque<Interval> intervals_;  ///< Oldest first. Empty while the index is not kept.
   std::uint64_t entries_ = 0;       ///< An upper bound of those that this process has added.
   std::uint64_t period_ = 2;        ///< A new State must not look like one of the last period.
