@@ -19,15 +19,17 @@ constexpr int recheck_delay_factor = 8;
 
 }  // namespace
 
-Tracker::Change::Change(Tracker& tracker, InodePtr inode)
+Tracker::Change::Change(Tracker& tracker, InodePtr inode, Intent intent)
     : tracker_(tracker),
       inode_(std::move(inode)),
       state_(tracker.state_of(*inode_)),
       began_alone_(state_.changes++ == 0),
       number_(++state_.changes_begun) {
   tracker_.changing_.push_back(inode_.get());
-  ++tracker_.changes_;
-  tracker_.discard_saved_count();
+  if (intent == Intent::change) {
+    ++tracker_.changes_;
+    tracker_.discard_saved_count();
+  }
   if (Count* const count = tracker_.count_; count && count->is_in_batch(gfid()))
     count->touched.emplace(gfid(), inode_);
   if (state_.is_loaded) return;

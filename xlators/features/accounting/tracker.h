@@ -48,8 +48,10 @@ class Tracker {
   /// One fop on one object, from before it starts until its effect is entered.
   class Change {
    public:
+    enum class Intent : std::uint8_t { change, only_read };
+
     /// Loads the object's charge, and the ancestry of its directory. Suspends.
-    Change(Tracker& tracker, InodePtr inode);
+    Change(Tracker& tracker, InodePtr inode, Intent intent = Intent::change);
     ~Change();
     Change(const Change&) = delete;
     Change& operator=(const Change&) = delete;
@@ -98,7 +100,9 @@ class Tracker {
   void update_allocations();
 
   /// Also loads the ancestry of the object's directory. Suspends.
-  Charge charge_of(const InodePtr& inode) { return Change(*this, inode).charge(); }
+  Charge charge_of(const InodePtr& inode) {
+    return Change(*this, inode, Change::Intent::only_read).charge();
+  }
   /// Makes the ledger know the ancestors of `directory`. Suspends unless the ledger is exact.
   void load_ancestry(Gfid directory);
 
