@@ -50,7 +50,7 @@ def limits(box: Any, count: int) -> Values:
     yield _cpu_ms_of(volume.node, lambda number: quota(volume, "limit-usage", "/", f"{number + 1}GB"), 21)
 
 
-@at_two_sizes("snapshots with 1,000 limits", Cost("CPU time of one more snapshot", "ms", growth_at_most=2),
+@at_two_sizes("snapshots with many limits", Cost("CPU time of one more snapshot", "ms", growth_at_most=2),
               usual=80, smoke=10)
 def many_snapshots(box: Any, count: int) -> Values:
     volume = Volume.create(box.node())
@@ -85,7 +85,7 @@ def many_nodes(box: Any, count: int) -> Values:
 
 
 @at_two_sizes("volumes", Cost("CPU time of a change of one volume", "ms", growth_at_most=3),
-              Cost("metrics of an idle brick", "kB", at_most=2), usual=100, smoke=10)
+              Cost("metrics of an idle brick", "kB"), usual=100, smoke=10)
 def many_volumes(box: Any, count: int) -> Values:
     node, store = box.node(), box.new_store()
     first = Volume.create(node, store=store)

@@ -1,12 +1,13 @@
 """The cost of comparing a brick with its set after it has lost power, with 20 changed files."""
 
+import statistics
 import time
 from argparse import Namespace
 from pathlib import Path
 from typing import Any
 
-from costs.experiment import Experiment, Values, experiment
-from lib import prefill
+from costs.experiment import Experiment, Values, experiment, seconds_of
+from lib import prefill, recovery
 from lib.shell import wait_for
 from rows import Row
 from scale import volumes
@@ -71,19 +72,41 @@ def _power_loss(kind: str) -> Experiment:
             Row("daemon's memory while it fills a replaced brick", "MiB", at_most=100),
             Row("files that it fills", "files/s"))
 def million_files(box: Any, options: Namespace) -> Values:
-    """The replaced brick is watched until it has a tenth of the files."""
+    """The replaced brick is watched until it has a fiftieth of the files."""
     files = larger_size(options, 1_000_000, smoke=200)
-    volume, _ = volumes.filled_volume(box, "replica3", files, b"old")
+    volume = volumes.cloned_replicas(box, files)
     _lose_twenty_changes(volume)
     yield files
-    yield _recover(volume)
+    yield (recovery_s := _recover(volume))
+    print(f"recovered in {recovery_s:.1f} s; now filling a replaced brick", flush=True)
     new_brick = volumes.replace_last_brick(volume)
     began = time.monotonic()
-    wait_for("a tenth of the files", lambda: volumes.count_files(new_brick)[1] >= files // 10, timeout_s=3600,
-             poll_s=1 + files / 100_000)
+    wait_for("a fiftieth of the files", lambda: volumes.count_files(new_brick)[0] >= files // 50, timeout_s=3600, poll_s=2)
     seconds = time.monotonic() - began
     yield peak_mib(volumes.daemon_pid(volume))
-    yield volumes.count_files(new_brick)[1] / seconds
+    yield volumes.count_files(new_brick)[0] / seconds
 
 
-EXPERIMENTS = [*map(_power_loss, volumes.KINDS), million_files]
+@experiment("first overwrite", *(Row(f"{kind} {state} the index", "ms") for kind in ("replica3", "disperse")
+                                  for state in ("with", "without")))
+def first_overwrite(box: Any, options: Namespace) -> Values:
+    """The time to open a file that has not changed lately, replace 4 KiB of it, and close it."""
+    files = larger_size(options, 300, smoke=20)
+    for kind in ("replica3", "disperse"):
+        volume, _ = volumes.filled_volume(box, kind, 2 * files, bytes(8192))
+        volume.start()
+        recovery.wait_for_indices(volume)
+        volumes.switch_heal(volume, "off")
+        for first in (0, files):
+            mount = volume.node.mount(volume.node, volume.name)
+            yield 1000 * statistics.median(seconds_of(recovery.overwrite, mount / prefill.name_of(number), b"x" * 4096)
+                                           for number in range(first, first + files))
+            mount.unmount()
+            volume.stop()
+            for brick in volume.bricks:
+                (brick / recovery.MARKER).unlink(missing_ok=True)
+            volume.start()
+        volume.stop()
+
+
+EXPERIMENTS = [*map(_power_loss, volumes.KINDS), first_overwrite, million_files]

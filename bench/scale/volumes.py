@@ -8,7 +8,7 @@ from typing import Any
 from lib import prefill
 from lib.disks import SHARDS, DiskVolume
 from lib.request_counts import fresh_statedump
-from lib.shell import is_alive, wait_for
+from lib.shell import is_alive, run, wait_for
 
 KINDS = ("replica3", "disperse", "sharded-replica3")
 _DISK_MIB = 32768
@@ -23,6 +23,21 @@ def filled_volume(box: Any, kind: str, files: int, data: bytes = b"",
     gfids = prefill.fill(volume, files, data, files_per_directory)
     volume.sync()
     return volume, gfids
+
+
+def cloned_replicas(box: Any, files: int) -> Any:
+    """Returns a stopped replica 3 volume with empty files. Copying the first disk is faster than filling the others."""
+    volume = DiskVolume.on_disks(box.node(), "replica3", "xfs", size_mib=_DISK_MIB)
+    volume.kind = "replica3"
+    prefill.fill(volume, files, b"", bricks=[volume.brick])
+    for disk in volume.disks:
+        disk.unmount()
+    for disk in volume.disks[1:]:
+        run(["cp", "--sparse=always", volume.disks[0].image, disk.image], timeout_s=600)
+        run(["xfs_admin", "-U", "generate", disk.image])
+    for disk in volume.disks:
+        disk.mount()
+    return volume
 
 
 def switch_heal(volume: Any, state: str) -> None:

@@ -17,10 +17,12 @@ def gfid_of(path):
     return uuid.UUID(bytes=os.getxattr(path, "trusted.gfid", follow_symlinks=False))
 
 
-def fill(volume, files, data=b"old", files_per_directory=1000):
+def fill(volume, files, data=b"old", files_per_directory=1000, bricks=None):
     """Gives the volume the files `name_of(0)` and so on, which hold `data`, and leaves it stopped.
 
     A mount creates the directories and one file, which is then copied on each brick. Returns the gfids of the copies.
+
+    bricks  fills only these, and the caller completes the others
     """
     mount = volume.node.mount(volume.node, volume.name)
     for number in range(0, files, files_per_directory):
@@ -35,7 +37,7 @@ def fill(volume, files, data=b"old", files_per_directory=1000):
             parent = gfid_of((volume.brick / name_of(number, files_per_directory)).parent)
         value = f"{parent}/f{number}".encode()
         references.append((f"{_BACK_REFERENCE}{xxh64(value):016x}", value))
-    for brick in volume.bricks:
+    for brick in bricks or volume.bricks:
         _copy_template(brick, gfids, references, files_per_directory)
     return gfids
 
