@@ -81,14 +81,16 @@ def million_files(box: Any, options: Namespace) -> Values:
     print(f"recovered in {recovery_s:.1f} s; now filling a replaced brick", flush=True)
     new_brick = volumes.replace_last_brick(volume)
     began = time.monotonic()
-    wait_for("a fiftieth of the files", lambda: volumes.count_files(new_brick)[0] >= files // 50, timeout_s=3600, poll_s=2)
+    wait_for("a fiftieth of the files", lambda: volumes.count_files(new_brick)[0] >= files // 50,
+             timeout_s=3600, poll_s=2)
     seconds = time.monotonic() - began
     yield peak_mib(volumes.daemon_pid(volume))
     yield volumes.count_files(new_brick)[0] / seconds
 
 
-@experiment("first overwrite", *(Row(f"{kind} {state} the index", "ms") for kind in ("replica3", "disperse")
-                                  for state in ("with", "without")))
+@experiment("first overwrite",
+            *(Row(f"{kind} {state} the index", "ms") for kind in ("replica3", "disperse")
+              for state in ("with", "without")))
 def first_overwrite(box: Any, options: Namespace) -> Values:
     """The time to open a file that has not changed lately, replace 4 KiB of it, and close it."""
     files = larger_size(options, 300, smoke=20)

@@ -37,7 +37,7 @@ def test_a_previous_node_receives_a_large_catalog_from_a_current_leader(box):
     assert isinstance(json.loads((new.state / "pool/snapshots.json").read_text())["list"][0], dict)
 
     old.kill_glusterd()
-    wait_for("a current leader", lambda: new.gluster("volume", "set", "vol", "user.n", "0", check=False).returncode == 0)
+    wait_for("a new leader", lambda: new.gluster("volume", "set", "vol", "user.n", "0", check=False).returncode == 0)
     commands = "".join(f"volume set vol user.n {number}\n" for number in range(1, COMMANDS_PER_COMPACTION + 11))
     new.gluster(stdin=commands, timeout_s=400)
     for node in (new, third):
