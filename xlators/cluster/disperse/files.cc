@@ -119,10 +119,14 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   Result<Fsync::Reply> reply = held->sync_on_quorum(call, fd);
   // A disk error reports the loss of the writes, so their rollback must not report it again.
   if (!reply && is_disk_error(reply.error().code)) group_.has_unsynced_writes(*fd->inode()) = false;
-  if (auto earlier = std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt))
-    return std::unexpected(*std::move(earlier));
+  // One error reports all earlier losses.
+  std::optional<Error> earlier =
+      std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt);
+  if (earlier || reply)
+    if (std::optional<Error> latest = held->take_sync_error(); !earlier)
+      earlier = std::move(latest);
+  if (earlier) return std::unexpected(*std::move(earlier));
   if (!reply) return reply;
-  if (auto earlier = held->take_sync_error()) return std::unexpected(*std::move(earlier));
   group_.show_size(reply->prestat, held->size());
   group_.show_size(reply->poststat, held->size());
   return reply;

@@ -72,6 +72,7 @@ void HeldLock::detect_rollback() {
     if (!fragments_[child].is_rolled_back) continue;
     reached("disperse: a writer finds that its writes were rolled back");
     is_unsynced = false;
+    if (sync_error_) return;  // it names the cause
     sync_error_ =
         group_.raise(Errno::io, "too many bricks have lost earlier writes, which are rolled back")
             .error();
