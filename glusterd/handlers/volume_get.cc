@@ -64,7 +64,9 @@ nlohmann::json shown_options(const ClusterState& state, const Volume* volume) {
   for (const VolumeOption& option : volume_options()) {
     if (volume != nullptr && option.is_in_get)
       options.push_back(volume_option(state, *volume, option));
-    else if (volume == nullptr && option.scope == OptionScope::cluster)
+    // GlusterFS does not list the setting of the command nfs-ganesha among the options.
+    else if (volume == nullptr && option.scope == OptionScope::cluster &&
+             option.key != "nfs-ganesha")
       options.push_back(cluster_option(state, option));
   }
   return options;
