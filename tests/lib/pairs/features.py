@@ -264,7 +264,9 @@ class S3Gateway(Feature):
         files = {str(path.relative_to(site.model)): path for path in site.model.rglob("*")
                  if path.is_file() and not path.is_symlink()}
         keys = sorted((key for key in files if key.encode(errors="replace").decode() == key), key=str.encode)
-        assert list(self.reader.listing(f"/{TREE}")) == keys
+        empty = [f"{path.relative_to(site.model)}/" for path in site.model.rglob("*")
+                 if path.is_dir() and not path.is_symlink() and not any(path.iterdir())]
+        assert list(self.reader.listing(f"/{TREE}")) == sorted(keys + empty, key=str.encode)
         for key in keys:
             assert self.reader.get(f"/{TREE}/{key}") == files[key].read_bytes(), key
         assert self.client.listing("/objects") == {"before/the event": self.etag}

@@ -25,7 +25,8 @@ TEST(VolumeOptions, TableHasEachKeyOnceAndDefaultsThatFit) {
   for (const VolumeOption& option : volume_options()) {
     EXPECT_TRUE(keys.insert(option.key).second) << option.key << " stands twice";
     EXPECT_FALSE(option.help.empty()) << option.key;
-    EXPECT_NE(option.key.find('.'), std::string_view::npos) << option.key;
+    // GlusterFS stores this one key without a domain.
+    EXPECT_EQ(option.key.contains('.'), option.key != "nfs-ganesha") << option.key;
     const bool is_settable =
         option.scope != OptionScope::command && option.type != OptionType::read_only;
     if (!option.default_value || option.default_value->empty() || !is_settable) continue;
@@ -35,7 +36,7 @@ TEST(VolumeOptions, TableHasEachKeyOnceAndDefaultsThatFit) {
     const Result<std::string> checked = validate_option(option, *option.default_value);
     EXPECT_TRUE(checked) << option.key << ": " << describe(checked.error());
   }
-  EXPECT_EQ(keys.size(), 421u);
+  EXPECT_EQ(keys.size(), 422u);
 }
 
 TEST(VolumeOptions, ListsWhatHelpAndGetShow) {

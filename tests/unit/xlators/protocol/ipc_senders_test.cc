@@ -54,7 +54,7 @@ class IpcSendersTest : public PairTest {
                                "probe receiver",    "begin replication", "save progress",
                                "query lost writes", "make loss final",   "set stray aside"};
   const Names of_heal_daemon =
-      joined(of_any_client, {"list damage", "last scrub", "name restored"});
+      joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes"});
   std::set<std::uint32_t> arrived;
 };
 

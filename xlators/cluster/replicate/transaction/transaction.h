@@ -525,7 +525,7 @@ class Transaction {
     }
     if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
       roll_back(answers);
-      // Readers and heal must prefer a replica that has the whole write to one that has a part.
+      // Readers and heal must prefer a replica that has all of the data to one that has a part.
       if constexpr (std::same_as<F, Write>)
         if (const ChildSet torn = succeeded(answers) - ok; !torn.empty())
           blame_unless_last(group_, replicas_, op_.fd->inode(), torn);
