@@ -16,6 +16,8 @@ class RmdirStepsTest : public TappedVolumeTest, public testing::WithParamInterfa
   void share(const std::string& layout, const std::function<void(App& app, App& other)>& body) {
     use_fast_network();
     run(layout, [&] {
+      // The root has its times from the machine's clock, and the simulated one must not be slower.
+      lane.shift_clock(std::chrono::years(100));
       App other = mount("other", "off");
       for (int i = 0; i <= directories; ++i) other.mkdir(other.name(path(i)));
       App app = mount("app", GetParam());
