@@ -207,19 +207,24 @@ class ChildGroup {
       answers[child].emplace(ask(child));
       return Void{};
     });
-    if (examines_answers_) {
-      ChildSet unusable = all() - up(), lacking = without_object(answers);
-      // A child that reports an earlier loss works again.
-      for (const std::size_t child : failed(answers) - with_earlier_loss(answers)) {
-        const Error& error = answers[child]->error();
-        if (error.xdata.contains(missing_file::key))
-          lacking.add(child);
-        else if (error == Errno::notconn || error == Errno::badfd || is_disk_error(error.code))
-          unusable.add(child);
-      }
-      examine_answers(targets - unusable, unusable, lacking);
-    }
+    examine(targets, answers);
     return answers;
+  }
+  /// Lets the group react to the failures among the answers of `targets`, before the caller counts
+  /// a quorum. ask_all() does this itself. May suspend.
+  template <class AnswersOfFop>
+  void examine(ChildSet targets, const AnswersOfFop& answers) {
+    if (!examines_answers_) return;
+    ChildSet unusable = all() - up(), lacking = without_object(answers);
+    // A child that reports an earlier loss works again.
+    for (const std::size_t child : failed(answers) - with_earlier_loss(answers)) {
+      const Error& error = answers[child]->error();
+      if (error.xdata.contains(missing_file::key))
+        lacking.add(child);
+      else if (error == Errno::notconn || error == Errno::badfd || is_disk_error(error.code))
+        unusable.add(child);
+    }
+    examine_answers(targets - unusable, unusable, lacking);
   }
 
   OpenFd* open_fd(Fd& fd) const { return fd.slots().get<OpenFd>(index()); }
@@ -251,7 +256,7 @@ class ChildGroup {
   Nanos lock_first_after{0};
 
  protected:
-  /// If `examines_answers_` is set, ask_all() calls this before it returns. `working` have
+  /// If `examines_answers_` is set, examine() calls this. `working` have
   /// answered, `lacking` do not have the object, and `unusable` are down or failing. May suspend.
   virtual void examine_answers(ChildSet /*working*/, ChildSet /*unusable*/, ChildSet /*lacking*/) {}
   bool examines_answers_ = false;

@@ -131,6 +131,7 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
       unlock_on(succeeded(answers));
       return std::move(*answers[child]);
     }
+    group.examine(up, answers);
   }
   const ChildSet granted = succeeded(answers);
   if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);
@@ -168,6 +169,7 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
       (void)group.wind_all(succeeded(answers), call, unlocking(op));
       return std::move(*answers[child]);
     }
+    group.examine(up, answers);
   }
   const ChildSet granted = succeeded(answers);
   if (!granted.empty() && is_enough(granted)) {

@@ -89,6 +89,7 @@ class SimGroup {
     std::vector<std::string> above = {};  ///< Types of translators above utime, lowest first.
     /// Returns further options of a brick's protocol/server.
     std::function<OptionMap(std::size_t)> server_options = {};
+    bool has_thin_arbiter = false;  ///< The last of three bricks is a thin arbiter.
   };
 
   static constexpr const char* volume_id = "11111111-2222-4333-8444-555555555555";
@@ -124,6 +125,8 @@ class SimGroup {
                        {}}};
     if (plan_.has_arbiter && brick == 2)
       spec.push_back({"arbiter", "features/arbiter", {}, {"storage"}});
+    if (plan_.has_thin_arbiter && brick == 2)
+      spec.push_back({"thin-arbiter", "features/thin-arbiter", {}, {"storage"}});
     spec.push_back({"locks", "features/locks", {}, {spec.back().name}});
     spec.push_back({"/brick",
                     "features/index",
@@ -185,6 +188,7 @@ class SimGroup {
       spec.push_back({child(brick), "test/gate", {}, {leaf}});
       top.children.push_back(child(brick));
       if (top.children.size() < size() / plan_.subvolumes) continue;
+      if (plan_.has_thin_arbiter) link_thin_arbiter(top, spec);
       spec.push_back(top);
       distribute.children.push_back(top.name);
       top.children.clear();
@@ -208,6 +212,13 @@ class SimGroup {
   SimNetwork network;
 
  private:
+  static void link_thin_arbiter(XlatorSpec& set, GraphSpec& spec) {
+    set.options["thin-arbiter"] = host(2) + ":/brick";
+    set.options["afr-pending-xattr"] = child(0) + "," + child(1) + ",vol-ta-2";
+    spec.push_back({set.name + "-thin-arbiter", "cluster/thin-arbiter-link", {}, {child(2)}});
+    set.children.pop_back();
+  }
+
   struct Brick {
     TemporaryBrick directory;
     std::unique_ptr<Graph> graph;
