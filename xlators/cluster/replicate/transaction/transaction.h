@@ -386,8 +386,18 @@ class Transaction {
       }
       const ChildSet behind = members() - *good - group_.arbiters();
       if (!behind.empty()) TRY_VOID(leave_out(behind));
+      if (needs_stale_arbiter(directory)) TRY_VOID(check_alike_empty(directory));
     }
     return Void{};
+  }
+
+  /// Whether the quorum depends on an arbiter that may have missed changes of the directory.
+  /// cost  0, or 1 round trip if the quorum depends on the arbiter
+  bool needs_stale_arbiter(const InodePtr& directory) {
+    const ChildSet arbiter = members() & group_.arbiters();
+    if (arbiter.empty() || is_quorum(members() - arbiter)) return false;
+    const Result<ReplicaStates> seen = replicas_.look(call_, directory);
+    return !seen || accused(witnesses_of(*seen), ChangeType::entry).contains(arbiter);
   }
 
   /// Blames the children for the change, and excludes them from it.
@@ -401,8 +411,8 @@ class Transaction {
     return Void{};
   }
 
-  /// For a directory without a good replica: the empty replicas must not be removed while others
-  /// have entries.
+  /// For a directory without a quorum of good replicas: the empty replicas must not be removed
+  /// while others have entries.
   /// cost  2 round trips for each child.
   /// errors  notconn: they differ · a child's
   Result<Void> check_alike_empty(const InodePtr& directory) {

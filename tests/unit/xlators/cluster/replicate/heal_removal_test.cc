@@ -222,6 +222,26 @@ TEST_F(HealRemovalTest, AnEmptyCopyThatIsBehindDoesNotTakeADirectoryAlong) {
   });
 }
 
+TEST_F(HealRemovalTest, AStaleArbiterDoesNotCostTheOnlyGoodReplicaOfADirectory) {
+  plan.has_arbiter = true;
+  with_three_bricks([&](GroupClient& client) {
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    make_file(client, directory, "old", "text");
+    while_away(1, [&] {
+      make_file(client, directory, "missed-by-1", "");
+      ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(directory, "missed-by-1")}));
+    });
+    while_away(2, [&] { ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(directory, "old")})); });
+    while_away(1, [&] {
+      EXPECT_FALSE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+      EXPECT_TRUE(std::filesystem::exists(group->path(0) + "/d"));
+    });
+    heal_all(*group);
+    EXPECT_EQ(outcome_of(client.content(directory, "old")), absent);
+    EXPECT_TRUE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+  });
+}
+
 TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
   with_three_bricks([&](GroupClient& client) {
     const InodePtr directory = make_directory(client, client.root(), "d");
