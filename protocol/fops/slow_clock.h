@@ -15,4 +15,10 @@ inline bool is_from_slow_clock(const FileTime& time, const FileTime& ctime) {
   return time.sec + overtaken_max_s < ctime.sec;
 }
 
+inline FileTime next_nanosecond(const FileTime& time) {
+  constexpr std::uint32_t nsec_max = 999'999'999;
+  return time.nsec >= nsec_max ? FileTime{.sec = time.sec + 1}
+                               : FileTime{.sec = time.sec, .nsec = time.nsec + 1};
+}
+
 }  // namespace ashlar

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "protocol/fops/slow_clock.h"
 #include "xlators/cluster/common/group_keys.h"
 
 namespace ashlar::cluster {
@@ -152,6 +153,18 @@ Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
   if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
     return std::unexpected(set.error());
   return Void{};
+}
+
+Result<Void> renew_ctime(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                         ChildSet children) {
+  Lookup look{.loc = Loc::of(inode)};
+  look.xdata.set_int(keys::mdata, 1);
+  const auto answers = group.wind_all(children | ChildSet::of(source), call, look);
+  TRY(Lookup::Reply renewed, *answers[source]);
+  for (const std::size_t child : succeeded(answers))
+    renewed.stat.ctime = std::max(renewed.stat.ctime, (*answers[child])->stat.ctime);
+  renewed.stat.ctime = next_nanosecond(renewed.stat.ctime);
+  return advance_ctime(group, call, source, renewed);
 }
 
 Dict request_lost_by_writes() {

@@ -39,6 +39,12 @@ Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, co
 /// cost  0, or 2 round trips if the file has other names. Suspends.
 Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,
                                       const Iatt& stat);
+/// Gives the file on `source` a ctime that none of `children` has had, so that clients drop the
+/// content that they have cached from any of them.
+/// cost  2 round trips. Suspends.
+/// errors  the source's
+Result<Void> renew_ctime(ChildGroup& group, Call& call, const InodePtr& inode, std::size_t source,
+                         ChildSet children);
 /// The xdata of a lookup for restore_after_writes().
 Dict request_lost_by_writes();
 /// As finish_data(), but uses the reply of an earlier lookup.

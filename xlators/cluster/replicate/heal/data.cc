@@ -146,6 +146,11 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
     unlock_all(lock, plan.present);
     return Healed::incomplete;
   }
+  // Clients may have read from the peers during the heal.
+  if (!plan.peers.empty() && !renew_ctime(group_, call, inode, plan.source, plan.present)) {
+    unlock_all(lock, plan.present);
+    return Healed::incomplete;
+  }
   plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
   plan.healed = make_durable(call, inode, S_IFREG, plan.healed);
   const ChildSet unhealed = plan.sinks - plan.healed;
@@ -235,7 +240,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 }
 
 /// Records `winner` as the only source on the bricks, before anything is copied.
-/// cost  2 round trips. Suspends.
+/// cost  4 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
   // The choice turns good replicas into sinks. A write that a client made then would depend on the
   // source's disk alone, so clients wait for the heal of a small file. For a larger file, the good
@@ -249,6 +254,8 @@ bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner
       if (group_.arbiters().contains(child) || plan.size_of(child) + locked_bytes_max >= size)
         plan.peers.add(child);
   plan.sources = ChildSet::of(winner);
+  // Clients may have cached the content of a replica that loses.
+  if (!renew_ctime(group_, call, inode, winner, plan.present)) return false;
   if (!make_source(call, inode, ChangeType::data, winner, plan.before, plan.peers)) return false;
   // The end of the heal subtracts the changelog as it is now.
   const Inspection found = look(call, Loc::of(inode), {}, plan.present);

@@ -25,7 +25,7 @@ struct Healer::EntryPlan {
   ChildSet present;
   Witnesses before;
   std::vector<std::size_t> order;  ///< The children whose names are crawled, sinks first.
-  std::size_t newest = 0;          ///< The source with the latest mtime.
+  std::size_t newest = 0;          ///< The source with the latest mtime, and then ctime.
   bool is_full = true;
   std::unordered_set<std::string> seen;  ///< In a full crawl, the names that are already healed.
 };
@@ -97,8 +97,11 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   if (!merges) plan.order.push_back(direction->sources.front());
   const ChildSet right = merges ? present : direction->sources;
   plan.newest = right.front();
+  const auto times_of = [&](std::size_t child) {
+    return std::pair(found.seen[child]->stat.mtime, found.seen[child]->stat.ctime);
+  };
   for (const std::size_t child : right)
-    if (found.seen[child]->stat.mtime > found.seen[plan.newest]->stat.mtime) plan.newest = child;
+    if (times_of(child) > times_of(plan.newest)) plan.newest = child;
   // If replicas blame each other, their indices of changed names may be incomplete too.
   const bool asks_for_all = is_due(plan.before, ChangeType::data, present) ||
                             has_fault(plan.before, ChangeType::entry) ||

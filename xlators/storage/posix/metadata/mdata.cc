@@ -35,12 +35,6 @@ Result<Mdata> first_mdata(const Node& node, std::uint32_t flags, const FileTime&
                .atime = flags & time_flags::atime ? time : backend.atime};
 }
 
-FileTime next_nanosecond(const FileTime& time) {
-  constexpr std::uint32_t nsec_max = 999'999'999;
-  return time.nsec >= nsec_max ? FileTime{.sec = time.sec + 1}
-                               : FileTime{.sec = time.sec, .nsec = time.nsec + 1};
-}
-
 }  // namespace
 
 std::string Mdata::encode() const {

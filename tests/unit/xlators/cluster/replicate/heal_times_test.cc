@@ -1,0 +1,87 @@
+// The ctime that heal leaves. Caches rely on it to recognize an unchanged object.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
+
+namespace ashlar {
+namespace {
+
+using HealTimesTest = GroupTest;
+
+template <class F>
+Result<typename F::Reply> send_to_brick(Graph& graph, std::size_t brick, F op) {
+  Call call;
+  return static_cast<Xlator&>(SimGroup::gate(graph, brick)).fop(call, op);
+}
+
+FileTime ctime_on(Graph& graph, std::size_t brick, const InodePtr& inode) {
+  const auto found = send_to_brick(graph, brick, Lookup{.loc = Loc::of(inode)});
+  EXPECT_TRUE(found);
+  return found ? found->stat.ctime : FileTime();
+}
+
+/// Leaves the mark of a client that has died during a change. `word` is 0 for data, 2 for entries.
+void mark_dirty(Graph& graph, const InodePtr& inode, std::size_t word) {
+  std::string counters(12, '\0');
+  counters[(word * 4) + 3] = 1;
+  Xattrop mark{.loc = Loc::of(inode)};
+  mark.dict.set_bytes(DictKey("trusted.afr.dirty"), counters);
+  for (const std::size_t brick : {0U, 1U, 2U}) EXPECT_TRUE(send_to_brick(graph, brick, mark));
+}
+
+/// A client may have cached the content of any replica, together with the times that all have.
+void heal_interrupted_write(SimGroup& group, std::uint64_t size) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(1));
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  EXPECT_TRUE(client.send(Ftruncate{.fd = fd, .offset = size}));
+  this_fiber::sleep_for(std::chrono::seconds(3));
+  const InodePtr file = fd->inode();
+  mark_dirty(*graph, file, 0);
+  EXPECT_TRUE(send_to_brick(
+      *graph, 0, Write{.fd = Fd::anonymous(file, O_RDWR), .data = Payload(IoBuf::copy_of("new"))}));
+  const FileTime cached = ctime_on(*graph, 0, file);
+  heal_all(group);
+  EXPECT_TRUE(index_of(group.path(0)).empty());
+  const FileTime healed = ctime_on(*graph, 0, file);
+  EXPECT_TRUE(healed > cached);
+  EXPECT_TRUE(ctime_on(*graph, 1, file) == healed && ctime_on(*graph, 2, file) == healed);
+  graph->stop();
+}
+
+TEST_F(HealTimesTest, AFileGetsANewCtimeWhenHealResolvesAnInterruptedWrite) {
+  for (const std::uint64_t size : {3U, 5U << 20U})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true},
+                            [&](SimGroup& group) { heal_interrupted_write(group, size); }));
+}
+
+/// A change with a stamp from a slow clock advances only the ctime, and so does its rollback.
+TEST_F(HealTimesTest, AllReplicasOfADirectoryGetTheCtimeOfAChangeThatWasRolledBack) {
+  REQUIRE_BRICKS(simulate(1, {.has_times = true}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    this_fiber::sleep_for(std::chrono::seconds(3));
+    mark_dirty(*graph, directory, 2);
+    Setattr later{.loc = Loc::of(directory), .valid = setattr_valid::ctime};
+    later.stbuf.ctime = {.sec = ctime_on(*graph, 1, directory).sec + 1};
+    EXPECT_TRUE(send_to_brick(*graph, 1, later));
+    heal_all(group);
+    for (const std::size_t brick : {0U, 1U, 2U})
+      EXPECT_TRUE(ctime_on(*graph, brick, directory) == later.stbuf.ctime) << brick;
+    graph->stop();
+  }));
+}
+
+}  // namespace
+}  // namespace ashlar
