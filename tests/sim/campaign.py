@@ -3,6 +3,7 @@
 
     tests/sim/campaign.py BUILD                       until it is stopped
     tests/sim/campaign.py BUILD --histories 20000     until the commit has that many
+    tests/sim/campaign.py BUILD --with race           only configurations with this text; + stands for disk faults
     tests/sim/campaign.py --report [--marks]          the results so far, for each commit
 
 The campaign runs a copy of the build and gives each layout the same CPU time. It appends each history to a record
@@ -28,6 +29,7 @@ PROGRAM = "tests/sim/cluster_sim"
 FIRST_SEED, SEEDS_AT_A_TIME = 10_000, 10
 FAULT, DOUBT = "a fault occurs", "a change is in doubt"
 RARE_IN_100_000 = 10
+EMPTY_BATCHES_MAX = 20  # in a row; the layout then has no configuration with the text of --with
 
 
 def git(*words, tree=ROOT):
@@ -94,6 +96,10 @@ def layout_of(history):
     return re.split("[+,]", history["volume"])[0]
 
 
+def with_text(each, text):
+    return [history for history in each if text in history["volume"]]
+
+
 def copy_build(build, copy):
     """Copies the simulator and what it loads, and returns the environment in which to run the copy."""
     libraries = [path.relative_to(build) for part in ("core", "rpc", "volfiles", "xlators")
@@ -108,13 +114,15 @@ def copy_build(build, copy):
 class Campaign:
     """The histories of one commit."""
 
-    def __init__(self, build, record, wanted, is_outdated):
+    def __init__(self, build, record, wanted, is_outdated, text):
         self.build, self.record, self.wanted, self.is_outdated = build, record, wanted, is_outdated
         self.commit = commit_of(build)
         commits = read_record(record)
-        self.count = len(commits[self.commit])
-        self.cpu_s = Counter()
-        for history in commits[self.commit]:
+        self.text = text
+        earlier = with_text(commits[self.commit], text)
+        self.count = len(earlier)
+        self.cpu_s, self.empty_batches = Counter(), Counter()
+        for history in earlier:
             self.cpu_s[layout_of(history)] += history["cpu_s"]
         # Each commit gets seeds that no earlier one has had.
         self.next_seed = max([FIRST_SEED, *(one["seed"] + 1 for each in commits.values() for one in each)])
@@ -127,6 +135,7 @@ class Campaign:
     def add(self, history):
         with self.lock, self.record.open("a") as file:
             self.count += 1
+            self.empty_batches[layout_of(history)] = 0
             self.cpu_s[layout_of(history)] += history["cpu_s"]
             kept = {key: history[key] for key in ("volume", "seed", "cpu_s", "problem", "marks")}
             file.write(json.dumps({"commit": self.commit} | kept) + "\n")
@@ -138,11 +147,15 @@ class Campaign:
         try:
             while not self.is_over():
                 with self.lock:
-                    layout = min(layouts, key=lambda name: self.cpu_s[name])
+                    usable = [name for name in layouts if self.empty_batches[name] < EMPTY_BATCHES_MAX]
+                    if not usable:
+                        raise RuntimeError(f"no configuration contains {self.text!r}; see tests/sim/shape.cc")
+                    layout = min(usable, key=lambda name: self.cpu_s[name])
+                    self.empty_batches[layout] += 1
                     first, self.next_seed = self.next_seed, self.next_seed + SEEDS_AT_A_TIME
                 last = first + SEEDS_AT_A_TIME - 1
-                for history in histories([program, "--layout", layout, "--seeds", f"{first}-{last}"], environment,
-                                         is_idle=True):
+                command = [program, "--layout", layout, "--with", self.text, "--seeds", f"{first}-{last}"]
+                for history in histories(command, environment, is_idle=True):
                     self.add(history)
         except (OSError, RuntimeError) as error:
             self.errors.append(error)
@@ -211,6 +224,7 @@ def main():
     what.add_argument("--follow", metavar="BRANCH", help="build and test each new commit of this branch")
     what.add_argument("--report", action="store_true", help="only print the results")
     parser.add_argument("--histories", type=int, help="end when the commit has this many")
+    parser.add_argument("--with", dest="text", default="", help="run and count only configurations with this text")
     parser.add_argument("--marks", action="store_true", help="also list how many histories have reached each mark")
     parser.add_argument("--processes", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--record", type=Path, default=Path("/var/tmp/ashlar-campaign/record.jsonl"))
@@ -218,7 +232,8 @@ def main():
     if options.report:
         if not options.record.exists():
             sys.exit(f"campaign: there is no record {options.record}; run a campaign first, or give --record")
-        report(read_record(options.record), options.marks)
+        commits = read_record(options.record)
+        report({commit: with_text(each, options.text) for commit, each in commits.items()}, options.marks)
         return 0
     if options.build and not (options.build / PROGRAM).exists():
         sys.exit(f"campaign: {options.build} has no {PROGRAM}; run tools/build --tests")
@@ -230,11 +245,12 @@ def main():
     while True:
         build, has_moved = (build_branch(options.follow, options.record.parent / "clone") if options.follow
                             else (options.build.resolve(), lambda: False))
-        campaign = Campaign(build, options.record, options.histories, lambda: stop.is_set() or has_moved())
+        campaign = Campaign(build, options.record, options.histories, lambda: stop.is_set() or has_moved(),
+                            options.text)
         campaign.run(options.processes)
         if stop.is_set() or not has_moved():
             break
-    each = read_record(options.record)[campaign.commit]
+    each = with_text(read_record(options.record)[campaign.commit], options.text)
     report({campaign.commit: each}, options.marks)
     failed = sum(bool(history["problem"]) for history in each)
     print(f"{'FAIL' if failed or not each else 'PASS'} {len(each)} simulated histories, {failed} failed")

@@ -24,6 +24,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
   --seeds FIRST[-LAST]  the default is 1-20
   --volume NAME         a configuration such as 2x3+redundancy,read,bin; by default each seed draws one
   --layout NAME         draws only the guarantee and the features
+  --with TEXT           skips the seeds whose configuration lacks this text; + stands for disk faults
   --layouts             lists the layouts
   --trace               prints all messages of a failed history, and logs to standard error
   --schedule N          another interleaving of the same operations and faults
@@ -36,6 +37,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
 
 struct Request {
   std::optional<std::string> volume, layout;
+  std::string text;
   unsigned long long first = 1, last = 20, times = 1, schedule = 0;
   std::set<std::string> skipped, expected;
   bool wants_trace = false, wants_records = false, wants_layouts = false, ends_at_failure = false;
@@ -53,6 +55,8 @@ bool parse_value(const std::string& word, const char* value, Request& request) {
     request.volume = value;
   } else if (word == "--layout") {
     request.layout = value;
+  } else if (word == "--with") {
+    request.text = value;
   } else if (word == "--expect") {
     request.expected.insert(value);
   } else if (word == "--skip") {
@@ -116,6 +120,7 @@ int run_all(Request request, const char* program) {
       fmt::print(stderr, "cluster_sim: {}\n", shape.error().detail);
       return 2;
     }
+    if (shape->name.find(request.text) == std::string::npos) continue;
     const sim::Plan plan{*std::move(shape), seed, request.schedule, request.skipped,
                          request.wants_trace};
     const sim::Outcome outcome =
