@@ -85,24 +85,26 @@ def many_nodes(box: Any, count: int) -> Values:
 
 
 @at_two_sizes("volumes", Cost("CPU time of a change of one volume", "ms", growth_at_most=3),
-              Cost("metrics of an idle brick", "kB"), usual=100, smoke=10)
+              Cost("metrics of an idle brick", "kB"), Cost("compact metrics of an idle brick", "kB", at_most=2),
+              usual=100, smoke=10)
 def many_volumes(box: Any, count: int) -> Values:
     node, store = box.node(), box.new_store()
     first = Volume.create(node, store=store)
 
-    def scrape_bytes() -> int:
+    def scrape_bytes(path: str) -> int:
         with socket.socket(socket.AF_UNIX) as connection:
             connection.connect(str(node.file("/run/gluster/monitor.socket")))
-            connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n")
+            connection.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n".encode())
             return len(connection.makefile("rb").read())
 
-    with_one = scrape_bytes()
+    with_one = {path: scrape_bytes(path) for path in ("/metrics", "/metrics/compact")}
     for number in range(count):
         (store / str(number)).mkdir()
         Volume.create(node, f"other{number}", store / str(number))
     yield _cpu_ms_of(node, lambda number: first.set("user.number", str(number)), 11)
     time.sleep(2)  # a scrape may reuse the facts of the previous one
-    yield (scrape_bytes() - with_one) / count / 1000
+    for path, before in with_one.items():
+        yield (scrape_bytes(path) - before) / count / 1000
 
 
 @at_two_sizes("ports in use", Cost("calls of bind for one connection", "calls", at_most=2), usual=5000, smoke=100)

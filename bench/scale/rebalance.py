@@ -1,7 +1,9 @@
 """What a rebalance costs each brick as the number of nodes grows."""
 
+import os
 import time
 from collections import Counter
+from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
 
@@ -50,4 +52,31 @@ def more_nodes(box: Any, count: int) -> Values:
     yield 1000 * taken_s / _DIRECTORIES
 
 
-EXPERIMENTS = [more_nodes]
+def _flushes(bricks: list[Path]) -> int:
+    """Returns the cache flushes that the bricks' disks have completed. Each journal commit needs one."""
+    devices = [brick.stat().st_dev for brick in bricks]
+    return sum(int(Path(f"/sys/dev/block/{os.major(one)}:{os.minor(one)}/stat").read_text().split()[15])
+               for one in devices)
+
+
+@at_two_sizes("rebalance of more directories", Cost("disk flushes for each directory and brick", "flushes", at_most=0.5),
+              usual=3000, smoke=100)
+def more_directories(box: Any, count: int) -> Values:
+    """A third brick on XFS is added to a volume with empty directories, so no flush is due to a migration."""
+    nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes[:-1], kind="xfs")
+    mount = nodes[0].mount(nodes[0], volume.name)
+    for number in range(count):
+        (mount / f"d{number}").mkdir()
+    mount.unmount()
+    bricks = [*volume.bricks, box.new_store(kind="xfs") / "brick"]
+    nodes[0].gluster("volume", "add-brick", volume.name, f"{nodes[-1].address}:{bricks[-1]}", "force")
+    wait_for("all bricks", lambda: volume.online() == len(nodes))
+    before = _flushes(bricks)
+    nodes[0].gluster("volume", "rebalance", volume.name, "start")
+    done = wait_until_done(volume, "rebalance", volume.name)
+    assert done["statusStr"] == "completed" and done["failures"] == "0", done
+    yield (_flushes(bricks) - before) / count / len(bricks)
+
+
+EXPERIMENTS = [more_nodes, more_directories]

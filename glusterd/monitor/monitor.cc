@@ -92,7 +92,7 @@ void Monitor::close() {
   disks_.close();
 }
 
-std::string Monitor::metrics() {
+std::string Monitor::metrics(EmptyHistograms empty) {
   MetricsText more;
   Nursery beside;
   if (pool_metrics_) beside.spawn([&] { pool_metrics_(more); });
@@ -101,16 +101,18 @@ std::string Monitor::metrics() {
   for (const std::unique_ptr<Feature>& feature : services_.features)
     feature->add_metrics(services_, facts, out);
   beside.join();
-  return std::move(more).take() + finish_metrics(std::move(out), facts);
+  return std::move(more).take() + finish_metrics(std::move(out), facts, empty);
 }
 
 HttpReply Monitor::answer(const HttpRequest& request) {
   const std::string_view path = request.path;
-  if (path != "/metrics" && path != "/healthz")
+  const bool is_compact = path == "/metrics/compact";
+  if (path != "/metrics" && !is_compact && path != "/healthz")
     return pages_ ? pages_(request) : HttpReply{.status = 404};
   if (request.is_post()) return method_not_allowed("GET, HEAD");
-  if (path == "/metrics")
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics()};
+  if (path != "/healthz")
+    return {.type = "text/plain; version=0.0.4; charset=utf-8",
+            .body = metrics(is_compact ? EmptyHistograms::omitted : EmptyHistograms::shown)};
   const std::vector<std::string> problems = problems_of(node_facts());
   if (problems.empty()) return {.body = "ok\n"};
   HttpReply reply{.status = 503, .body = ""};

@@ -9,6 +9,7 @@
 
 #include "glusterd/commands/services.h"
 #include "glusterd/monitor/http_server.h"
+#include "glusterd/monitor/node_metrics.h"
 #include "glusterd/services/disk_watch.h"
 
 namespace ashlar::glusterd {
@@ -41,7 +42,7 @@ class Monitor final : public Feature {
  private:
   bool try_to_listen(const Endpoint& endpoint);
   HttpReply answer(const HttpRequest& request);
-  std::string metrics();
+  std::string metrics(EmptyHistograms empty);
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
   void ask_for_traffic(NodeFacts& facts);

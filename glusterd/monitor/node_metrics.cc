@@ -96,8 +96,8 @@ void add_node_metrics(MetricsText& out, const NodeFacts& facts) {
   add_rebalances(out, facts);
 }
 
-std::string finish_metrics(MetricsText out, const NodeFacts& facts) {
-  add_traffic_metrics(out, facts.bricks);
+std::string finish_metrics(MetricsText out, const NodeFacts& facts, EmptyHistograms empty) {
+  add_traffic_metrics(out, facts.bricks, empty);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

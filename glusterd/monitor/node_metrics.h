@@ -9,10 +9,15 @@
 
 namespace ashlar::glusterd {
 
+/// Whether a page has the latency histograms of the kinds of requests that a brick has never served.
+enum class EmptyHistograms : std::uint8_t { shown, omitted };
+
 void add_node_metrics(MetricsText& out, const NodeFacts& facts);
-void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks);
+void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks,
+                         EmptyHistograms empty);
 /// Returns the whole page. The traffic comes last, because many clients can fill the page.
-std::string finish_metrics(MetricsText out, const NodeFacts& facts);
+std::string finish_metrics(MetricsText out, const NodeFacts& facts,
+                           EmptyHistograms empty = EmptyHistograms::shown);
 
 /// Returns one sentence for each problem. An empty list means that the node is healthy.
 std::vector<std::string> problems_of(const NodeFacts& facts);

@@ -24,9 +24,11 @@ void add_brick_sample(MetricsText& out, const BrickFacts& brick,
   out.sample(value, labels, suffix);
 }
 
-void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& traffic) {
+void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& traffic,
+                   EmptyHistograms empty) {
   for (std::size_t kind = 0; kind < request_kind_names.size(); ++kind) {
     const RequestCounts& counts = traffic.requests[kind];
+    if (counts.count == 0 && empty == EmptyHistograms::omitted) continue;
     const TrafficLabel label{"kind", std::string(request_kind_names[kind])};
     double below = 0;
     for (std::size_t i = 0; i < counts.buckets.size(); ++i) {
@@ -44,7 +46,8 @@ void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& tra
 
 }  // namespace
 
-void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks) {
+void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks,
+                         EmptyHistograms empty) {
   const BrickFacts* current = nullptr;
   const auto family = [&](const char* name, const char* type, const char* help, auto add_samples) {
     out.family(name, type, help);
@@ -60,7 +63,7 @@ void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks
   for (const BrickFacts& brick : bricks)
     if (brick.is_up) add_brick_sample(out, brick, {}, brick.is_responsive ? 1 : 0);
   family("ashlar_brick_request_duration_seconds", "histogram", "Time to serve a request.",
-         [&](const Traffic& traffic) { add_latencies(out, *current, traffic); });
+         [&](const Traffic& traffic) { add_latencies(out, *current, traffic, empty); });
   family("ashlar_brick_io_bytes_total", "counter", "Bytes of file data.",
          [&](const Traffic& traffic) {
            add({{"kind", "read"}}, traffic.of(RequestKind::read).bytes);

@@ -84,6 +84,13 @@ def test_metrics_follow_bricks_heals_and_traffic(box):
     assert unprofiled["ashlar_brick_request_duration_seconds_bucket"][writes + ',le="+Inf"'] >= 5
     assert unprofiled["ashlar_brick_clients"][of_brick(volume, 0)] == 1
 
+    def histogram_counts(path):
+        return [line for line in get(node, path)[1].splitlines() if "_duration_seconds_count{" in line]
+
+    assert any(line.endswith(" 0") for line in histogram_counts("/metrics"))
+    compact = histogram_counts("/metrics/compact")
+    assert any(writes in line for line in compact) and not any(line.endswith(" 0") for line in compact)
+
     node.gluster("volume", "profile", "vol", "start")
     (mount / "profiled").write_bytes(b"x" * 100_000)
     written = "ashlar_brick_written_bytes_total"
