@@ -47,6 +47,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   /// cost  changes: see Transaction · reads: see read()
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    if constexpr (FdFop<F>)
+      if (op.fd && group_.thin_arbiter()) partial_locks_.confirm(*op.fd);
     if constexpr (BlockedByLocks<F>)
       if (mandatory_.is_on()) return mandatory_.admit(call, op, [&] { return serve(call, op); });
     return serve(call, op);

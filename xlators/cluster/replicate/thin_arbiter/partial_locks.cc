@@ -1,4 +1,4 @@
-// Records the POSIX locks that one brick has granted alone, and repeats them on the other.
+// Records which bricks have a client's POSIX locks, and repeats the locks on a brick that lacks them.
 #include "xlators/cluster/replicate/thin_arbiter/partial_locks.h"
 
 #include <algorithm>
@@ -19,10 +19,11 @@ namespace ashlar::replicate {
 
 using cluster::ChildSet;
 
-std::vector<PartialLocks::FilePtr> PartialLocks::files_of(const Gfid& gfid) {
-  std::vector<FilePtr> found;
+std::vector<PartialLocks::Held> PartialLocks::files_of(const Gfid& gfid) {
+  std::vector<Held> found;
   for (auto [one, end] = files_.equal_range(gfid); one != end; ++one)
-    if (FilePtr file = one->second.lock()) found.push_back(std::move(file));
+    if (const FilePtr file = one->second.lock())
+      found.push_back({.fd = FdPtr(file->fd), .file = file});
   return found;
 }
 
@@ -31,6 +32,7 @@ Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
                                      const std::function<ChildSet()>& alone) {
   const FdPtr fd = op.fd;
   cluster::OpenFd* open = fd ? group_.open_fd(*fd) : nullptr;
+  if (open != nullptr) confirm(*fd);
   if (open == nullptr || op.cmd == LockCmd::getlk || op.xdata.contains(lock_keys::probe))
     return send();
   const bool is_unlock = op.flock.type == Flock::unlock;
@@ -39,40 +41,79 @@ Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
     file.locks.record(call.lk_owner, call.pid, range, is_mandatory);
     ++file.changes;
   };
-  std::vector<FilePtr> files = files_of(fd->gfid());
+  const std::vector<Held> before = files_of(fd->gfid());
   if (is_unlock)
-    for (const FilePtr& file : files) {
+    for (const auto& [other, file] : before) {
       const std::lock_guard turn(file->repeating);
       record(*file, op.flock);
     }
+  const cluster::Sessions sessions = group_.sessions();
   Result<Lk::Reply> reply = send();
+  const std::vector<Held> after = files_of(fd->gfid());
   // With client.strict-locks, `send` has set a rule that the end of the vote would break.
   open->lock_holders = nullptr;
-  for (const FilePtr& file : files_of(fd->gfid()))
-    if (std::ranges::count(files, file) == 0) files.push_back(file);
-  const auto found = std::ranges::find(files, fd.get(), &File::fd);
-  FilePtr own = found == files.end() ? nullptr : *found;
+  const auto found = std::ranges::find(after, fd, &Held::fd);
+  FilePtr own = found == after.end() ? nullptr : found->file;
   if (reply && !is_unlock) {
     const ChildSet leader = alone();
-    if (!own && !leader.empty()) {
+    if (!own) {
       own = std::make_shared<File>();
       own->fd = fd.get();
-      own->holders = leader;
       files_.emplace(fd->gfid(), own);
       if (!std::exchange(is_repeating_, true)) nursery_.spawn([this] { repeat_while_needed(); });
     }
-    if (own) record(*own, op.flock);
-    if (own && !leader.empty()) own->holders &= leader;
+    if (own->locks.empty()) {
+      own->holders = group_.all();
+      own->sessions = sessions;
+      own->is_in_doubt = false;
+    }
+    record(*own, op.flock);
+    if (!leader.empty()) own->holders &= leader;
   }
   if (own && !own->locks.empty())
     open->lock_holders = [own, &group = group_] {
-      return own->locks.empty() ? group.all() : own->holders & group.up();
+      if (own->locks.empty()) return group.all();
+      return own->is_in_doubt ? ChildSet() : own->holders & group.up();
     };
   return reply;
 }
 
+void PartialLocks::confirm(const Fd& fd) {
+  for (const auto& [open, file] : files_of(fd.gfid()))
+    if (open.get() == &fd) confirm(*file);
+}
+
+/// A brick that is recorded as stale grants nothing by itself, and one that accepts the reclaim has
+/// not granted the lock to another client.
+void PartialLocks::confirm(File& file) {
+  const auto kept = [&] { return group_.same_session(group_.all(), file.sessions); };
+  const auto is_settled = [&] {
+    return file.holders != group_.all() || kept() == group_.all() || file.locks.empty();
+  };
+  if (is_settled()) return;
+  const std::lock_guard turn(file.repeating);
+  if (is_settled()) return;
+  const cluster::Sessions sessions = group_.sessions();
+  Call call;
+  Lk probe{.fd = FdPtr(file.fd), .cmd = LockCmd::getlk};
+  probe.xdata.set_int(lock_keys::probe, 1);
+  const auto has_locks = [&](std::size_t child) {
+    return group_.wind(child, call, probe).has_value();
+  };
+  if (group_.up() == group_.all() && has_locks(0) && has_locks(1)) {
+    file.sessions = sessions;
+    file.is_in_doubt = false;
+  } else if (const ChildSet left = kept();
+             !file.is_in_doubt && left.size() == 1 && group_.seek_quorum(left)) {
+    file.holders = left;
+  } else {
+    reached("replicate: a lock is in doubt until both bricks have confirmed it");
+    file.is_in_doubt = true;
+  }
+}
+
 void PartialLocks::release(const Call& call, const Fd& fd) {
-  for (const FilePtr& file : files_of(fd.gfid())) {
+  for (const auto& [open, file] : files_of(fd.gfid())) {
     const std::lock_guard turn(file->repeating);
     file->locks.record(call.lk_owner, call.pid, {.type = Flock::unlock});
     ++file->changes;
@@ -84,12 +125,14 @@ void PartialLocks::repeat_while_needed() {
   constexpr Nanos pause = std::chrono::milliseconds(500);
   while (!files_.empty() && this_fiber::sleep_for(pause) != Wake::canceled) {
     std::erase_if(files_, [](const auto& one) { return one.second.expired(); });
-    if (group_.up() != group_.all()) continue;
-    std::vector<std::pair<FdPtr, FilePtr>> due;
+    std::vector<Held> due;
     for (const auto& [gfid, weak] : files_)
-      if (const FilePtr file = weak.lock(); file->holders.size() == 1)
-        due.emplace_back(FdPtr(file->fd), file);
-    for (const auto& [fd, file] : due) repeat(*file);
+      if (const FilePtr file = weak.lock(); !file->locks.empty())
+        due.push_back({.fd = FdPtr(file->fd), .file = file});
+    for (const auto& [fd, file] : due) {
+      confirm(*file);
+      if (group_.up() == group_.all()) repeat(*file);
+    }
   }
   is_repeating_ = false;
 }
@@ -101,6 +144,7 @@ void PartialLocks::repeat(File& file) {
   if (file.holders.size() != 1) return;
   const std::size_t child = (group_.all() - file.holders).front();
   const std::uint64_t changes = file.changes;
+  const cluster::Sessions sessions = group_.sessions();
   const FdPtr fd(file.fd);
   for (const client::HeldLocks::Held& lock : std::vector(file.locks.all())) {
     Call owner{.pid = lock.pid, .lk_owner = lock.owner};
@@ -125,6 +169,7 @@ void PartialLocks::repeat(File& file) {
   if (changes != file.changes) return;
   reached("replicate: a lock that one brick had granted is repeated on the other");
   file.holders = group_.all();
+  file.sessions = sessions;
 }
 
 }  // namespace ashlar::replicate

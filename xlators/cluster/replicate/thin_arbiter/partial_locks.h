@@ -1,4 +1,4 @@
-// POSIX locks that only one brick of a set with a thin arbiter has granted.
+// The POSIX locks of a set with a thin arbiter, while only one brick is known to have them.
 #pragma once
 
 #include <cstdint>
@@ -9,22 +9,25 @@
 
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
-#include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {
 
-/// Repeats such locks on the other brick when it returns. That brick can later become a quorum by
-/// itself, and would otherwise grant them to another client. While no brick with the locks is up,
-/// and after the other brick has refused one, reads and writes through the fd fail with EBADFD.
+/// Either brick can become a quorum by itself, and would then grant the locks that it lacks to
+/// another client. So a holder that loses a brick has it recorded as stale, and repeats the locks
+/// there when it returns. Reads and writes through an fd fail with EBADFD while another client may
+/// have had its locks.
 class PartialLocks {
  public:
-  PartialLocks(cluster::ChildGroup& group, Nursery& nursery) : group_(group), nursery_(nursery) {}
+  PartialLocks(Group& group, Nursery& nursery) : group_(group), nursery_(nursery) {}
 
   /// Sends a request for a lock or an unlock through `send`, and records it. `alone` returns the
   /// child that is a quorum by itself, or none. Suspends.
   Result<Lk::Reply> pass(const Call& call, const Lk& op,
                          const std::function<Result<Lk::Reply>()>& send,
                          const std::function<cluster::ChildSet()>& alone);
+  /// To be called before a request through the fd. Suspends only after a connection has changed.
+  void confirm(const Fd& fd);
   /// To be called before a flush, which releases the owner's locks on the file. Suspends.
   void release(const Call& call, const Fd& fd);
 
@@ -32,18 +35,28 @@ class PartialLocks {
   struct File {
     Fd* fd = nullptr;  ///< It owns this object, through OpenFd::lock_holders.
     client::HeldLocks locks;
-    cluster::ChildSet holders;  ///< The children that have all of `locks`.
+    cluster::ChildSet holders;     ///< The children that have all of `locks`.
+    cluster::Sessions sessions{};  ///< The connections on which both children had them.
+    /// A child was lost and could not be recorded as stale. Both must confirm the locks.
+    bool is_in_doubt = false;
     std::uint64_t changes = 0;
     Errno last_failure = Errno::ok;  ///< Of a repetition. Each cause is logged once.
     Mutex repeating;  ///< Keeps an unlock from being overtaken by the lock that it releases.
   };
   using FilePtr = std::shared_ptr<File>;
 
-  std::vector<FilePtr> files_of(const Gfid& gfid);
+  /// Keeps a File and its fd alive while the caller is suspended.
+  struct Held {
+    FdPtr fd;
+    FilePtr file;
+  };
+
+  std::vector<Held> files_of(const Gfid& gfid);
   void repeat_while_needed();
   void repeat(File& file);
+  void confirm(File& file);
 
-  cluster::ChildGroup& group_;
+  Group& group_;
   Nursery& nursery_;
   std::multimap<Gfid, std::weak_ptr<File>> files_;
   bool is_repeating_ = false;

@@ -38,5 +38,50 @@ TEST_F(ThinArbiterTest, ALockIsGrantedIfABrickFailsDuringTheRequest) {
                             [&](SimGroup& group) { lock_while_brick_fails(group, failing); }));
 }
 
+/// The holder loses the first brick while it cannot have that brick recorded as stale.
+void lose_lock_on_one_brick(SimGroup& group) {
+  const auto holder_graph = group.start_client();
+  GroupClient holder(*holder_graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(holder, "f", "old");
+  const FdPtr fd = open_file(holder, "f");
+  EXPECT_TRUE(holder.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+  GroupTest::settle();
+  group.stop(2);
+  group.stop(0);
+  GroupTest::settle();
+  // Another client may have had the vote for the first brick, and the lock, in this time.
+  group.start(2);
+  GroupTest::settle();
+  const auto doubtful = holder.write(fd, 0, "new");
+  EXPECT_TRUE(!doubtful && doubtful.error() == Errno::badfd);
+  group.start(0);
+  GroupTest::settle();
+  EXPECT_TRUE(holder.write(fd, 0, "new")) << "both bricks have confirmed the lock";
+  holder_graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ALockIsInDoubtIfTheLostBrickCouldHaveGrantedItToAnotherClient) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_lock_on_one_brick));
+}
+
+TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
+  for (const std::size_t failing : {0U, 1U})
+    REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
+      const auto graph = group.start_client();
+      GroupClient holder(*graph, 1);
+      this_fiber::sleep_for(std::chrono::seconds(2));
+      make_file(holder, "f", "old");
+      const FdPtr fd = open_file(holder, "f");
+      EXPECT_TRUE(
+          holder.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+      settle();
+      group.stop(failing);
+      settle();
+      EXPECT_TRUE(holder.write(fd, 0, "new"));
+      graph->stop();
+    }));
+}
+
 }  // namespace
 }  // namespace ashlar
