@@ -268,6 +268,25 @@ Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
                              [&] { return track(call, op, op.fd ? op.fd->inode() : InodePtr()); });
 }
 
+/// A failed write-back damages the copy, and the client may die before it has blamed the brick.
+/// cost  0, or 1 syscall after a failure
+Result<Fsync::Reply> Index::fop(Call& call, Fsync& op) {
+  const InodePtr file = op.fd ? op.fd->inode() : InodePtr();
+  Result<Fsync::Reply> reply = next(call, op);
+  if (reply || !file || pending_.empty() || call.pid == pids::self_heal) return reply;
+  if (const Errno code = reply.error().code;
+      code != Errno::io && code != Errno::nospc && code != Errno::dquot)
+    return reply;
+  IndexedInode& state = state_of(*file);
+  const std::lock_guard lock(state.mutex);
+  if (const Result<Void> added = add(file->gfid(), pending_index, state); !added)
+    log_.warning(
+        "cannot add <gfid:{}> to the heal index after its sync has failed: {}; self-heal may miss "
+        "it until a client reads it",
+        file->gfid().text(), describe(added.error()));
+  return reply;
+}
+
 Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const {
   Plan plan;
   const bool is_64 = flags == XattropFlags::add64;
@@ -296,6 +315,10 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const InodePtr keep = inode;
   IndexedInode& state = state_of(*keep);
   std::lock_guard lock(state.mutex);
+  // A file can be created again with its gfid, and then has the entries of the first attempt.
+  if (call.pid == pids::self_heal)
+    std::ranges::replace(state.presence, IndexedInode::Presence::absent,
+                         IndexedInode::Presence::unknown);
   TRY_VOID(prepare(plan, keep->gfid(), state));
   const bool may_sync = !op.xdata.erase(recovery_keys::skip_sync) && recovery_.is_started() &&
                         op.flags == XattropFlags::add32 && plan.is_raised[pending_index];

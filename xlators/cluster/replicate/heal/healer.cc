@@ -113,7 +113,7 @@ Needs Healer::needs(const ReplicaStates& seen, ChildSet whom) const {
   const auto is_counted = [&](ChangeType type) {
     return is_due(witnesses, type, whom) || has_fault(witnesses, type);
   };
-  Needs needs{.data = is_counted(ChangeType::data),
+  Needs needs{.data = is_counted(ChangeType::data) || !(with_loss(seen) & whom).empty(),
               .metadata = is_counted(ChangeType::metadata),
               .entry = is_counted(ChangeType::entry)};
   const ReplicaState* first = nullptr;

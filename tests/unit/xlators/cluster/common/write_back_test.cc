@@ -165,6 +165,18 @@ TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt)
     });
 }
 
+TEST_F(WriteBackTest, ADamagedCopyIsHealedThoughNoClientUsesTheFileAgain) {
+  with_each_form([](WriteBackScene& scene) {
+    scene.append();
+    settle();
+    scene.lose_writes_on(0);
+    scene.heal();
+    scene.group.stop(1);
+    settle();
+    EXPECT_TRUE(scene.is_read_right());
+  });
+}
+
 TEST_F(WriteBackTest, ASyncWithoutADamagedFragmentHasItHealed) {
   with({.redundancy = 1}, [](WriteBackScene& scene) {
     scene.append();

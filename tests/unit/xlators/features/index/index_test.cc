@@ -116,6 +116,28 @@ TEST_F(IndexTest, NotesAFileThatIsThereAlthoughItsCreationFailed) {
     });
 }
 
+/// A client has rolled a creation back, and has created the file again with the same gfid.
+TEST_F(IndexTest, HealDropsAnEntryThatIsOlderThanTheFile) {
+  with_index([&] {
+    const InodePtr file = inode(20);
+    child->on<Create>([&](Call&, Create&) -> Result<Create::Reply> {
+      return Create::Reply{.fd = Fd::anonymous(file, O_RDWR),
+                           .stat = {.gfid = file->gfid(), .mode = S_IFREG | 0600}};
+    });
+    ASSERT_TRUE(xattrop(20, {{dirty_key, 1}}));
+    counters.clear();
+    Create create{.loc = Loc::of(inode(1), "file"), .flags = O_RDWR};
+    create.xdata.set_gfid(keys::gfid_req, file->gfid());
+    Call call;
+    ASSERT_TRUE(send(call, create));
+    Xattrop look{.loc = Loc::of(file)};
+    look.dict.set_bytes(DictKey(std::string_view(dirty_key)), change_of(0));
+    Call heal{.pid = pids::self_heal};
+    ASSERT_TRUE(send(heal, look));
+    EXPECT_TRUE(entries("dirty").empty());
+  });
+}
+
 TEST_F(IndexTest, AddsTheEntryForACounterThatWasThereBefore) {
   counters[{Gfid::reserved(20), pending_key}] = change_of(3);
   with_index([&] {
