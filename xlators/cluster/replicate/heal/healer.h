@@ -284,6 +284,8 @@ class Healer final : public HealWork {
                                   ChildSet without_gfid);
   ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
                               const Inspection& directory, ChildSet authorities);
+  Result<bool> undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
+                                      const Inspection& directory);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   bool resolve_stray(Call& call, std::size_t child, const Loc& place, const Inspection& found,
                      ChildSet made);

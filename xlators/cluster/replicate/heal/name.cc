@@ -119,6 +119,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   // The remains of an interrupted creation are removed if another brick has a complete object.
   const ChildSet made = authorities & found.with_gfid();
   if (made.empty()) {
+    TRY(const bool is_undone, undo_interrupted_mkdir(call, place, found, directory));
+    if (is_undone) return Healed::healed;
     TRY_VOID(give_gfid(call, place, found, request));
     return heal_locked_name(call, place, look_at_name(call, place, present), directory, request,
                             awaited);
@@ -308,6 +310,26 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
   if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
   if (removed) reached("replicate heal: an empty directory without a gfid is removed");
   return removed.has_value();
+}
+
+/// Removes an empty directory that has a gfid nowhere, if only some bricks have it and a change of
+/// its parent was interrupted there. No client would assign the gfid, because a listing may come
+/// from a brick that lacks the name. Returns false if a brick keeps the directory.
+/// cost  0, or 1 round trip for each brick that has it. Suspends.
+Result<bool> Healer::undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
+                                            const Inspection& directory) {
+  const ChildSet having = succeeded(found.answers);
+  if (directory.present != group_.all() || having == group_.all() || !found.with_gfid().empty())
+    return false;
+  for (const std::size_t child : having)
+    if (!found.seen[child]->stat.is_dir() ||
+        directory.witnesses[child]->dirty[ChangeType::entry] == 0)
+      return false;
+  for (const std::size_t child : having) {
+    TRY(const bool is_removed, remove_if_empty(call, child, place, found.seen[child]->stat));
+    if (!is_removed) return false;
+  }
+  return true;
 }
 
 /// Deals with content that has no gfid on `child`, where `made` have an object of that name. A

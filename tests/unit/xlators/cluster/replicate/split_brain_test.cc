@@ -147,6 +147,17 @@ TEST_F(DisputeTest, AFilledDirectoryWithoutGfidStaysBesideAFileOfItsName) {
   });
 }
 
+TEST_F(DisputeTest, HealRemovesADirectoryWhoseMkdirAPowerLossHasInterrupted) {
+  with({.bricks = 2}, [](Dispute& d) {
+    std::filesystem::create_directory(d.group.path(1) + "/d/x");
+    for (const std::size_t brick : {0U, 1U})
+      for (const std::size_t word : {0U, 2U}) d.raise_counter(brick, "dirty", d.directory, word);
+    heal_all(d.group);
+    EXPECT_TRUE(index_of(d.group.path(1)).empty());
+    EXPECT_FALSE(std::filesystem::exists(d.group.path(1) + "/d/x"));
+  });
+}
+
 /// Creates an empty file for each combination of three bricks' states. The name has a letter for
 /// each brick: "n" for nothing, "f" for a complete file, and "u" for a file without a gfid.
 void plant_unfinished_files(Dispute& d) {
