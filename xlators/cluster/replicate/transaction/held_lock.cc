@@ -141,8 +141,12 @@ bool HeldLock::indexes_names() const {
 Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
                                    bool is_last) {
   Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
-    return cluster::update_counters(group_, child, lock_, counters,
-                                    keeping_name_index(*inode(), xdata), is_last);
+    Result<DictReply> reply = cluster::update_counters(
+        group_, child, lock_, counters, keeping_name_index(*inode(), xdata), is_last);
+    if (reply || reply.error() != Errno::stale || lock_.fd || !may_be_unlinked_) return reply;
+    Fxattrop through_fd{.fd = Fd::anonymous(inode(), O_RDWR), .dict = counters};
+    through_fd.xdata.set_int(keys::unlinked_lookup, 1);
+    return group_.wind(child, lock_.call, std::move(through_fd));
   });
   record_refusals(answers);
   lacking_ |= without_object(answers);

@@ -49,6 +49,8 @@ class HeldLock : public SharedLock {
   void adopt_first(ChildSet granted);
   /// As adopt_first(), for a directory that existed before the request.
   void adopt(ChildSet granted);
+  /// A change goes through an fd, so the file may be unlinked, and only an fd can reach its counters.
+  void expect_unlinked() { may_be_unlinked_ = true; }
   /// Sends the RMDIR of the locked directory. A brick that removes the directory also releases the
   /// lock, which is then closed.
   /// cost  1 round trip. Suspends.
@@ -137,6 +139,7 @@ class HeldLock : public SharedLock {
   ChildSet refusing_;  // could not change their counters because of `refusal_`, a disk error
   Error refusal_;
   Nanos began_at_{0};
+  bool may_be_unlinked_ = false;
 
   Answers<Xattrop> pre_op_replies_;  // kept until pre_op() has evaluated them
   Mutex xattrop_mutex_;              // serializes the xattrops that other changes depend on

@@ -58,6 +58,7 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
   ref.held = *held;
   ++ref.held->users;
   ref.held->remember_fd(lockee.fd);
+  if (type == ChangeType::metadata && lockee.fd) ref.held->expect_unlinked();
   if (type == ChangeType::entry && ref.held->is_eager())
     ref.held->known_names.add(lockee.extent.names);
   return ref;

@@ -83,5 +83,25 @@ TEST_F(HealTimesTest, AllReplicasOfADirectoryGetTheCtimeOfAChangeThatWasRolledBa
   }));
 }
 
+/// Shard stores the mtime of a file through an anonymous fd.
+TEST_F(HealTimesTest, TheMtimeOfAnUnlinkedFileIsSetAlthoughABrickHasDroppedTheFile) {
+  REQUIRE_BRICKS(simulate(1, {.has_times = true}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    make_file(client, "f", "text");
+    const FdPtr fd = open_file(client, "f");
+    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f", fd->inode())}));
+    group.stop(2);
+    group.start(2);
+    settle();
+    const auto set = client.send(Fsetattr{.fd = Fd::anonymous(fd->inode(), O_RDWR),
+                                          .stbuf = {.mtime = {.sec = 1000}},
+                                          .valid = setattr_valid::mtime});
+    EXPECT_TRUE(set) << describe(set.error());
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
