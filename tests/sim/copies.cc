@@ -28,7 +28,8 @@ Copy copy_at(const std::string& path) {
   copy.looks = fmt::format("{:o} {}:{} links {}", st.st_mode, st.st_uid, st.st_gid, copy.links);
   for (const auto& [name, value] : xattrs_of(path)) {
     // Counters of zero are as good as none.
-    const bool is_counter = name.starts_with("trusted.afr.") || name == "trusted.ec.dirty";
+    const bool is_counter = name.starts_with("trusted.afr.") || name == "trusted.ec.dirty" ||
+                            name == "trusted.ec.version";
     if (is_counter && value.find_first_not_of('\0') == std::string::npos) continue;
     if (name == "trusted.glusterfs.mdata" || name == "trusted.glusterfs.volume-id" ||
         name == "trusted.ashlar.posix-locks" || name == "trusted.ec.synced" ||

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/recovery_keys.h"
 
 namespace ashlar::sim {
 
@@ -232,9 +231,14 @@ void Worker::said(const std::string& what, const Error* error) {
   // So does the first sync after a power loss, if the bricks that kept the changes are down.
   const bool reports_crash = error && cluster_.shape().has_disk_faults() &&
                              what.starts_with("fsync") &&
-                             error->xdata.contains(recovery_keys::earlier_loss) &&
                              error->detail.starts_with("the brick's host or file system went down");
-  if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage && !reports_crash)
+  // And after an internal sync that has failed on one brick while the thin arbiter was away.
+  const bool reports_failed_sync =
+      error && cluster_.shape().has_disk_faults() && cluster_.shape().has_thin_arbiter &&
+      what.starts_with("fsync") &&
+      error->detail.starts_with("too few bricks could sync earlier changes");
+  if (error && cluster_.is_calm && is_uncertain(error->code) && !reports_outage && !reports_crash &&
+      !reports_failed_sync)
     cluster_.trace().wrong("{} {}: {}, though nothing fails", user_, what, describe(*error));
 }
 

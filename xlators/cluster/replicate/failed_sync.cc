@@ -67,7 +67,10 @@ Result<Void> take_sync_error(Group& group, GoodReplicas& replicas, Fd& fd) {
   if (open ? open->sync_errors_seen == syncs->error_count : syncs->is_reported) return Void{};
   if (open) open->sync_errors_seen = syncs->error_count;
   syncs->is_reported = true;
-  return std::unexpected(syncs->last_error);
+  Error error = syncs->last_error;
+  error.detail = "too few bricks could sync earlier changes" +
+                 (error.detail.empty() ? "" : ": " + error.detail);
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace ashlar::replicate
