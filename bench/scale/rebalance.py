@@ -26,7 +26,7 @@ def _requests(volume: Any) -> Counter[str]:
 
 
 @at_two_sizes("rebalance on more nodes", Cost("requests for each directory and brick", "requests", growth_at_most=1.5),
-              Cost("syncs for each directory and brick", "requests", growth_at_most=1.5),
+              Cost("syncs for each directory and brick", "requests", at_most=0.5, growth_at_most=1.5),
               Cost("time for each directory", "ms"), usual=30, smoke=20)
 def more_nodes(box: Any, count: int) -> Values:
     """The last node's brick is added to a volume whose directories have one file each."""

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/whole_commit.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/lost_writes.h"
@@ -136,9 +137,11 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
 /// cost  1 round trip; 3 more when a brick fails. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
-  const Fsyncdir full{.fd = op.fd};
+  Fsyncdir full{.fd = op.fd};
+  if (op.xdata.contains(whole_commit::key)) full.xdata.set_int(whole_commit::key, 1);
   Shield shield;
   Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, full);
+  if (whole_commit::is_confirmed_by_all(answers)) return Fsyncdir::Reply{.xdata = full.xdata};
   if (succeeded(answers) == group_.all()) return Fsyncdir::Reply{};
   const InodePtr directory = full.fd->inode();
   group_.log_disk_errors("a sync", directory->gfid(), answers);

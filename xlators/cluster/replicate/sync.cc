@@ -1,4 +1,5 @@
 // fsync and fsyncdir. failed_sync.h explains why a brick that failed is never asked again.
+#include "protocol/cluster/whole_commit.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -90,6 +91,8 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
     if (!is_enough() && !replicas_.is_gone(call, directory)) return raise(Errno::notconn);
     done = synced;
   }
+  if (!whole_commit::is_confirmed_by_all(answers))
+    (*answers[done.front()])->xdata.erase(whole_commit::key);
   return std::move(**answers[done.front()]);
 }
 

@@ -11,6 +11,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/whole_commit.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
@@ -385,6 +386,9 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
           !AnyOf<F, Fsync, Fsyncdir> && (is_gone(code) || code == Errno::nodata);
       if (!is_harmless) return std::move(*answers[child]);
     }
+    if constexpr (std::same_as<F, Fsyncdir>)
+      if (!whole_commit::is_confirmed_by_all(answers))
+        (*answers[0])->xdata.erase(whole_commit::key);
     typename F::Reply reply = std::move(**answers[0]);
     if constexpr (requires { reply.poststat; }) {
       if (!state) return reply;

@@ -8,6 +8,7 @@
 
 #include "protocol/bitrot.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/whole_commit.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
 
@@ -284,6 +285,15 @@ Result<Fsync::Reply> Index::fop(Call& call, Fsync& op) {
         "cannot add <gfid:{}> to the heal index after its sync has failed: {}; self-heal may miss "
         "it until a client reads it",
         file->gfid().text(), describe(added.error()));
+  return reply;
+}
+
+/// storage/posix commits the whole journal with each directory.
+Result<Fsyncdir::Reply> Index::fop(Call& call, Fsyncdir& op) {
+  const bool is_asked = op.xdata.contains(whole_commit::key);
+  Result<Fsyncdir::Reply> reply = next(call, op);
+  if (reply && is_asked && !recovery_.unverified_since())
+    reply->xdata.set_int(whole_commit::key, 1);
   return reply;
 }
 

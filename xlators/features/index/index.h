@@ -76,6 +76,7 @@ class Index final : public Xlator {
   Result<Put::Reply> fop(Call& call, Put& op) override;
   Result<Fxattrop::Reply> fop(Call& call, Fxattrop& op) override;
   Result<Fsync::Reply> fop(Call& call, Fsync& op) override;
+  Result<Fsyncdir::Reply> fop(Call& call, Fsyncdir& op) override;
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
   Result<Write::Reply> fop(Call& call, Write& op) override;

@@ -1,5 +1,6 @@
 // The walk over the directories: in which order, how many at once, and the steps of one visit.
 #include <dirent.h>
+#include <fcntl.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/shard_directory.h"
+#include "protocol/cluster/whole_commit.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -48,8 +50,8 @@ bool Rebalance::comes_last(const Loc& name) const {
          name.name == shard::directory_name;
 }
 
-/// Takes the directories that are visited together. Their round trips overlap, and a brick's file
-/// system commits their syncs together.
+/// Takes the directories that are visited together. Their round trips overlap, and they share
+/// their syncs.
 std::deque<Rebalance::Directory> Rebalance::take_batch(std::vector<Unvisited>& ahead,
                                                        const Checkpoint* checkpoint) const {
   // A visit has requests in progress on all subvolumes, so many subvolumes mean a small batch.
@@ -109,19 +111,53 @@ void Rebalance::visit_together(std::deque<Directory>& batch) {
     if (one.outcome) one.outcome = done;
     return Void{};
   };
+  const std::uint64_t connections = context_.connection_changes;
+  const bool is_shared = batch.size() > 1 && !is_node_job();
+  const auto sync_together = [&](bool Directory::* needs_sync, bool Directory::* is_done) {
+    if (!is_shared || std::ranges::none_of(batch, needs_sync) || !commit_bricks(connections))
+      return;
+    for (Directory& one : batch) one.*is_done = true;
+  };
   parallel(batch, [&](Directory& one) { return step(one, &Rebalance::open_directory); });
+  sync_together(&Directory::is_new, &Directory::is_synced);
   parallel(batch, [&](Directory& one) {
-    one.defers_linked_files = batch.size() > 1 && !is_node_job();
+    one.defers_linked_files = is_shared;
     step(one, &Rebalance::read_directory);
+    return one.deferred.empty() ? step(one, &Rebalance::check_complete) : Void{};
+  });
+  sync_together(&Directory::is_complete, &Directory::is_committed);
+  parallel(batch, [&](Directory& one) {
     return one.deferred.empty() ? step(one, &Rebalance::complete_directory) : Void{};
   });
   for (Directory& one : batch) {
     if (one.deferred.empty()) continue;
     reached("rebalance: files with hard links migrate after their batch");
-    one.defers_linked_files = false;
+    one.defers_linked_files = one.is_committed = false;
     step(one, &Rebalance::read_directory);
+    step(one, &Rebalance::check_complete);
     step(one, &Rebalance::complete_directory);
   }
+}
+
+/// Tries to sync all directories with one request to each subvolume that stays. If this returns
+/// false, each directory needs its own sync, which reports what a brick has lost or missed.
+/// connection_changes  the count from before the first change that is to be synced
+/// Suspends; cost 1 round trip
+bool Rebalance::commit_bricks(std::uint64_t connection_changes) {
+  if (!options_.ensure_durability || command_ == Command::class_dry_run) return false;
+  const auto confirmations = parallel(all_, [&](Child child) -> Result<bool> {
+    if (is_decommissioned_[child]) return true;
+    Call call = call_;
+    Fsyncdir sync{.fd = Fd::anonymous(inodes().root(), O_RDONLY)};
+    sync.xdata.set_int(whole_commit::key, 1);
+    TRY(const Fsyncdir::Reply reply, at(child, call, sync));
+    return reply.xdata.contains(whole_commit::key);
+  });
+  if (context_.connection_changes != connection_changes) return false;
+  for (const Result<bool>& confirmed : confirmations)
+    if (!confirmed.value_or(false)) return false;
+  reached("rebalance: one sync covers the directories of a batch");
+  return true;
 }
 
 /// Looks the directory up on all subvolumes, which heals it.
@@ -192,7 +228,6 @@ Result<Void> Rebalance::prepare_directory(Directory& directory) {
   }
   directory.has_commit_hash = directory.layout->commit() == commit_hash();
   if (!is_node_job() && !is_class_task()) TRY_VOID(reassign_mds(directory.origin.name, inode));
-  if (directory.is_new) TRY_VOID(sync_once(directory));
   directory.is_prepared = true;
   return Void{};
 }
@@ -213,21 +248,29 @@ Result<Void> Rebalance::read_directory(Directory& directory) {
   return Void{};
 }
 
-/// The last step of a visit. The commit hash makes a miss on the hashed subvolume final, so
-/// subdirectories must exist there too, and all names must be durable. Suspends
-Result<Void> Rebalance::complete_directory(Directory& directory) {
+/// The commit hash makes a miss on the hashed subvolume final, so subdirectories must exist there
+/// too. Suspends
+Result<Void> Rebalance::check_complete(Directory& directory) {
   if (is_node_job()) return Void{};
   const bool completes = is_class_task() ? commit_hash() && !directory.has_commit_hash
                                          : command_ != Command::fix_layout;
   std::set<std::string> names;
   for (const auto& [entry, gfid] : directory.subdirectories) names.insert(names.end(), entry);
-  if (completes && directory.is_consistent && !directory.scope.is_trash() && !is_ending() &&
-      heal_.complete_directories(call_, directory.inode, names)) {
-    TRY_VOID(sync_all(directory.inode));
+  directory.is_complete = completes && directory.is_consistent && !directory.scope.is_trash() &&
+                          !is_ending() && heal_.complete_directories(call_, directory.inode, names);
+  return Void{};
+}
+
+/// The last step of a visit. All names must be durable before the commit hash. A job leaves the
+/// sync of a directory without migrations to the final crawl. Suspends
+Result<Void> Rebalance::complete_directory(Directory& directory) {
+  if (is_node_job()) return Void{};
+  if (directory.is_complete) {
+    if (!directory.is_committed) TRY_VOID(sync_all(directory.inode));
     write_commit_hash(directory.inode, *directory.layout);
     return Void{};
   }
-  return is_class_task() ? Void{} : sync_once(directory);
+  return is_class_task() && !directory.is_new ? Void{} : sync_once(directory);
 }
 
 /// For a directory whose files are not to migrate. Suspends

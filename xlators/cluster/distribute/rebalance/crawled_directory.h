@@ -26,7 +26,9 @@ struct Rebalance::Directory {
   bool is_consistent = true;     ///< Every name's hashed subvolume has the data or a linkto file.
   bool is_new = false;           ///< This visit has written the layout.
   bool has_commit_hash = false;  ///< `layout` has the one that this task writes.
+  bool is_complete = false;      ///< It may get the commit hash once it is synced.
   bool is_synced = false;
+  bool is_committed = false;  ///< A sync of the whole batch has followed its listing.
   Mutex syncing;
   /// While this is set, the files with hard links that are to migrate go to `deferred`. A second
   /// listing then considers only those.

@@ -127,7 +127,9 @@ class Rebalance : Component {
   Result<Void> open_directory(Directory& directory);
   Result<Void> prepare_directory(Directory& directory);
   Result<Void> read_directory(Directory& directory);
+  Result<Void> check_complete(Directory& directory);
   Result<Void> complete_directory(Directory& directory);
+  bool commit_bricks(std::uint64_t connection_changes);
   Result<Void> find_subdirectories(Directory& directory);
 
   // resumption.cc

@@ -11,6 +11,7 @@
 #include <set>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/whole_commit.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
@@ -174,6 +175,25 @@ TEST_F(WriteBackTest, ADamagedCopyIsHealedThoughNoClientUsesTheFileAgain) {
     scene.group.stop(1);
     settle();
     EXPECT_TRUE(scene.is_read_right());
+  });
+}
+
+TEST_F(WriteBackTest, ASetConfirmsAWholeCommitOnlyIfAllBricksAreUpAndVerified) {
+  with_each_form([](WriteBackScene& scene) {
+    const auto is_confirmed = [&] {
+      Fsyncdir sync{.fd = Fd::anonymous(scene.writer.root(), O_RDONLY)};
+      sync.xdata.set_int(whole_commit::key, 1);
+      const auto reply = scene.writer.send(sync);
+      return reply && reply->xdata.contains(whole_commit::key);
+    };
+    EXPECT_TRUE(is_confirmed());
+    scene.group.cut_power(1);
+    settle();
+    EXPECT_FALSE(is_confirmed());
+    scene.group.start(1);
+    settle();
+    EXPECT_FALSE(is_confirmed());
+    EXPECT_FALSE(is_confirmed());
   });
 }
 

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <set>
 
+#include "protocol/cluster/whole_commit.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
@@ -268,9 +269,14 @@ class CountsRequests final : public EveryFopXlator<CountsRequests> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     ++requests;
-    if constexpr (std::same_as<F, Fsyncdir>) synced.insert(op.fd->inode()->gfid());
-    return next(call, op);
+    Result<typename F::Reply> reply = next(call, op);
+    if constexpr (std::same_as<F, Fsyncdir>) {
+      synced.insert(op.fd->inode()->gfid());
+      if (reply && commits_whole) reply->xdata.set_int(whole_commit::key, 1);
+    }
+    return reply;
   }
+  static inline bool commits_whole = false;  ///< As features/index, which these bricks lack.
   static inline std::size_t requests = 0;
   static inline std::multiset<Gfid> synced;
 };
@@ -284,6 +290,7 @@ class LongTask : public WholeTask {
     above_leaves = &module;
     CountsRequests::requests = 0;
     CountsRequests::synced.clear();
+    CountsRequests::commits_whole = false;
   }
   static std::string leaf(int i) { return fmt::format("p{}/d{}", i % 5, i); }
   static void make_leaves(PathClient user, int count, int files_in_each = 1) {
@@ -333,6 +340,22 @@ class LongTask : public WholeTask {
     return static_cast<double>(CountsRequests::requests) / static_cast<double>(nodes * directories);
   }
 };
+
+TEST_F(LongTask, ABatchSharesItsSyncsIfTheBricksConfirmThem) {
+  constexpr int directories = 100;
+  for (const bool confirms : {true, false})
+    with(3, [&] {
+      make_leaves(client({0, 1}), directories, 0);
+      count_requests();
+      CountsRequests::commits_whole = confirms;
+      process({{"commit-hash", "77"}})->run();
+      for (int i = 0; i < directories; ++i) EXPECT_EQ(range_on(2, leaf(i))->commit, 77U);
+      if (confirms)
+        EXPECT_LE(CountsRequests::synced.size(), 3U * directories / 2);
+      else
+        EXPECT_GE(CountsRequests::synced.size(), 3U * directories);
+    });
+}
 
 TEST_F(LongTask, ABrickGetsNoMoreRequestsOnMoreNodes) {
   const double on_three = requests_with_nodes(3, 40, 1);
