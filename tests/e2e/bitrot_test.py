@@ -234,3 +234,37 @@ def test_the_commands_answer_as_in_glusterfs(box):
     done("disable", "success bitrot disabled for volume vol")
     refused("disable", "Bitrot is not enabled on volume vol")
     wait_for("the removal of the checksums", lambda: not (volume.brick / ".glusterfs/checksums").exists())
+
+
+def test_a_kill_costs_only_changed_files_their_checksums(box):
+    volume = Volume.create(box.node())
+    only_ashlar(volume, "has no block checksums")
+    mount = volume.node.mount(volume.node, volume.name)
+    for name, blocks in (("small", 1), ("large", 40), ("changed", 40)):
+        (mount / name).write_bytes(os.urandom(blocks * BLOCK))
+    enable(volume)
+    with open(mount / "changed", "r+b") as file:
+        file.write(b"new")
+    mount.unmount()
+    for name, block in (("small", 0), ("large", 30), ("changed", 30)):
+        flip(volume.brick / name, block * BLOCK)
+    for _ in range(2):
+        volume.kill_brick()
+        volume.restart_brick()
+        wait_until_idle(volume)
+    scrub(volume)
+    assert total(volume, "errorCount") == 2
+
+
+def test_a_scrub_that_has_just_begun_survives_a_kill(box):
+    volume = Volume.create(box.node())
+    only_ashlar(volume, "has no block checksums")
+    (volume.node.mount(volume.node, volume.name) / "file").write_text("data")
+    enable(volume)
+    # With this throttle, the listing of the handles alone outlasts the kill.
+    bitrot(volume, "scrub-throttle", "lazy")
+    bitrot(volume, "scrub", "ondemand")
+    volume.kill_brick()
+    volume.restart_brick()
+    wait_until_idle(volume)
+    assert total(volume, "scrubbedFiles") == 1

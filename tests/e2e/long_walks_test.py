@@ -67,8 +67,6 @@ def brick_log(volume):
 def test_a_scrub_continues_after_a_kill_and_misses_no_file(box):
     volume = filled_volume(box)
     bitrot.enable(volume)
-    volume.stop()  # a kill would discard the checksums that the same process has computed
-    volume.start()
     paths = sorted(volume.brick.glob("d*/f*"), key=lambda path: path.stat().st_ino)
     bitrot.flip(paths[-1], 0)
     with slowed_down(volume):

@@ -59,9 +59,9 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   TRY_VOID(brick->check_root_handle());
   TRY_VOID(brick->prepare_landfill(log));
   TRY_VOID(brick->prepare_unlink(log));
+  brick->begin_cache_epoch(log);
   TRY_VOID(brick->open_checksums(log));
   TRY_VOID(brick->own_root());
-  brick->begin_cache_epoch(log);
   if (const Errno opened = brick->changes_->open(brick->private_dir()); opened != Errno::ok)
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +
@@ -238,7 +238,7 @@ Result<Void> Brick::open_checksums(const Log& log) {
   checksums_ = std::make_unique<Checksums>(*this, log);
   Epochs& epochs = checksums_->epochs();
   const std::optional<std::uint32_t> generation = config_.checksum_generation;
-  if (generation && epochs.enable(*generation) == Errno::ok) return Void{};
+  if (generation && epochs.enable(*generation, cache_epoch_) == Errno::ok) return Void{};
   if (const Errno code = epochs.disable(); code != Errno::ok)
     return fail(code, "cannot invalidate the checksums of " + path() + because(code) +
                           "; repair the file system or replace the brick");

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 #include <sstream>
 
 #include "core/files.h"
@@ -14,11 +15,9 @@ namespace ashlar::posix {
 namespace {
 
 constexpr std::size_t invalid_ranges_max = 16;
-/// Releases that know only version 1 do not maintain the lengths of files. They discard a record of
-/// version 2, and so all checksums, before they change a file.
-constexpr int epoch_record_version = 2, epoch_record_version_without_lengths = 1;
-/// The current epoch and the two before it can have changes that are not on the disk.
-constexpr std::uint32_t unsynced_epochs = 3;
+/// A release discards a record of a later version, and so all checksums, before it changes a file.
+/// Version 1 does not maintain the lengths of files, and version 2 knows no computed stamps.
+constexpr int epoch_record_version = 3, epoch_record_version_without_lengths = 1;
 
 }  // namespace
 
@@ -29,19 +28,26 @@ Epochs::Change::Change(Epochs& epochs) : counter_(&epochs.unchecked_changes_) {
     --*counter_;
   }
   const std::lock_guard lock(epochs.mutex_);
-  counter_ = &epochs.changes_[epochs.record_.current.epoch % 2];
+  counter_ = &epochs.changes_[epochs.record_.epoch % 2];
   ++*counter_;
   keeps_checksums_ = true;
 }
 
-/// Moves on so far that no existing stamp is recent any more.
-void Epochs::Record::skip_recent(bool are_valid) {
-  if (!are_valid) invalid.emplace_back(current.epoch + 1 - unsynced_epochs, current.epoch);
+void Epochs::Record::invalidate_recent(Computed computed) {
+  if (computed == Computed::invalid) decide_unsynced(Computed::invalid);
+  invalid.push_back({.first = epoch + 1 - unsynced_epochs, .last = epoch, .computed = computed});
   if (invalid.size() > invalid_ranges_max) {
     invalid[1].first = invalid[0].first;
+    invalid[1].computed = std::min(invalid[0].computed, invalid[1].computed);
     invalid.erase(invalid.begin());
   }
-  current.epoch += unsynced_epochs + 1;
+  skip_recent();
+}
+
+/// The checksums that have survived a kill in the page cache have now been synced, or lost.
+void Epochs::Record::decide_unsynced(Computed outcome) {
+  for (InvalidRange& range : invalid)
+    if (range.computed == Computed::unsynced) range.computed = outcome;
 }
 
 std::optional<Epochs::Record> Epochs::read() const {
@@ -51,14 +57,23 @@ std::optional<Epochs::Record> Epochs::read() const {
   Record record;
   int version = 0;
   std::size_t ranges = 0;
-  words >> version >> record.current.generation >> record.current.epoch >> record.is_stopped >>
-      ranges;
+  words >> version >> record.generation >> record.epoch >> record.is_stopped >> ranges;
   record.lacks_lengths = version == epoch_record_version_without_lengths;
-  if ((version != epoch_record_version && !record.lacks_lengths) || ranges > invalid_ranges_max)
+  if (version < epoch_record_version_without_lengths || version > epoch_record_version ||
+      ranges > invalid_ranges_max)
     return {};
   record.invalid.resize(ranges);
-  for (auto& [first, last] : record.invalid) words >> first >> last;
-  if (!words || record.current.generation == 0 || record.current.epoch < unsynced_epochs) return {};
+  for (InvalidRange& range : record.invalid) words >> range.first >> range.last;
+  if (version == epoch_record_version) {
+    words >> record.cache_hash;
+    for (InvalidRange& range : record.invalid) {
+      unsigned computed = 0;
+      words >> computed;
+      if (computed > static_cast<unsigned>(Computed::synced)) return {};
+      range.computed = static_cast<Computed>(computed);
+    }
+  }
+  if (!words || record.generation == 0 || record.epoch < unsynced_epochs) return {};
   return record;
 }
 
@@ -66,10 +81,13 @@ std::optional<Epochs::Record> Epochs::read() const {
 /// The name of a new file need not be. The first checkpoint syncs it, and a power loss before that
 /// invalidates all checksums of the generation whether the file survives or not.
 Errno Epochs::commit(Record record) {
-  std::string text =
-      fmt::format("{} {} {} {:d} {}\n", epoch_record_version, record.current.generation,
-                  record.current.epoch, record.is_stopped, record.invalid.size());
-  for (const auto& [first, last] : record.invalid) text += fmt::format("{} {}\n", first, last);
+  std::string text = fmt::format("{} {} {} {:d} {}\n", epoch_record_version, record.generation,
+                                 record.epoch, record.is_stopped, record.invalid.size());
+  for (const InvalidRange& range : record.invalid)
+    text += fmt::format("{} {}\n", range.first, range.last);
+  text += std::to_string(record.cache_hash);
+  for (const InvalidRange& range : record.invalid)
+    text += fmt::format(" {}", static_cast<unsigned>(range.computed));
   text.resize(disk_sector_bytes - 1, ' ');
   text += '\n';
   const Errno written = overwrite_sector(file_name, text, SyncPolicy::contents, directory_);
@@ -79,13 +97,20 @@ Errno Epochs::commit(Record record) {
   return Errno::ok;
 }
 
-Errno Epochs::enable(std::uint32_t new_generation) {
+Errno Epochs::enable(std::uint32_t new_generation, const std::string& cache_epoch) {
   const std::lock_guard turn(transition_);
-  Record record = read().value_or(
-      Record{.current = {std::max(new_generation, 1u), unsynced_epochs}, .invalid = {}});
+  Record record =
+      read().value_or(Record{.generation = std::max(new_generation, 1u), .epoch = unsynced_epochs});
   const bool was_stopped = std::exchange(record.is_stopped, false);
   const bool lacks_lengths = std::exchange(record.lacks_lengths, false);
-  record.skip_recent(was_stopped);
+  const std::size_t cache_hash = std::hash<std::string>{}(cache_epoch);
+  const bool has_same_cache = std::exchange(record.cache_hash, cache_hash) == cache_hash;
+  if (was_stopped) {
+    record.decide_unsynced(Computed::synced);
+    record.skip_recent();
+  } else {
+    record.invalidate_recent(has_same_cache ? Computed::unsynced : Computed::invalid);
+  }
   if (const Errno stored = commit(std::move(record)); stored != Errno::ok) return stored;
   if (!was_stopped || lacks_lengths) has_invalidated_ = true;
   is_enabled_ = true;
@@ -110,12 +135,14 @@ Errno Epochs::advance(bool is_synced) {
   if (!is_enabled_) return Errno::ok;
   has_failed_sync_ = has_failed_sync_ || !is_synced;
   Record record = record_;
-  if (has_failed_sync_)
-    record.skip_recent(false);
-  else if (changes_[(record.current.epoch - 1) % 2] == 0)
-    ++record.current.epoch;
-  else
+  if (has_failed_sync_) {
+    record.invalidate_recent(Computed::invalid);
+  } else if (changes_[(record.epoch - 1) % 2] == 0) {
+    record.decide_unsynced(Computed::synced);
+    ++record.epoch;
+  } else {
     return Errno::ok;  // the epoch lasts until the changes of the previous one have ended
+  }
   if (const Errno stored = commit(std::move(record)); stored != Errno::ok) return stored;
   if (std::exchange(has_failed_sync_, false)) has_invalidated_ = true;
   return Errno::ok;
@@ -134,20 +161,21 @@ Errno Epochs::copy_to(int directory) {
   if (!is_enabled_) return Errno::ok;
   Record record = record_;
   record.is_stopped = !has_failed_sync_;
+  record.cache_hash = 0;
   return Epochs(directory).commit(std::move(record));
 }
 
 Stamp Epochs::current() const {
   const std::lock_guard lock(mutex_);
-  return record_.current;
+  return {.generation = record_.generation, .marked_epoch = record_.epoch};
 }
 
 bool Epochs::is_valid(Stamp stamp) const {
   const std::lock_guard lock(mutex_);
-  return is_enabled_ && stamp.generation == record_.current.generation &&
-         stamp.epoch <= record_.current.epoch &&
-         std::ranges::none_of(record_.invalid, [&](const auto& range) {
-           return range.first <= stamp.epoch && stamp.epoch <= range.second;
+  return is_enabled_ && stamp.generation == record_.generation && stamp.epoch() <= record_.epoch &&
+         std::ranges::none_of(record_.invalid, [&](const InvalidRange& range) {
+           return range.first <= stamp.epoch() && stamp.epoch() <= range.last &&
+                  (!stamp.is_computed() || range.computed == Computed::invalid);
          });
 }
 

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -15,10 +16,17 @@
 
 namespace ashlar::posix {
 
-/// When a file was last changed.
+/// When a file or its checksums were last changed.
 struct Stamp {
+  /// Set in `marked_epoch` if the scrubber has computed the checksums and no change has begun since.
+  /// A kill cannot separate such checksums from their data; only the loss of the page cache can.
+  static constexpr std::uint32_t computed_bit = 1u << 30;
+
   std::uint32_t generation = 0;  ///< Drawn when checksums are switched on; never 0.
-  std::uint32_t epoch = 0;
+  std::uint32_t marked_epoch = 0;
+
+  std::uint32_t epoch() const { return marked_epoch & ~computed_bit; }
+  bool is_computed() const { return (marked_epoch & computed_bit) != 0; }
 };
 
 /// An epoch is the time between two checkpoints of features/index. The data and the checksums of
@@ -50,7 +58,8 @@ class Epochs {
   explicit Epochs(int directory) : directory_(directory) {}
 
   /// Continues the generation that the file records, or else begins `new_generation`.
-  Errno enable(std::uint32_t new_generation);
+  /// cache_epoch  see Brick::cache_epoch()
+  Errno enable(std::uint32_t new_generation, const std::string& cache_epoch);
   /// Invalidates all checksums.
   Errno disable();
   /// Begins the next epoch after a checkpoint. If the sync has failed, it invalidates the last
@@ -71,13 +80,26 @@ class Epochs {
   bool take_invalidation() { return has_invalidated_.exchange(false); }
 
  private:
+  /// What holds for the computed stamps in an invalid range. The values are stored.
+  enum class Computed : std::uint8_t { invalid = 0, unsynced = 1, synced = 2 };
+  struct InvalidRange {
+    std::uint32_t first = 0, last = 0;
+    Computed computed = Computed::invalid;
+  };
   struct Record {
-    Stamp current;
+    std::uint32_t generation = 0, epoch = 0;
     bool is_stopped = false;
     bool lacks_lengths = false;  ///< It was written by a release that records no lengths.
-    std::vector<std::pair<std::uint32_t, std::uint32_t>> invalid;  ///< First and last epochs.
-    void skip_recent(bool are_valid);
+    std::size_t cache_hash = 0;  ///< Of the writer's cache epoch; 0 if that is unknown.
+    std::vector<InvalidRange> invalid = {};
+    /// Moves on so far that no existing stamp is recent any more.
+    void skip_recent() { epoch += unsynced_epochs + 1; }
+    void invalidate_recent(Computed computed);
+    void decide_unsynced(Computed outcome);
   };
+  /// The current epoch and the two before it can have changes that are not on the disk.
+  static constexpr std::uint32_t unsynced_epochs = 3;
+
   std::optional<Record> read() const;
   Errno commit(Record record);
 

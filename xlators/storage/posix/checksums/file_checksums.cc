@@ -86,13 +86,13 @@ Result<FileChecksums::Record> FileChecksums::read_record(const Node& node) {
   std::array<char, sizeof(Record)> bytes{};
   const ssize_t got = node.get_xattr(checksums_xattr, bytes.data(), bytes.size());
   if (got < 0 && got != -ENODATA && got != -ERANGE) return fail(static_cast<Errno>(-got));
-  if ((std::bit_cast<Record>(bytes).stamp.epoch & has_length_field) == 0) {
+  if ((std::bit_cast<Record>(bytes).stamp.marked_epoch & has_length_field) == 0) {
     const std::span rest = std::span(bytes).subspan(sizeof(Stamp));
     std::shift_right(rest.begin(), rest.end(), sizeof(Record::length_plus_one));
     std::ranges::fill(rest.first(sizeof(Record::length_plus_one)), '\0');
   }
   auto record = std::bit_cast<Record>(bytes);
-  record.stamp.epoch &= ~has_length_field;
+  record.stamp.marked_epoch &= ~has_length_field;
   return record;
 }
 
@@ -199,11 +199,11 @@ void FileChecksums::restart(bool is_complete) {
 Errno FileChecksums::update_stamp(const Node& node) {
   for (;;) {
     const Stamp now = owner_.epochs().current(), old = record_.stamp;
-    if (old.epoch == now.epoch || !owner_.epochs().is_valid(old)) return Errno::ok;
-    record_.stamp.epoch = now.epoch;
+    if (old.marked_epoch == now.marked_epoch || !owner_.epochs().is_valid(old)) return Errno::ok;
+    record_.stamp = now;
     Errno outcome = store(node);
     // An fsync of the file would take the report of a write-back error away from its writer.
-    if (outcome == Errno::ok && old.epoch + 1 < owner_.epochs().current().epoch)
+    if (outcome == Errno::ok && old.epoch() + 1 < owner_.epochs().current().epoch())
       outcome = owner_.brick().commit_metadata();
     if (outcome == Errno::ok) continue;
     record_.stamp = old;
@@ -249,7 +249,7 @@ Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {
 
 Errno FileChecksums::store(const Node& node) {
   Record record = record_;
-  record.stamp.epoch |= has_length_field;
+  record.stamp.marked_epoch |= has_length_field;
   std::string_view bytes(reinterpret_cast<const char*>(&record), sizeof record);
   bytes = bytes.substr(0, bytes.find_last_not_of('\0') + 1);
   const Errno stored = node.set_xattr(checksums_xattr, bytes, 0);
@@ -331,7 +331,11 @@ void FileChecksums::extend(const Node& node, const Sums& sums,
   if (record_.renewed_up_to == 0) return;
   const std::uint64_t first = record_.renewed_up_to - 1;
   record_.renewed_up_to = length ? 0 : record_.renewed_up_to + sums.size();
-  if (length) record_.length_plus_one = *length + 1;
+  if (length) {
+    record_.length_plus_one = *length + 1;
+    // The xattr is written after the checksum file, and the next change first removes this bit.
+    record_.stamp.marked_epoch |= Stamp::computed_bit;
+  }
   // A hole stays one in the checksum file.
   const bool is_hole = std::ranges::all_of(sums, [](std::uint32_t sum) { return sum == 0; });
   discard_after(node, is_hole ? store(node) : store_sums(node, first, sums, true));
@@ -380,7 +384,7 @@ void FileChecksums::report_bad(Blocks blocks, BlockFault fault) const {
 void FileChecksums::report_mismatch(Blocks blocks) {
   std::unique_lock lock(mutex_);
   const bool is_synced =
-      covered_blocks() > 0 && record_.stamp.epoch + 2 < owner_.epochs().current().epoch;
+      covered_blocks() > 0 && record_.stamp.epoch() + 2 < owner_.epochs().current().epoch();
   lock.unlock();
   report_bad(blocks, is_synced ? BlockFault::corrupt : BlockFault::suspect);
 }

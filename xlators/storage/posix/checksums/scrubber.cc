@@ -113,6 +113,7 @@ Result<Void> Scrubber::start_scrub() {
   scrub_.rewind();
   is_woken_ = true;
   woken_.notify_all();
+  save();  // a kill before the next periodic save would cancel the scrub
   return Void{};
 }
 
@@ -175,7 +176,7 @@ void Scrubber::follow_option() {
   }
   const auto generation = static_cast<std::uint32_t>(lane_.random());
   const Errno outcome = offload([&] {
-    if (is_wanted) return checksums_.epochs().enable(generation);
+    if (is_wanted) return checksums_.epochs().enable(generation, checksums_.brick().cache_epoch());
     const Errno disabled = checksums_.epochs().disable();
     return disabled == Errno::ok ? checksums_.remove_all() : disabled;
   });

@@ -35,6 +35,7 @@ class Scrubber {
   /// Ends the fiber and saves the state. Suspends.
   void stop();
 
+  /// Suspends.
   /// errors  busy: a scrub is running · inval: checksums are off
   Result<Void> start_scrub();
   /// Computes the checksums that files lack, before it goes on with a scrub.
