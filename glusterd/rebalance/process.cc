@@ -86,8 +86,9 @@ RebalanceProcess::RebalanceProcess(Lane& lane, const Settings& settings, Rebalan
 
 Result<Void> RebalanceProcess::run() {
   backoff_.count_start(lane_.now());
-  // A dry run that starts over counts the same files again.
-  if (spec_.command != RebalanceCommand::class_dry_run) earlier_counts_ = progress_.counts;
+  // The process of a task reads its earlier counts from the disk, and a dry run that starts over
+  // counts the same files again.
+  if (spec_.command == RebalanceCommand::class_run) earlier_counts_ = progress_.counts;
   const std::uint32_t hash = spec_.part == RebalanceSpec::Part::whole
                                  ? commit_hash_at(lane_.wall_time())
                                  : commit_hash_of_jobs(spec_.task);

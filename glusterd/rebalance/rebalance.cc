@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "core/report.h"
 #include "glusterd/state/json_text.h"
@@ -16,6 +17,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Nanos poll_interval = seconds(1);
+// A restarted glusterd shows the saved counts until the processes answer.
+constexpr std::uint64_t polls_per_save = 5;
 constexpr Nanos job_reply_timeout = seconds(5);
 // How long an unresponsive node is awaited when no other job is running.
 constexpr Nanos silent_node_timeout = seconds(10);
@@ -122,7 +125,8 @@ void Rebalances::poll_jobs(const std::string& volume, JobAction action) {
     NodeJob& job = *asked[i];
     if (answers[i]) {
       entry.silent_since.erase(job.node);
-      job.progress = *answers[i];
+      const RebalanceCounts earlier = std::exchange(job.progress, *answers[i]).counts;
+      job.progress.counts.keep_at_least(earlier);
       (job.progress.is_running() ? is_any_awaited : has_any_ended) = true;
       continue;
     }
@@ -186,7 +190,8 @@ bool Rebalances::ask(const std::string& volume, bool stops) {
   RebalanceProcess& process = process_of(volume);
   if (!process.ask(stops)) return false;
   task.status = process.progress().status;
-  task.counts = process.progress().counts;
+  const RebalanceCounts earlier = std::exchange(task.counts, process.progress().counts);
+  task.counts.keep_at_least(earlier);
   if (task.is_running()) return true;
   save(volume, task);
   post_end_of_task(lane_, volume, task);
@@ -279,13 +284,15 @@ void Rebalances::end_orphaned_jobs() {
 
 void Rebalances::supervise() {
   end_orphaned_jobs();
-  while (!is_closing_) {
+  for (std::uint64_t poll = 1; !is_closing_; ++poll) {
     std::vector<std::string> volumes;
     for (const auto& [volume, entry] : entries_)
       if (entry.task.is_running()) volumes.push_back(volume);
     for (const std::string& volume : volumes) {
       const std::lock_guard lock(changing_);
-      if (is_closing_ || !is_running(volume) || ask(volume, false)) continue;
+      if (is_closing_ || !is_running(volume)) continue;
+      if (poll % polls_per_save == 0) save(volume, entries_.at(volume).task);
+      if (ask(volume, false)) continue;
       process_of(volume).ensure_running();
       ask(volume, false);
     }

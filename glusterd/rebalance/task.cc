@@ -14,6 +14,13 @@ void RebalanceCounts::add_earlier(const RebalanceCounts& earlier) {
   run_time_s += earlier.run_time_s;
 }
 
+void RebalanceCounts::keep_at_least(const RebalanceCounts& earlier) {
+  files = std::max(files, earlier.files);
+  bytes = std::max(bytes, earlier.bytes);
+  scanned = std::max(scanned, earlier.scanned);
+  run_time_s = std::max(run_time_s, earlier.run_time_s);
+}
+
 nlohmann::json progress_json(const RebalanceProgress& progress) {
   const RebalanceCounts& counts = progress.counts;
   nlohmann::json json = {{"status", static_cast<int>(progress.status)},

@@ -41,6 +41,9 @@ struct RebalanceCounts {
   /// Adds the counts of an earlier process. Files that it scanned, skipped or failed on are not
   /// added, because this process visits them again or has their counts from its checkpoint.
   void add_earlier(const RebalanceCounts& earlier);
+  /// Keeps the counts from falling below those of an earlier report. A restarted process reports
+  /// zeros until it has read its checkpoint.
+  void keep_at_least(const RebalanceCounts& earlier);
 };
 
 /// The status that a rebalance process reports.

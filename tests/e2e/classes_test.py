@@ -454,6 +454,21 @@ def test_a_run_gives_way_to_other_work(box):
         assert {path.name: path.read_text() for path in tree.path.iterdir()} == {f"file{n}": str(n) for n in range(30)}
 
 
+def test_a_run_waits_for_a_brick_that_is_not_connected_yet(box):
+    volume = DiskVolume.create(box.node())
+    add_class(volume, "cold", 1)
+    (mount(volume) / "file").write_text("data")
+    command(volume, "rule", "add", "all", "cold", "name", "*")
+    volume.kill_brick(index=1)
+    volume.set("cluster.class-interval", "1s")
+    log = volume.node.logs / "vol-classes.log"
+    wait_for("a run", lambda: log.exists() and "rebalance begins" in log.read_text())
+    volume.start("force")
+    wait_for("the file to move", lambda: "ends: 1 files" in log.read_text())
+    assert classes_on_bricks(volume) == {"file": "cold"}
+    assert "rebalance failed" not in log.read_text()
+
+
 def test_a_full_class_overflows_and_health_warns(box):
     volume = DiskVolume.create(box.node())
     store = box.new_store(size_mib=400, kind="xfs")

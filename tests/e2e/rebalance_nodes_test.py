@@ -178,6 +178,32 @@ def test_a_task_waits_for_a_brick_and_a_new_process_resumes_it(box):
     check_bricks(grown.volume)
 
 
+@timeout(300)
+def test_moved_files_stay_counted_when_all_glusterds_and_processes_are_killed(box):
+    grown = Grown(box, 1500)
+
+    def places():
+        return {(brick, path) for brick in grown.volume.bricks for path in data_files(brick)}
+
+    before = places()
+    grown.start()
+    seen = wait_for("the first files", lambda: (n := int(report(grown.volume, *REBALANCE)["files"])) > 100 and n)
+    for node in grown.nodes:
+        node.kill_glusterd()
+    for pid in filter(None, map(mover, grown.nodes)):
+        os.kill(pid, signal.SIGKILL)
+    moved_at_kill = len(places() - before)
+    for node in grown.nodes:
+        node.start_glusterd()
+    wait_for("the pool", lambda: all(node.gluster("volume", *REBALANCE, "status", check=False).returncode == 0
+                                     for node in grown.nodes))
+    grown.expect_done(*REBALANCE)
+    moved = len(places() - before)
+    assert seen <= moved_at_kill < moved
+    # Each of the three processes had up to two migrations in progress.
+    assert moved - 6 <= int(report(grown.volume, *REBALANCE)["files"]) <= moved
+
+
 def _on_a_terminal(node, *words):
     ours, theirs = pty.openpty()
     try:

@@ -60,5 +60,7 @@ inline constexpr std::chrono::seconds crawl_pause{2};
 inline constexpr int reassign_mds = 8;
 /// How long a per-node job waits for the first job to write the commit hash.
 inline constexpr std::chrono::seconds first_job_timeout{30};
+/// How long a class run waits at its start for subvolumes that are not connected.
+inline constexpr std::chrono::seconds class_run_connect_timeout{15};
 
 }  // namespace ashlar::distribute::retry_limits

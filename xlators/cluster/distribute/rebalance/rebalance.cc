@@ -400,6 +400,7 @@ void Rebalance::migrate(Directory& directory, const Loc& name, Child child, cons
       if (outcome->verdict == Verdict::moved) {
         ++counters_.files;
         counters_.bytes += outcome->bytes;
+        save_totals();
       } else if (outcome->reason && counts && !is_in_place) {
         count_remaining(*outcome->reason, child, name, stat, outcome->why);
       }

@@ -136,12 +136,14 @@ class Rebalance : Component {
   std::string describe_crawl() const;
   void load_checkpoint();
   void save_checkpoint();
+  void load_totals();
+  void save_totals();
   Result<bool> resume_from_checkpoint();
   Result<Void> begin_checkpoints();
   void restore_counters();
   Result<Void> rebalance_despite_outages();
   bool has_lost_subvolume_since(std::uint64_t connection_changes) const;
-  void await_subvolumes();
+  void await_subvolumes(Nanos deadline = never);
 
   // new_layouts.cc
   Result<LockSet> lock_layout(const InodePtr& directory);
@@ -213,7 +215,8 @@ class Rebalance : Component {
   Nanos scanning_since_{0};
   std::uint64_t scanned_earlier_ = 0;
   Checkpoint checkpoint_;
-  Errno checkpoint_error_ = Errno::ok;
+  Errno checkpoint_error_ = Errno::ok, totals_error_ = Errno::ok;
+  Mutex saving_totals_;
   bool has_resumed_ = false;  ///< Until the next crawl from the root has ended.
   std::string awaited_;
   std::uint64_t files_expected_ = 0;

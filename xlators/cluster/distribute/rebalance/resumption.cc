@@ -4,6 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <mutex>
+#include <sstream>
 
 #include "core/files.h"
 #include "core/reached.h"
@@ -11,6 +14,11 @@
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
+namespace {
+
+constexpr const char* totals_suffix = ".totals";
+
+}  // namespace
 
 bool Rebalance::keeps_checkpoints() const {
   return !options_.rebalance_checkpoint.empty() && !options_.rebalance_task.empty();
@@ -55,6 +63,39 @@ void Rebalance::save_checkpoint() {
   if (std::exchange(checkpoint_error_, code) != code && code != Errno::ok)
     log_.warning("cannot write {}: {}; a restarted process will repeat more of the crawl", path,
                  describe(code));
+  save_totals();
+}
+
+/// Adds the migrations and the run time of earlier processes that had this part of the task. A new
+/// process does not repeat these migrations, so they cannot wait for a checkpoint. Suspends
+void Rebalance::load_totals() {
+  if (!has_begun()) return;
+  const std::string path = options_.rebalance_checkpoint + totals_suffix;
+  // Without the file, the counters begin at zero, and glusterd keeps those that it has seen.
+  std::istringstream words(offload([&] { return read_sector(path); }).value_or(""));
+  std::string task, share;
+  std::uint64_t files = 0, bytes = 0;
+  std::int64_t run_time_ns = 0;
+  words >> task >> share >> files >> bytes >> run_time_ns;
+  if (!words || task != options_.rebalance_task || share != options_.rebalance_share) return;
+  counters_.files = files;
+  counters_.bytes = bytes;
+  began_at_ -= Nanos(run_time_ns);
+}
+
+/// Suspends; cost 1 write without a sync
+void Rebalance::save_totals() {
+  if (!keeps_checkpoints()) return;
+  const std::lock_guard in_order(saving_totals_);
+  const std::string path = options_.rebalance_checkpoint + totals_suffix;
+  std::string text =
+      fmt::format("{} {} {} {} {}", options_.rebalance_task, options_.rebalance_share,
+                  counters_.files, counters_.bytes, (lane().now() - began_at_).count());
+  text.resize(disk_sector_bytes, ' ');
+  const Errno code = offload([&] { return overwrite_sector(path, text, SyncPolicy::none); });
+  if (std::exchange(totals_error_, code) != code && code != Errno::ok)
+    log_.warning("cannot write {}: {}; a restarted process will report too few migrated files",
+                 path, describe(code));
 }
 
 /// Continues from the checkpoint if it belongs to this crawl, and if no other task has changed the
@@ -105,6 +146,12 @@ void Rebalance::restore_counters() {
 /// Runs the task, and repeats it from the checkpoint whenever a subvolume has been down. Suspends
 Result<Void> Rebalance::rebalance_despite_outages() {
   load_checkpoint();
+  load_totals();
+  // A class run cannot resume, but a brick that is starting, or a glusterd that restarts before the
+  // process has asked it for the ports, must not make it fail.
+  if ((command_ == Command::class_run || command_ == Command::class_dry_run) &&
+      has_lost_subvolume_since(context_.connection_changes))
+    await_subvolumes(lane().now() + retry_limits::class_run_connect_timeout);
   for (int fruitless = 0;;) {
     const std::uint64_t connections = context_.connection_changes;
     const std::string position = checkpoint_.next;
@@ -127,9 +174,9 @@ bool Rebalance::has_lost_subvolume_since(std::uint64_t connection_changes) const
 }
 
 /// Suspends
-void Rebalance::await_subvolumes() {
+void Rebalance::await_subvolumes(Nanos deadline) {
   const Nanos earliest = lane().now() + retry_limits::crawl_pause;
-  while (!is_ending()) {
+  while (!is_ending() && lane().now() < deadline) {
     const auto down = std::ranges::find_if(all_, [&](Child child) { return !is_up_[child]; });
     if (down == all_.end() && lane().now() >= earliest) break;
     awaited_ = down == all_.end() ? "" : child_name(*down);
