@@ -94,13 +94,24 @@ std::string task_progress_suffix(const Json& task) {
   return suffix;
 }
 
+/// Directories, attributes and files that heal has not examined yet count no bytes.
+std::string heal_line(const Json& volume, const Json& heal) {
+  const std::string work = real(heal, "bytes") > 0
+                               ? fmt::format("{} to copy at {}/s", human_size(real(heal, "bytes")),
+                                             human_size(real(heal, "bytes_per_s")))
+                               : fmt::format("{} files to heal", number(volume, "heal_files"));
+  // An earlier release does not report this.
+  const bool is_lower_bound = heal.value("is_lower_bound", false);
+  return fmt::format("heal of {}: {}, {} files at risk{}{}\n", text(volume, "name"), work,
+                     number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")),
+                     is_lower_bound ? " (at least: heal has not examined all files yet)" : "");
+}
+
 std::string task_lines(const Json& volume) {
   const std::string& name = text(volume, "name");
   std::string lines;
   if (const Json& heal = field(volume, "heal_progress"); !heal.is_null())
-    lines += fmt::format("heal of {}: {} to copy at {}/s, {} files at risk{}\n", name,
-                         human_size(real(heal, "bytes")), human_size(real(heal, "bytes_per_s")),
-                         number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")));
+    lines += heal_line(volume, heal);
   if (const Json& task = field(volume, "task"); !task.is_null())
     lines +=
         fmt::format("{} of {}: {} files scanned, {} moved ({}){}{}\n", text(task, "kind"), name,

@@ -9,7 +9,8 @@
 namespace ashlar {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HealProgress, files, bytes, at_risk, bytes_per_s,
-                                                seconds_left, is_healing, thin_arbiter)
+                                                seconds_left, is_healing, is_lower_bound,
+                                                thin_arbiter)
 
 }  // namespace ashlar
 

@@ -48,13 +48,15 @@ Json heal_progress_of_volume(const Volume& volume, const std::vector<PoolMember>
     total.at_risk += set.at_risk;
     total.bytes_per_s += set.bytes_per_s;
     total.seconds_left = std::max(total.seconds_left, set.seconds_left);
+    total.is_lower_bound = std::max(total.is_lower_bound, set.is_lower_bound);
   }
   // A daemon that has not examined the files yet knows neither their size nor their risk.
   if (total.bytes == 0 && total.at_risk == 0 && total.bytes_per_s == 0) return nullptr;
   return {{"bytes", total.bytes},
           {"at_risk", total.at_risk},
           {"bytes_per_s", total.bytes_per_s},
-          {"seconds_left", total.seconds_left}};
+          {"seconds_left", total.seconds_left},
+          {"is_lower_bound", total.is_lower_bound != 0}};
 }
 
 // The bricks work at the same time, so the slowest one stands for each kind of task.

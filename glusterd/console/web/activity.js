@@ -3,15 +3,16 @@ import {element, item, list, muted, nodeLink, row, section, shortened, strong, v
 import {sentence} from './events.js';
 import {bytes, byteRate, count, dateAndTime, duration, plural} from './format.js';
 
-const timeLeft = (seconds) => muted(seconds > 0 ? `${duration(seconds)} left` : '');
+const timeLeft = (seconds, prefix = '') => muted(seconds > 0 ? `${prefix}${duration(seconds)} left` : '');
 
 function tasks(one) {
   const items = [];
   if (one.heal_files > 0) {
     const progress = one.heal_progress;
-    items.push(item(row(strong('Heal of ', volumeLink(one.name)), timeLeft(progress?.seconds_left)),
+    const atLeast = progress?.is_lower_bound ? 'at least ' : '';
+    items.push(item(row(strong('Heal of ', volumeLink(one.name)), timeLeft(progress?.seconds_left, atLeast)),
         muted(plural(one.heal_files, 'file'),
-            progress && `, ${bytes(progress.bytes)} · ${byteRate(progress.bytes_per_s)} · ${progress.at_risk} at risk`)));
+            progress && `, ${atLeast}${bytes(progress.bytes)} · ${byteRate(progress.bytes_per_s)} · ${atLeast}${progress.at_risk} at risk`)));
   }
   if (one.task) {
     const {kind, scanned, files, time_left_s: seconds} = one.task;
