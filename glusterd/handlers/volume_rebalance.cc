@@ -6,6 +6,7 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/handlers/forced_removal.h"
 #include "glusterd/handlers/handlers.h"
+#include "glusterd/heal/giving_up.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/classes/policy.h"
@@ -289,6 +290,7 @@ Outcome<Json> remove_thin_arbiter(Services& services, const Volume& volume,
   if (action != "force" || command.bricks.size() != 1 ||
       (command.replica != 0 && command.replica != 2))
     return refuse(thin_arbiter_advice(volume));
+  TRY_VOID(check_may_give_up_thin_arbiter(services.bricks, volume));
   TRY_VOID(services.cluster.commit(RemoveThinArbiter{.volume = volume.name}));
   services.self_heal.start_now(volume.name);
   return Json::object();

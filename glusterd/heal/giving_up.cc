@@ -28,6 +28,16 @@ AskCopy asker_of(Bricks& bricks, const Snapshot* snapshot) {
   };
 }
 
+/// Returns null if the copy is known to have every change.
+const char* shortcoming_of(const SurveyedCopy& copy) {
+  return copy.state == CopyState::unreachable ? "is on a node that is down"
+         : copy.state == CopyState::unknown   ? "is on a node of an older release"
+         : copy.state != CopyState::present   ? "cannot be read"
+         : copy.is_unverified                 ? "has lost power recently"
+         : copy.is_stale                      ? "needs heal"
+                                              : nullptr;
+}
+
 /// The judgment of one set.
 class SetVerdict {
  public:
@@ -69,12 +79,7 @@ class SetVerdict {
   static std::string shortcomings(const SetSurvey& survey) {
     std::vector<std::string> clauses;
     for (const SurveyedCopy& copy : survey.copies) {
-      const char* text = copy.state == CopyState::unreachable ? "is on a node that is down"
-                         : copy.state == CopyState::unknown   ? "is on a node of an older release"
-                         : copy.state != CopyState::present   ? "cannot be read"
-                         : copy.is_unverified                 ? "has lost power recently"
-                         : copy.is_stale                      ? "needs heal"
-                                                              : nullptr;
+      const char* text = shortcoming_of(copy);
       if (!copy.is_leaving && text != nullptr)
         clauses.push_back(
             fmt::format("another brick of the set {} ({})", text, brick_name(copy.brick)));
@@ -222,6 +227,33 @@ Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
     all.is_evident = all.is_evident || warning.is_evident;
   }
   return all;
+}
+
+Outcome<Void> check_may_give_up_thin_arbiter(Bricks& bricks, const Volume& volume) {
+  if (volume.status == VolumeStatus::created) return Void{};
+  const bool is_started = volume.status == VolumeStatus::started;
+  const auto obstacle_in = [&](std::span<const Brick> set) -> std::string {
+    const auto has_shortcoming = [](const SetSurvey& so_far) {
+      return std::ranges::any_of(so_far.copies, shortcoming_of);
+    };
+    const SetSurvey survey = survey_set(
+        volume, set, [](const Brick&) { return false; }, asker_of(bricks, nullptr),
+        has_shortcoming);
+    for (const SurveyedCopy& copy : survey.copies) {
+      const char* text = shortcoming_of(copy);
+      if (is_started && !bricks.is_online(volume.name, copy.brick)) text = "is offline";
+      if (text != nullptr) return fmt::format("brick {} {}", brick_name(copy.brick), text);
+    }
+    return "";
+  };
+  std::vector<std::string> obstacles = parallel(brick_sets(volume), obstacle_in);
+  std::erase(obstacles, "");
+  if (obstacles.empty()) return Void{};
+  return refuse(fmt::format(
+      "{1}. Without the thin arbiter, such a brick could serve outdated data. Run 'gluster volume "
+      "start {0} force' and 'gluster volume heal {0}{2}', and repeat this command when 'gluster "
+      "volume heal {0} info' lists nothing. Replace a brick that is lost first",
+      volume.name, fmt::join(obstacles, ", and "), is_self_heal_enabled(volume) ? "" : " enable"));
 }
 
 CopyState state_of_brick(Bricks& bricks, const Brick& brick) {

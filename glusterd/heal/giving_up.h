@@ -39,6 +39,11 @@ Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,
                                        const Snapshot* snapshot = nullptr);
 
+/// Checks that neither brick of any set is offline or needs heal, so that the thin arbiter's record
+/// is not needed. The thin arbiter is not asked, because it may be lost. Suspends.
+/// errors  the bricks that are in the way, and what the administrator can do
+Outcome<Void> check_may_give_up_thin_arbiter(Bricks& bricks, const Volume& volume);
+
 /// The state of the brick's directory. Suspends.
 CopyState state_of_brick(Bricks& bricks, const Brick& brick);
 

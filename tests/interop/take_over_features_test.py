@@ -200,7 +200,8 @@ def test_a_thin_arbiter_gives_way_to_an_arbiter(box):
     fill(node, "ta")
 
     switch_to_ours(box, node)
-    node.gluster("volume", "remove-brick", "ta", "replica", "2", bricks[2], "force")
+    removal = ("volume", "remove-brick", "ta", "replica", "2", bricks[2], "force")
+    wait_for("both bricks", lambda: node.gluster(*removal, check=False).returncode == 0, timeout_s=60, poll_s=0.5)
     check_file(node, "ta")
     node.gluster("volume", "add-brick", "ta", "replica", "3", "arbiter", "1", bricks[3], "force")
     wait_for("the arbiter's entry", lambda: (store / "arbiter" / "file").exists(), timeout_s=60)
