@@ -74,7 +74,9 @@ Parsed parse_nfs_ganesha(Session& session, Args args) {
 }
 
 Output show_nfs_ganesha(const Exchange& exchange) {
-  return show_message(exchange, failed_line("nfs-ganesha", exchange.reply));
+  Output output = show_message(exchange, failed_line("nfs-ganesha", exchange.reply));
+  if (!exchange.xml && !exchange.failed()) output.out += "nfs-ganesha: success\n";
+  return output;
 }
 
 }  // namespace

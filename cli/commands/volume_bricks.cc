@@ -62,10 +62,10 @@ Parsed parse_add_brick(Session& session, Args args) {
 }
 
 Output show_add_brick(const Exchange& exchange) {
-  return show_simple(exchange, {.prefix = "volume add-brick",
-                                .operation = "volAddBrick",
-                                .done_output = "Add Brick successful",
-                                .failed_output = ""});
+  return with_reply_warning(exchange, show_simple(exchange, {.prefix = "volume add-brick",
+                                                             .operation = "volAddBrick",
+                                                             .done_output = "Add Brick successful",
+                                                             .failed_output = ""}));
 }
 
 /// Parses the bricks of a remove-brick, which must be distinct.
@@ -149,13 +149,6 @@ std::string remove_advice(std::string_view action) {
   return "";
 }
 
-/// Adds the warning of a successful reply, if it has one.
-Output with_brick_warning(const Exchange& exchange, Output output) {
-  if (const std::string warning = optional_text(exchange.reply.data, "warning"); !warning.empty())
-    output.err = fmt::format("Warning: {}.\n", warning);
-  return output;
-}
-
 Output show_remove_brick_xml(const Exchange& exchange, const std::string& action) {
   const bool is_report = action == "status" || action == "stop";
   Element body("volRemoveBrick", {"node"});
@@ -167,7 +160,7 @@ Output show_remove_brick_xml(const Exchange& exchange, const std::string& action
 
 Output show_remove_brick(const Exchange& exchange) {
   const std::string& action = text(exchange.request.args, "action");
-  if (exchange.xml) return with_brick_warning(exchange, show_remove_brick_xml(exchange, action));
+  if (exchange.xml) return with_reply_warning(exchange, show_remove_brick_xml(exchange, action));
   const std::string prefix =
       fmt::format("volume remove-brick {}", action == "force" ? "commit force" : action);
   if (exchange.failed()) return failure(exchange, failed_line(prefix, exchange.reply));
@@ -176,7 +169,7 @@ Output show_remove_brick(const Exchange& exchange) {
                    remove_advice(action));
   std::string lines = prefix + ": success\n";
   if (action == "start") lines += fmt::format("ID: {}\n", text(exchange.reply.data, "task_id"));
-  return with_brick_warning(exchange, success(lines + remove_advice(action)));
+  return with_reply_warning(exchange, success(lines + remove_advice(action)));
 }
 
 /// Prints the reply to replace-brick or reset-brick, which carries a message on success.
@@ -186,7 +179,7 @@ Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
     return failure(exchange, failed_line(prefix, exchange.reply));
   Output output = exchange.xml ? document(envelope(with_message(exchange.reply, message)))
                                : success(fmt::format("{}: success: {}\n", prefix, message));
-  return with_brick_warning(exchange, std::move(output));
+  return with_reply_warning(exchange, std::move(output));
 }
 
 Parsed parse_replace_brick(Session&, Args args) {

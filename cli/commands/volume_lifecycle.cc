@@ -70,8 +70,8 @@ Output show_lifecycle(const Exchange& exchange, std::string_view verb, const cha
 }
 
 Output show_create(const Exchange& exchange) {
-  return show_lifecycle(exchange, "create", "volCreate",
-                        ": please start the volume to access data");
+  return with_reply_warning(exchange, show_lifecycle(exchange, "create", "volCreate",
+                                                     ": please start the volume to access data"));
 }
 Output show_start(const Exchange& exchange) {
   Output output = show_lifecycle(exchange, "start", "volStart");

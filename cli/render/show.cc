@@ -54,4 +54,10 @@ Output show_message(const Exchange& exchange, std::string failed) {
   return success(message.empty() ? message : message + "\n");
 }
 
+Output with_reply_warning(const Exchange& exchange, Output output) {
+  if (const std::string warning = optional_text(exchange.reply.data, "warning"); !warning.empty())
+    output.err = fmt::format("Warning: {}.\n", warning);
+  return output;
+}
+
 }  // namespace ashlar::cli

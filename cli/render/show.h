@@ -36,4 +36,7 @@ Output show_simple(const Exchange& exchange, const SimpleTexts& texts);
 /// Prints the reply's message, or `failed`. For commands without data or XML of their own.
 Output show_message(const Exchange& exchange, std::string failed);
 
+/// Adds the warning of a successful reply, if it has one.
+Output with_reply_warning(const Exchange& exchange, Output output);
+
 }  // namespace ashlar::cli

@@ -1,6 +1,7 @@
 configure_file(input: 'mount.glusterfs.in', output: 'mount.glusterfs',
   configuration: {
     'GLUSTERD_DIR': get_option('localstatedir') / 'lib' / 'glusterd',
+    'LOG_DIR': get_option('localstatedir') / 'log' / 'glusterfs',
     'SBIN_DIR': get_option('prefix') / get_option('sbindir'),
   },
   install: true, install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')

@@ -53,6 +53,20 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
   return names;
 }
 
+nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,
+                                       const std::vector<Brick>& bricks) {
+  if (volume.thin_arbiters.empty()) return nlohmann::json::object();
+  std::vector<Brick> arbiter = {{.host = volume.thin_arbiters.front().host, .path = "/"}};
+  locate_bricks(services, arbiter);
+  const auto beside = std::ranges::find(bricks, arbiter.front().node, &Brick::node);
+  if (beside == bricks.end()) return nlohmann::json::object();
+  return {
+      {"warning", fmt::format("the thin arbiter is on the same server as brick {}, so the set of "
+                              "that brick is unavailable while the server is down. Run the thin "
+                              "arbiter on a third machine",
+                              brick_name(*beside))}};
+}
+
 std::vector<Brick> directories_in_use(const Services& services, const Volume& volume) {
   std::vector<Brick> bricks = services.cluster.state().local_directories(volume.id);
   for (Brick& brick : services.bricks.local_bricks(volume)) bricks.push_back(std::move(brick));

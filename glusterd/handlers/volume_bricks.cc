@@ -142,7 +142,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(start_new_bricks(services, after, fresh));
   if (is_raise && after.status == VolumeStatus::started) trigger_heal(services, after.name);
   services.hooks.after("add-brick", arguments);
-  return Json::object();
+  return warning_of_thin_arbiter(services, after, fresh);
 }
 
 // --- replace-brick, reset-brick -----------------------------------------------------------------
@@ -262,11 +262,25 @@ Outcome<Void> check_new_domain(const ClusterState& state, const ReplaceBrick& co
   return placed;
 }
 
+Outcome<Void> check_not_thin_arbiter(const ClusterState& state, const ReplaceBrick& command) {
+  const VolumeRecord* record = state.find(command.volume);
+  if (record == nullptr || record->volume.thin_arbiters.empty() ||
+      brick_name(record->volume.thin_arbiters.front()) != command.source)
+    return Void{};
+  return refuse(fmt::format(
+      "brick: {1} does not exist in volume: {0}. It is the thin arbiter. To replace it, wait until "
+      "all bricks are up and 'gluster volume heal {0} info' lists nothing, and then start a new "
+      "thin "
+      "arbiter with the same host name and path",
+      command.volume, command.source));
+}
+
 Outcome<Json> replace(Services& services, const Fields& fields) {
   ReplaceBrick command;
   TRY(command.volume, fields.text("volname"));
   TRY(command.source, fields.text("source"));
   TRY(const std::string target, fields.text("target"));
+  TRY_VOID(check_not_thin_arbiter(services.cluster.state(), command));
   if (target == command.source) {
     return refuse(
         fmt::format("Brick: {} not available. Brick may be containing or be contained by "
@@ -343,6 +357,7 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
   const Volume volume = record->volume;
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("volume: {} is not started", volume.name));
+  TRY_VOID(check_not_thin_arbiter(services.cluster.state(), command));
   const Brick* found = find_brick(volume, command.source);
   if (found == nullptr) {
     return refuse(

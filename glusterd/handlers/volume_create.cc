@@ -73,7 +73,9 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY_VOID(journaled(services, before, command.volume.bricks,
                      [&] { return make_volume(services, command, force); }));
   services.hooks.after("create", {"--volname=" + command.volume.name});
-  return nlohmann::json{{"volname", command.volume.name}, {"id", command.volume.id.text()}};
+  nlohmann::json reply = warning_of_thin_arbiter(services, command.volume, command.volume.bricks);
+  reply.update({{"volname", command.volume.name}, {"id", command.volume.id.text()}});
+  return reply;
 }
 
 }  // namespace

@@ -124,7 +124,11 @@ void StopJudge::judge_majority() {
   const auto suffices = [&](const PoolMember& one) { return nodes_reached_by(one) >= needed; };
   if (std::ranges::none_of(members_, suffices))
     add("pool-majority",
-        fmt::format("the pool needs {} of its {} nodes, but {}", needed, size, missing_nodes()),
+        size == 2
+            ? fmt::format("a node of a pool of two may stop only while the other is up, but {}",
+                          missing_nodes())
+            : fmt::format("the pool needs {} of its {} nodes, but {}", needed, size,
+                          missing_nodes()),
         nodes_remedy);
   if (size == 2)
     warnings_.push_back("a pool of two nodes cannot change its configuration while one is down");

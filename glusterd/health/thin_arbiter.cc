@@ -50,8 +50,12 @@ std::vector<ThinArbiterProblem> thin_arbiter_problems(const Volume& volume,
     } else if (state == HealProgress::arbiter_unreachable) {
       problem.text = fmt::format("set {} of volume {} cannot reach its thin arbiter {}", set,
                                  volume.name, arbiter);
-      problem.remedy =
-          "Start the thin arbiter, or check the network. Until then both bricks are needed";
+      problem.remedy = fmt::format(
+          "Start the thin arbiter, or check the network. If it runs, check that its volfile has "
+          "the "
+          "directory {} and admits the servers; glustershd.log has the cause. Until then both "
+          "bricks are needed",
+          volume.thin_arbiters.front().path);
     } else {
       problem.text =
           fmt::format("no self-heal daemon reports on the thin arbiter of set {} of volume {}", set,

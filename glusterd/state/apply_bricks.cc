@@ -42,7 +42,10 @@ Outcome<ReplicaCounts> wanted_counts(const Volume& volume, const AddBricks& comm
   if (now.arbiter > 0 || !volume.thin_arbiters.empty()) {
     return refuse(
         "Increasing the replica count of a volume with an arbiter is not supported; "
-        "remove the arbiter bricks first");
+        "remove the arbiter bricks first" +
+        (volume.thin_arbiters.empty()
+             ? ""
+             : ". This volume has a thin arbiter: " + thin_arbiter_advice(volume)));
   }
   if (volume.status == VolumeStatus::stopped) {
     return refuse(

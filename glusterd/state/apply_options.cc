@@ -38,7 +38,9 @@ Outcome<Void> check_ganesha(const KeyValues& pool_options, const OptionSetting& 
   };
   if (!is_on(setting.value)) return Void{};
   if (setting.key == "ganesha.enable" && !pool_has("nfs-ganesha"))
-    return refuse("The option nfs-ganesha should be enabled before setting ganesha.enable.");
+    return refuse(
+        "The option nfs-ganesha should be enabled before setting ganesha.enable. Run 'gluster "
+        "nfs-ganesha enable' first.");
   if (setting.key == "nfs-ganesha" && !pool_has("cluster.enable-shared-storage"))
     return refuse(
         "The exports of NFS-Ganesha are kept on the shared storage volume. Run 'gluster volume set "

@@ -52,6 +52,11 @@ Outcome<Void> check_counts(const Volume& volume) {
         (volume.disperse + 1) / 2, volume.disperse));
   }
   if (volume.stripe > 1) TRY_VOID(check_stripe(volume));
+  if (volume.bricks.size() % size != 0 && !volume.thin_arbiters.empty())
+    return refuse(fmt::format(
+        "number of bricks is not a multiple of replica count. Give pairs of bricks and one more "
+        "path, because the last one is the thin arbiter (here {})",
+        brick_name(volume.thin_arbiters.front())));
   if (volume.bricks.size() % size != 0) {
     const bool is_replicate = volume.type == VolumeType::replicate;
     return refuse(fmt::format("number of bricks is not a multiple of {} count",

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 
+from lib import snapshots
 from lib.case import timeout
 from lib.disks import LoopDisk
 from lib.lagging import link_cut
@@ -244,3 +245,76 @@ def test_the_stale_brick_fills_the_replacement_of_a_lost_disk(box):
     assert "Keep the old disk" in replace_first_brick(box, volume).stderr
     restart_and_heal(volume, arbiter)
     assert [(brick / "file").read_text() for brick in volume.bricks] == ["old"] * 2
+
+
+@timeout(240)
+def test_it_is_not_removed_while_a_brick_is_down_or_stale(box):
+    nodes, arbiter, volume, mount = set_up(box, sets=2)
+
+    def remove():
+        return nodes[0].gluster("volume", "remove-brick", "vol", "replica", "2", arbiter.name, "force", check=False)
+
+    second = f"{nodes[1].address}:{volume.bricks[3]}"
+    nodes[0].gluster("volume", "heal", "vol", "disable")
+    kill_brick(volume, 3)
+    assert f"brick {second} is offline" in remove().stderr
+    (mount / "directory").mkdir()
+    nodes[0].gluster("volume", "start", "vol", "force")
+    assert f"brick {second} needs heal" in remove().stderr
+    arbiter.kill()
+    nodes[0].gluster("volume", "stop", "vol")
+    assert f"brick {second} needs heal" in remove().stderr
+    assert arbiter.name in nodes[0].gluster("volume", "info", "vol").stdout
+
+    nodes[0].gluster("volume", "start", "vol")
+    nodes[0].gluster("volume", "heal", "vol", "enable")
+    wait_for("the removal of the lost thin arbiter", lambda: remove().returncode == 0, timeout_s=90, poll_s=0.5)
+    assert (volume.bricks[3] / "directory").is_dir()
+    assert arbiter.name not in nodes[0].gluster("volume", "info", "vol").stdout
+
+
+@timeout(240)
+def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_after_the_restore(box):
+    nodes, arbiter, volume, mount = set_up(box)
+    store(mount / "file", "old")
+    nodes[0].gluster("volume", "heal", "vol", "disable")
+    kill_brick(volume, 1)
+    store(mount / "file", "new")
+    mount.unmount()
+    nodes[0].gluster("volume", "start", "vol", "force")
+    snapshots.take(volume, "stale")
+    nodes[0].gluster("volume", "stop", "vol")
+    snapshots.snapshot(nodes[0], "restore", "stale")
+    nodes[0].gluster("volume", "start", "vol")
+    mount = nodes[0].mount(nodes[0], "vol")
+    volume.wait_for_bricks(mount, 2)
+    kill_brick(volume, 0)
+    assert (volume.bricks[1] / "file").read_text() == "old"
+    assert error_of((mount / "file").read_text) == errno.ENOTCONN
+
+    nodes[0].gluster("volume", "heal", "vol", "enable")
+    nodes[0].gluster("volume", "start", "vol", "force")
+    wait_until_ok(nodes[0], nodes[0])
+    kill_brick(volume, 0)
+    wait_for("the file", lambda: error_of((mount / "file").read_text) is None)
+    assert (mount / "file").read_text() == "new"
+
+
+@timeout(120)
+def test_mistakes_get_a_remedy(box):
+    nodes = make_pool(box, 2)
+    bricks = [f"{node.address}:{box.new_store(kind='dir')}/brick" for node in nodes * 2]
+    thin = f"{nodes[1].address}:/srv/thin"
+
+    def complaint(*words):
+        return nodes[0].gluster("volume", *words, check=False).stderr
+
+    create = ("create", "vol", "replica", "2", "thin-arbiter", "1", *bricks[:2])
+    assert "the last one is the thin arbiter" in complaint(*create, "force")
+    assert f"Warning: the thin arbiter is on the same server as brick {bricks[1]}" in complaint(*create, thin, "force")
+    assert f"same server as brick {bricks[3]}" in complaint("add-brick", "vol", *bricks[2:], "force")
+    nodes[0].gluster("volume", "start", "vol")
+    for words in (("replace-brick", "vol", thin, thin + "2", "commit", "force"), ("reset-brick", "vol", thin, "start")):
+        assert "start a new thin arbiter" in complaint(*words)
+    third = [f"{nodes[0].address}:/srv/third{number}" for number in range(2)]
+    assert f"remove-brick vol replica 2 {thin} force" in complaint("add-brick", "vol", "replica", "3", *third, "force")

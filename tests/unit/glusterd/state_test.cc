@@ -68,7 +68,8 @@ std::vector<Case> refusals() {
       {"set_op_version", set("rep3", "cluster.op-version", "100000"),
        "Option \"cluster.op-version\" is not valid for a single volume"},
       {"set_ganesha", set("rep3", "ganesha.enable", "on"),
-       "The option nfs-ganesha should be enabled before setting ganesha.enable."},
+       "The option nfs-ganesha should be enabled before setting ganesha.enable. Run 'gluster "
+       "nfs-ganesha enable' first."},
       {"all_volume_key", set("all", "performance.io-cache", "on"),
        "Not a valid option for all volumes"},
       {"all_op_version_high", set("all", "cluster.op-version", "110000"),
