@@ -75,6 +75,20 @@ TEST(HealthCommand, GroupsProblemsByCode) {
   EXPECT_TRUE(detail.contains("- user 60\n") && detail.ends_with("- n2 is down\n")) << detail;
 }
 
+TEST(HealthCommand, MarksTheLowerBoundsOfAHealAndNeverPromisesZeroBytes) {
+  Json report = Json::parse(R"({"verdict": "degraded", "has_majority": true, "size_bytes": 0,
+    "free_bytes": 0, "nodes": [], "problems": [], "volumes": [{"name": "v", "state": "degraded",
+    "type": "Replicate", "bricks": 2, "bricks_online": 2, "redundancy_left": 1, "size_bytes": 0,
+    "free_bytes": 0, "heal_files": 33, "split_brain_files": 0, "heal_progress":
+    {"bytes": 2048, "bytes_per_s": 1024, "at_risk": 4, "seconds_left": 6}}]})");
+  const auto shows = [&](const char* line) {
+    return run({"health"}, {success(report)}).out.contains(line);
+  };
+  EXPECT_TRUE(shows("heal of v: 2.0KB to copy at 1.0KB/s, 4 files at risk, 0:00:06 left\n"));
+  report["volumes"][0]["heal_progress"].update({{"bytes", 0}, {"is_lower_bound", true}});
+  EXPECT_TRUE(shows("heal of v: 33 files to heal, 4 files at risk, 0:00:06 left (at least: "));
+}
+
 TEST(HealthCommand, GivesTheVerdictAsItsExitStatus) {
   for (const auto& [verdict, status] :
        {std::pair{"healthy", 0}, {"warning", 0}, {"degraded", 1}, {"critical", 2}}) {

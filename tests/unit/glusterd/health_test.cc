@@ -137,6 +137,13 @@ TEST(PoolReport, DoesNotAddUpTheDaemonsOfOneSet) {
   EXPECT_EQ(pool.report()["volumes"][0]["heal_progress"]["bytes"], 100);
 }
 
+TEST(PoolReport, SaysThatTheFiguresOfAHealAreLowerBounds) {
+  ReportedPool pool(VolumeType::replicate, 3);
+  pool.brick_on(0).heal_pending = 1;
+  pool.volume_on(0).heals.push_back({.bytes = 100, .is_healing = 1, .is_lower_bound = 1});
+  EXPECT_EQ(pool.report()["volumes"][0]["heal_progress"]["is_lower_bound"], true);
+}
+
 TEST(PoolReport, ShowsNoProgressBeforeADaemonHasExaminedTheFiles) {
   ReportedPool pool(VolumeType::replicate, 3);
   pool.brick_on(0).heal_pending = 40;

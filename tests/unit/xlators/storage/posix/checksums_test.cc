@@ -252,6 +252,58 @@ TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
   serve([&] { EXPECT_EQ(read_error(open("recent"), 0), Errno::io); });
 }
 
+/// The scrubber has computed the checksums of "f", and the brick was killed within that epoch.
+class ComputedChecksumsTest : public ChecksumsTest {
+ public:
+  void SetUp() override {
+    ChecksumsTest::SetUp();
+    options["ashlar.bitrot"] = "off";
+    serve([&] { make("f", noise(20 * block)); });
+    options["ashlar.bitrot"] = "on";
+    serve_and_crash([&] { await("renewing", 0); });
+    options["ashlar.scrub-paused"] = "on";
+    flip("f", 15 * block);
+  }
+  void lose_page_cache() const {
+    const std::string record = "another\nclean";
+    ASSERT_EQ(::setxattr(path(".glusterfs").c_str(), "trusted.ashlar.cache-epoch", record.data(),
+                         record.size(), 0),
+              0);
+  }
+  bool has_checksums() { return read_error(open("f"), 15 * block) == Errno::io; }
+  /// A block that a read has listed would stay bad without checksums too.
+  void expect_at_next_start(bool are_valid) {
+    serve([&] { EXPECT_EQ(has_checksums(), are_valid); });
+  }
+};
+
+TEST_F(ComputedChecksumsTest, TheySurviveKills) {
+  serve_and_crash([] {});
+  expect_at_next_start(true);
+}
+
+TEST_F(ComputedChecksumsTest, APowerLossBeforeTheNextCheckpointInvalidatesThem) {
+  serve_and_crash([] {});
+  lose_page_cache();
+  expect_at_next_start(false);
+}
+
+TEST_F(ComputedChecksumsTest, AFailedCheckpointInvalidatesThem) {
+  serve([&] { must(bitrot::request(Request::failed_checkpoint)); });
+  expect_at_next_start(false);
+}
+
+TEST_F(ComputedChecksumsTest, TheySurviveAPowerLossAfterACheckpoint) {
+  serve_and_crash([&] { checkpoints(1); });
+  lose_page_cache();
+  expect_at_next_start(true);
+}
+
+TEST_F(ComputedChecksumsTest, AKillAfterAChangeInvalidatesThem) {
+  serve_and_crash([&] { write(open("f"), "x"); });
+  expect_at_next_start(false);
+}
+
 TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAnUncleanStop) {
   serve_and_crash([&] {
     await("renewing", 0);
