@@ -293,20 +293,23 @@ Result<Void> SyncingWorker::clone(Session& session, SyncedFile source) {
 
 Result<Void> SyncingWorker::update(Session& session, SyncedFile& file) {
   const std::int32_t sync_flag = !random_.one_in(4) ? 0 : random_.one_in(2) ? O_SYNC : O_DSYNC;
-  const bool syncs = sync_flag == 0 && !random_.one_in(3), is_datasync = random_.one_in(2);
+  const bool syncs = !random_.one_in(3), is_datasync = random_.one_in(2);
   // Long enough, at times, for the client to release its lock and for a brick to restart.
   const auto pause = std::chrono::milliseconds(random_.below(2) * random_.below(4000));
   TRY(const Session::Place place, find(session, file, file.paths));
   TRY(const Open::Reply opened, traced(fmt::format("open with sync flags {:#o}", sync_flag),
                                        session.open(place, O_RDWR | sync_flag)));
   const Closing closing(session, opened.fd);
-  SyncedContent::Writes writes;
-  TRY_VOID(write(session, file, opened.fd, writes));
-  if (!syncs) return Void{};
-  this_fiber::sleep_for(pause);
-  TRY_VOID(traced((is_datasync ? "fdatasync " : "fsync ") + file.paths.back(),
-                  session.send(Fsync{.fd = opened.fd, .datasync = is_datasync})));
-  file.content.synced(writes);
+  // A sync that follows another under the same lock may need no request.
+  for (std::uint64_t rounds = 1 + random_.below(2); rounds > 0; --rounds) {
+    SyncedContent::Writes writes;
+    TRY_VOID(write(session, file, opened.fd, writes));
+    if (!syncs) break;
+    if (pause > Nanos(0)) this_fiber::sleep_for(pause);
+    TRY_VOID(traced((is_datasync ? "fdatasync " : "fsync ") + file.paths.back(),
+                    session.send(Fsync{.fd = opened.fd, .datasync = is_datasync})));
+    file.content.synced(writes);
+  }
   return Void{};
 }
 

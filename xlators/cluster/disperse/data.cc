@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "protocol/append_keys.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -93,6 +94,7 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
     write.extras.setattr = compound_keys::take_setattr(xdata);
   }
   TRY(PrePostReply done, commits_.write(*held, write));
+  done.xdata.erase(sync_keys::write_count);  // a sync has to know the outcome of the last write
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
                       .prestat = done.prestat,
                       .poststat = done.poststat,

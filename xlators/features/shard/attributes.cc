@@ -52,6 +52,7 @@ Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state
     return std::unexpected(done.error());
   }
   state->is_time_stored = state->written_at == time;
+  state->stored_time = *time;
   state->time_stored_at = lane().now();
   return Void{};
 }

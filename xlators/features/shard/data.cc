@@ -6,6 +6,7 @@
 
 #include "protocol/append_keys.h"
 #include "protocol/cluster/uncacheable.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
@@ -207,8 +208,11 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
-  changed.acknowledge(offset + written);
+  flags& sync_flags ? changed.set_synced() : changed.acknowledge(offset + written);
   Write::Reply reply{.written = written, .prestat = before, .poststat = state.stat};
+  if (const auto count = answers.front()->xdata.get_int(sync_keys::write_count))
+    reply.xdata.set_int(sync_keys::write_count, *count);
+  delegation::set_uncacheable(reply.xdata);  // the size is the one that this client saw last
   if (state.quota_room) reply.xdata.set_int(quota_keys::room, *state.quota_room);
   return reply;
 }

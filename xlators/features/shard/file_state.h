@@ -129,6 +129,7 @@ struct FileState {
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
   std::optional<FileTime> written_at;
   bool is_time_stored = false;
+  FileTime stored_time;  ///< The last such time that block 0 has received.
   Nanos time_stored_at = Nanos::min();
   bool has_timer = false;
   Mutex timing;
@@ -203,6 +204,8 @@ class ChangedShards {
     for (WrittenShard& shard : shards_)
       shard.is_acknowledged = shard.index * state_.block_size < end;
   }
+  /// Call this instead if the request has synced the shards itself.
+  void set_synced() { shards_.clear(); }
 
  private:
   FileState& state_;

@@ -58,7 +58,8 @@ class Shard final : public EveryFopXlator<Shard> {
     FdPtr below;
     /// The value of FileState::losses at the open or the last report.
     std::uint64_t losses_seen = 0;
-    bool has_locks = false;  ///< POSIX locks, which are on block 0.
+    bool has_locks = false;                   ///< POSIX locks, which are on block 0.
+    std::optional<std::int64_t> sync_series;  ///< See sync_base.
   };
 
   // shard.cc
@@ -174,10 +175,12 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
   Ipc::Reply report_unsynced(const Ipc& op) const;
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
-                          bool is_data_only);
+                          bool is_data_only, const Dict& xdata = {});
   static bool defer_earlier_loss(const File& file, const Result<Void>& synced);
   Result<Void> sync_size(const Call& call, const File& file);
-  Result<Void> sync_written(const Call& call, const File& file, bool is_data_only);
+  Result<Void> sync_written(const Call& call, const File& file, const Fsync& op);
+  Result<Fsync::Reply> sync_base(Call call, const File& file, Fsync op);
+  Result<Fsync::Reply> sync_all(const Call& call, const File& file, const Fsync& op);
   Result<Void> sync_unknown(const Call& call, const File& file);
   Result<Void> check_truncated(const Call& call, const File& file, const WrittenShard& shard);
 

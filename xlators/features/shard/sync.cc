@@ -5,9 +5,11 @@
 // account for, and a truncation syncs the shards before it lowers the size.
 #include <algorithm>
 #include <mutex>
+#include <set>
 #include <shared_mutex>
 
 #include "protocol/cluster/unsynced_changes.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/features/shard/shard.h"
 
@@ -30,14 +32,41 @@ Result<Void> sync_each(const std::vector<Item>& items, Sync sync) {
   return outcome;
 }
 
+/// The indexes of the blocks that have writes in progress.
+std::set<std::uint64_t> blocks_being_written(const FileState& state) {
+  std::set<std::uint64_t> blocks;
+  for (const auto& [offset, end] : state.pending_writes)
+    for (const Part& part : split(offset, end - offset, state.block_size))
+      blocks.insert(part.block);
+  return blocks;
+}
+
+/// Whether a sync has to store the time of the last write. An fdatasync does not while block 0 has
+/// a time that is nearly as recent, because other clients distrust the times of so young a file.
+bool must_store_times(const FileState& state, bool is_data_only) {
+  constexpr Nanos lag_max = std::chrono::milliseconds(500);
+  if (!state.written_at || state.is_time_stored) return false;
+  const FileTime &latest = *state.written_at, &stored = state.stored_time;
+  if (!is_data_only || latest < stored || latest.sec - stored.sec > 1) return true;
+  return std::chrono::seconds(latest.sec - stored.sec) + Nanos(latest.nsec) - Nanos(stored.nsec) >
+         lag_max;
+}
+
+/// Whether the writes in progress will change block 0 in a way that `op` has to make durable.
+bool will_change_base(const FileState& state, const Fsync& op) {
+  return std::ranges::any_of(state.pending_writes, [&](const auto& write) {
+    return write.second > state.stat.size || (!op.datasync && write.first >= state.block_size);
+  });
+}
+
 }  // namespace
 
 /// Syncs a shard, or block 0, through an anonymous fd. A brick reports a failed write-back only
 /// once to such an fd, so the file remembers it for all its open fds. Suspends; cost 1 round trip
 Result<Void> Shard::sync_block(const Call& caller, const File& file, const InodePtr& block,
-                               bool is_data_only) {
+                               bool is_data_only, const Dict& xdata) {
   Call call = as_root(caller);
-  Fsync sync{.fd = Fd::anonymous(block, O_RDWR), .datasync = is_data_only};
+  Fsync sync{.fd = Fd::anonymous(block, O_RDWR), .datasync = is_data_only, .xdata = xdata};
   const Result<Fsync::Reply> synced = next(call, sync);
   if (synced) return Void{};
   const Errno code = synced.error().code;
@@ -84,13 +113,27 @@ Result<Void> Shard::check_truncated(const Call& call, const File& file, const Wr
   return Void{};
 }
 
-/// Syncs the shards that this client has written. Suspends; cost 1 round trip for 16 shards
-Result<Void> Shard::sync_written(const Call& call, const File& file, bool is_data_only) {
+/// Syncs the shards that this client has written. An early sync includes those that it is writing.
+/// Suspends; cost 1 round trip for 16 shards
+Result<Void> Shard::sync_written(const Call& call, const File& file, const Fsync& op) {
   FileState& state = *file.state;
+  std::set<std::uint64_t> in_progress;
+  if (op.xdata.contains(sync_keys::early)) in_progress = blocks_being_written(state);
+  in_progress.erase(0);
+  for (const std::uint64_t index : in_progress)
+    if (const InodePtr shard = store_.find(call, file.gfid(), index).value_or(InodePtr()))
+      state.record_unsynced({.inode = shard,
+                             .index = index,
+                             .truncations = state.truncations,
+                             .is_acknowledged = false});
   std::vector<WrittenShard> written;
   for (auto& [gfid, shard] : std::exchange(state.unsynced, {})) written.push_back(std::move(shard));
   return sync_each(written, [&](const WrittenShard& shard) {
-    Result<Void> synced = sync_block(call, file, shard.inode, is_data_only);
+    Dict xdata;
+    if (const auto series = op.xdata.get_int(sync_keys::series))
+      xdata.set_int(sync_keys::series, *series);
+    if (in_progress.contains(shard.index)) xdata.set_int(sync_keys::early, 1);
+    Result<Void> synced = sync_block(call, file, shard.inode, op.datasync, xdata);
     if (!synced && is_gone(synced.error())) synced = check_truncated(call, file, shard);
     if (synced) return synced;
     WrittenShard& known = state.unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
@@ -132,33 +175,65 @@ Ipc::Reply Shard::report_unsynced(const Ipc& op) const {
   return reply;
 }
 
-/// Syncs the shards first, then block 0, which has the size.
-/// cost  1 round trip; 2 or more when other blocks were written, and for the first fsync of a file
-///       that this client did not create
+/// Syncs block 0 through the caller's fd. Suspends; cost 0 or 1 round trip
+Result<Fsync::Reply> Shard::sync_base(Call call, const File& file, Fsync op) {
+  FileState& state = *file.state;
+  const std::uint64_t changes = state.size_changes;
+  OpenFile* const open = op.fd->slots().get<OpenFile>(index());
+  if (changes != state.synced_size_changes) {
+    op.datasync = false;  // the size is an xattr, which fdatasync need not commit
+    op.xdata.erase(sync_keys::series);
+  } else if (open && op.datasync && (op.fd->flags() & O_DSYNC) != 0 &&
+             state.stat.size > state.block_size) {
+    // The kernel sends this after each write, which may have gone to another block. Block 0 is then
+    // treated like a shard, and synced for this client's changes.
+    if (!open->sync_series) open->sync_series = static_cast<std::int64_t>(lane().random() >> 1U);
+    op.xdata.set_int(sync_keys::series, *open->sync_series);
+  }
+  TRY(Fsync::Reply reply, pass(call, op));
+  state.synced_size_changes = std::max(state.synced_size_changes, changes);
+  return reply;
+}
+
+/// Syncs all blocks. Block 0 comes last if it has a new size, which must not become durable before
+/// the data, or if it has yet to receive the times. Suspends
+Result<Fsync::Reply> Shard::sync_all(const Call& call, const File& file, const Fsync& op) {
+  FileState& state = *file.state;
+  const bool is_early = op.xdata.contains(sync_keys::early);
+  const bool stores_times = must_store_times(state, op.datasync);
+  const bool is_base_last = state.size_changes != state.synced_size_changes || state.unknown_from ||
+                            (stores_times && !op.datasync) ||
+                            (is_early && will_change_base(state, op));
+  Result<Void> dated = Void{};
+  Result<Fsync::Reply> reply = Fsync::Reply{};
+  Nursery beside;
+  if (stores_times) beside.spawn([&] { dated = store_times(file.inode, file.state); });
+  if (!is_base_last) beside.spawn([&] { reply = sync_base(call, file, op); });
+  const Result<Void> written = sync_written(call, file, op);
+  const Result<Void> unknown = is_base_last && !is_early ? sync_unknown(call, file) : Void{};
+  beside.join();
+  if (is_base_last && !is_early) reply = sync_base(call, file, op);
+  TRY_VOID(written);
+  TRY_VOID(unknown);
+  if (!op.datasync) TRY_VOID(dated);
+  return reply;
+}
+
+/// cost  1 round trip; 2 or more after a change of the size, for an fsync after writes to shards,
+///       and for the first sync of a file that this client did not create
 Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
   FileState& state = *file.state;
-  const Result<Void> dated = store_times(file.inode, file.state);
   std::lock_guard turn(state.syncing);  // a second caller waits for the shards that the first took
   std::uint64_t losses_before = state.losses;
-  const Result<Void> written = sync_written(call, file, op.datasync);
-  const Result<Void> unknown = sync_unknown(call, file);
-  // The size is an xattr, which fdatasync need not commit.
-  const std::uint64_t changes = state.size_changes;
-  Fsync base = op;
-  base.datasync = op.datasync && changes == state.synced_size_changes;
-  Result<Fsync::Reply> reply = pass(call, base);
-  if (reply) state.synced_size_changes = std::max(state.synced_size_changes, changes);
+  Result<Fsync::Reply> reply = sync_all(call, file, op);
   if (!op.fd->is_anonymous())
     losses_before =
         std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);
   if (auto loss = std::exchange(state.unreported_loss, std::nullopt))
     return std::unexpected(*std::move(loss));
   if (losses_before != state.losses) return raise(state.last_loss, state.last_loss_cause);
-  TRY_VOID(written);
-  TRY_VOID(unknown);
-  if (!op.datasync) TRY_VOID(dated);
   return reply;
 }
 

@@ -15,9 +15,11 @@
 #include <optional>
 #include <unordered_set>
 
+#include "core/reached.h"
 #include "core/xlator.h"
 #include "protocol/append_keys.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
@@ -141,6 +143,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   template <class F>
   Result<Void> wait_written(const InodePtr& inode);
   Result<Void> wait_all_written();
+  Result<Fsync::Reply> sync(Call& call, Fsync op, WriteQueue& queue);
   Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
   void end_flush(WriteQueue& queue);
@@ -179,6 +182,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   std::size_t attribute_readers_ = 0;
   std::size_t active_fibers_ = 0;  // fibers started by spawn()
   std::uint64_t ended_ = 0;        // writes that have completed
+  bool may_sync_early_ = false;    // according to the reply to the last write
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
   unwritten::Losses losses_;
@@ -252,11 +256,12 @@ Result<typename F::Reply> WriteBehind::open(Call& call, F& op) {
 
 Result<Write::Reply> WriteBehind::write_through(Call& call, Write& op) {
   FdState* const state = find_state(*op.fd);
-  if (!state || !state->quota_room) return next(call, op);
+  const bool has_quota = state && state->quota_room;
   const FdPtr keep = op.fd;
-  op.xdata.set_int(quota_keys::room, 1);
-  Result<Write::Reply> reply = next(call, op);
-  if (reply) state->quota_room = reply->xdata.get_int(quota_keys::room);
+  if (has_quota) op.xdata.set_int(quota_keys::room, 1);
+  TRY(Write::Reply reply, next(call, op));
+  if (has_quota) state->quota_room = reply.xdata.get_int(quota_keys::room);
+  may_sync_early_ = reply.xdata.erase(sync_keys::write_count);
   return reply;
 }
 
@@ -313,14 +318,41 @@ Result<Fstat::Reply> WriteBehind::fop(Call& call, Fstat& op) {
   return reply;
 }
 
+// --- Syncing ------------------------------------------------------------------------------------
+
 Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
+  WriteQueue* const queue = find_queue(fd->inode());
+  if (!queue) {
+    TRY_VOID(take_loss(*fd));
+    return next(call, op);
+  }
+  queue->sync_began();
+  Result<Fsync::Reply> reply = sync(call, op, *queue);
+  queue->sync_ended();
+  return reply;
+}
+
+/// Sends an early sync right behind the writes in flight. The second sync is the one that promises
+/// anything about these writes, and it takes no round trip if the first has covered them. That
+/// cannot be expected while other threads use the file. Suspends.
+Result<Fsync::Reply> WriteBehind::sync(Call& call, Fsync op, WriteQueue& queue) {
+  Result<Fsync::Reply> first = Fsync::Reply{};
+  if (may_sync_early_ && !queue.empty() && queue.wait_until_sent()) {
+    reached("write-behind: a sync is sent right behind the writes");
+    op.xdata.set_int(sync_keys::series, static_cast<std::int64_t>(lane().random() >> 1U));
+    Call own = call;
+    Fsync early = op;
+    early.xdata.set_int(sync_keys::early, 1);
+    first = next(own, early);
+  }
   Result<Void> written;
-  if (WriteQueue* queue = find_queue(fd->inode()); queue && !queue->empty())
-    written = options_.resync_after_fsync ? queue->wait_written() : queue->drain();
-  TRY_VOID(take_loss(*fd));
-  TRY_VOID(written);
-  return next(call, op);
+  if (!queue.empty()) written = options_.resync_after_fsync ? queue.wait_written() : queue.drain();
+  TRY_VOID(take_loss(*op.fd));
+  // A write-back error is reported only once, so that of the first sync stands.
+  if (!written) return std::unexpected(first ? written.error() : first.error());
+  Result<Fsync::Reply> second = next(call, op);
+  return first ? second : first;
 }
 
 // --- Closing ------------------------------------------------------------------------------------

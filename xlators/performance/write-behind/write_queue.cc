@@ -45,6 +45,7 @@ Range WriteQueue::order_range(const Write& op) const {
 }
 
 void WriteQueue::add(const Call& call, const Write& op) {
+  is_sync_disturbed_ |= syncs_ > 0;
   unwritten_ += op.data.size();
   outlet_.unwritten_total += op.data.size();
   const std::uint64_t end = op.offset + op.data.size();
@@ -110,6 +111,18 @@ Result<Void> WriteQueue::wait_written(const Range& range) {
   }
   --urgent_waiters_;
   return outcome;
+}
+
+bool WriteQueue::wait_until_sent() {
+  ++urgent_waiters_;
+  dispatch();
+  const Wake wake = changed_.wait_until(
+      [this] { return waiting_.empty() || has_failed() || !is_synced_alone(); });
+  // The fibers of the last writes need a few turns of the lane to reach the connections.
+  constexpr int turns = 4;
+  for (int turn = 0; turn < turns; ++turn) this_fiber::sleep_for(Nanos(1));
+  --urgent_waiters_;
+  return wake == Wake::signaled && !in_flight_.empty() && !has_failed() && is_synced_alone();
 }
 
 Result<Void> WriteQueue::drain() {
@@ -289,7 +302,13 @@ void WriteQueue::finish(Chunks::iterator chunk) {
   changed_.notify_all();
 }
 
-// --- Flushes ------------------------------------------------------------------------------------
+// --- Flushes and syncs --------------------------------------------------------------------------
+
+void WriteQueue::sync_began() { is_sync_disturbed_ |= ++syncs_ > 1; }
+
+void WriteQueue::sync_ended() {
+  if (--syncs_ == 0) was_sync_disturbed_ = std::exchange(is_sync_disturbed_, false);
+}
 
 void WriteQueue::flush_ended() {
   --flushes_;

@@ -82,7 +82,8 @@ class WriteQueue final : public Slot {
   bool empty() const { return waiting_.empty() && in_flight_.empty(); }
   /// True if nothing is in flight and nothing waits, so that the queue may be destroyed.
   bool is_idle() const {
-    return empty() && flushes_ == 0 && urgent_waiters_ == 0 && waiters_ == 0 && !was_locked;
+    return empty() && flushes_ == 0 && urgent_waiters_ == 0 && waiters_ == 0 && syncs_ == 0 &&
+           !was_locked;
   }
   /// Whether the attributes from a fop that began at write count `ended` may be outdated.
   bool may_outdate(std::uint64_t ended) const { return !empty() || last_end_ > ended; }
@@ -102,6 +103,9 @@ class WriteQueue final : public Slot {
   /// from the old end of the file. Suspends.
   /// errors  that of a write in the range · canceled
   Result<Void> wait_written(const Range& range = {});
+  /// Waits until all writes are in flight, or one has failed. Returns whether a sync that is sent
+  /// now may cover the writes in flight. Suspends.
+  bool wait_until_sent();
   /// Waits until everything is written, and discards the writes that have failed. Suspends.
   /// errors  that of the first discarded write · canceled
   Result<Void> drain();
@@ -114,6 +118,11 @@ class WriteQueue final : public Slot {
   /// Bracket a flush or an unlock in flight. The queue is not idle while there is one.
   void flush_began() { ++flushes_; }
   void flush_ended();
+  /// Bracket an fsync. The queue is not idle while there is one.
+  void sync_began();
+  void sync_ended();
+  /// Whether no write and no other fsync has arrived during the current fsync or the previous one.
+  bool is_synced_alone() const { return !is_sync_disturbed_ && !was_sync_disturbed_; }
   /// Suspends until no flush is in flight.
   Wake wait_for_flushes();
   /// Suspends until the queue is empty, without hastening its writes.
@@ -177,6 +186,8 @@ class WriteQueue final : public Slot {
   int urgent_waiters_ = 0;  // fibers in wait_written(); nothing is held back while there are any
   int failures_ = 0;        // chunks that has_failed()
   int flushes_ = 0;
+  int syncs_ = 0;
+  bool is_sync_disturbed_ = false, was_sync_disturbed_ = false;
   int waiters_ = 0;  // fibers in wait_for_room(), wait_for_flushes() and wait_until_empty()
   Condition changed_;
 };

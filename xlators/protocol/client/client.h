@@ -73,6 +73,11 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<typename F::Reply> lock_until_deadline(const Call& call, const F& op);
   template <class F>
   Result<typename F::Reply> exchange(const ConnectionPtr& connection, Call& call, F& op);
+  /// As exchange(), and keeps the file's LastSync up to date.
+  template <class F>
+  Result<typename F::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, F& op);
+  /// As exchange(), unless the file's LastSync has the answer.
+  Result<Fsync::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, Fsync& op);
   template <class F>
   Result<Void> finish(const ConnectionPtr& connection, Call& call, F& op, typename F::Reply& reply,
                       std::int64_t number);

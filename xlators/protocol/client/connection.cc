@@ -6,6 +6,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/names/replace_condition.h"
@@ -284,6 +285,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
   dict.set_int(generation::accepts_notices, 1);
+  dict.set_int(sync_keys::counts_writes, 1);
   offer_lag_keys(dict);
   if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);
   // A client that does not wait for a reconnect never asks what became of a request.

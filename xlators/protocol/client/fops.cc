@@ -1,6 +1,7 @@
 // The one template that sends every fop, awaits its reply, and resends it if that is safe.
 #include <fcntl.h>
 
+#include "core/reached.h"
 #include "protocol/all_groups.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"
@@ -59,6 +60,16 @@ std::optional<F> unlock_of(F op) {
   }
   op.xdata = {};
   return op;
+}
+
+/// The object whose data, attributes or link count the request may change; null if there is none.
+template <class F>
+Inode* changed_file(const F& op) {
+  if constexpr (std::same_as<F, CopyFileRange>) return op.to->inode().get();
+  if constexpr (AnyOf<F, Rename, Link>) return op.from.inode.get();
+  if constexpr (std::same_as<F, Unlink>) return op.loc.inode.get();
+  if constexpr (std::same_as<F, Open>) return op.flags & O_TRUNC ? op.loc.inode.get() : nullptr;
+  return InodeWrite<F> ? target_inode(op) : nullptr;
 }
 
 constexpr Flock whole_file_unlock{.type = Flock::unlock};
@@ -236,7 +247,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     const std::optional<std::int64_t> number = is_logged(op) ? claim.begin_attempt() : std::nullopt;
     if (number) op.xdata.set_int(request_log::number, *number);
-    Result<typename F::Reply> outcome = exchange(connection, call, op);
+    Result<typename F::Reply> outcome = exchange_tracked(connection, call, op);
     if (number) op.xdata.erase(request_log::number);
     is_in_doubt =
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
@@ -314,6 +325,45 @@ Result<std::string> ProtocolClient::ask_cache_epoch(const ConnectionPtr& connect
   if (!connection->is_open() || code == Errno::timedout || code == Errno::notconn)
     return raise(code);
   return std::string();
+}
+
+template <class F>
+Result<typename F::Reply> ProtocolClient::exchange_tracked(const ConnectionPtr& connection,
+                                                           Call& call, F& op) {
+  Result<typename F::Reply> outcome = exchange(connection, call, op);
+  Inode* const file = changed_file(op);
+  auto* const known = file ? file->slots().get<RemoteInode>(index()) : nullptr;
+  if (!known || !known->last_sync) return outcome;
+  if constexpr (std::same_as<F, Write>) {
+    if (outcome) {
+      known->last_sync->record_write(op, *outcome);
+      return outcome;
+    }
+  }
+  known->last_sync.reset();
+  return outcome;
+}
+
+Result<Fsync::Reply> ProtocolClient::exchange_tracked(const ConnectionPtr& connection, Call& call,
+                                                      Fsync& op) {
+  LastSync::Request request{.scope = SyncScope::take_from(op.xdata),
+                            .is_data_only = op.datasync,
+                            .connected_at = connected_at_,
+                            .fd = number(*op.fd)};
+  std::shared_ptr<LastSync>& last = remote(*op.fd->inode()).last_sync;
+  // Any other key gives the brick more to do than the sync.
+  const bool is_plain = std::ranges::all_of(
+      op.xdata, [](const Dict::Entry& entry) { return entry.first == lost_writes::receipt_key; });
+  if (auto reply = last && is_plain ? last->answer(request, lane().now()) : std::nullopt) {
+    reached("client: a sync is answered without a request");
+    return *std::move(reply);
+  }
+  last = request.scope.empty() ? nullptr : std::make_shared<LastSync>(std::move(request));
+  const std::shared_ptr<LastSync> own = last;
+  Result<Fsync::Reply> reply = exchange(connection, call, op);
+  if (!reply) remote(*op.fd->inode()).last_sync.reset();
+  if (reply && own) own->record_reply(*reply, lane().now());
+  return reply;
 }
 
 /// Sends one request and decodes its reply.
@@ -433,7 +483,9 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
 /// Counts an acknowledged change that is not durable yet.
 template <class F>
 void ProtocolClient::count_unsynced_change(const F& op) {
-  if constexpr (changes_data<F>) {
+  if constexpr (std::same_as<F, Write>) {
+    if (!is_synchronous(op)) record_unsynced(op.fd->inode());
+  } else if constexpr (changes_data<F>) {
     if ((op.fd->flags() & O_DSYNC) == 0) record_unsynced(op.fd->inode());
   } else if constexpr (std::same_as<F, CopyFileRange>) {
     record_unsynced(op.to->inode());

@@ -11,6 +11,7 @@
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
 #include "rpc/codec/glfs4.h"
+#include "xlators/protocol/client/last_sync.h"
 #include "xlators/protocol/client/local_reader.h"
 
 namespace ashlar::client {
@@ -27,8 +28,9 @@ struct RemoteInode final : Slot {
   bool lost_unsynced = false;
   /// The same for the next sync by self-heal, which does not count as a report to the application.
   bool lost_unsynced_for_heal = false;
-  bool has_ever_lost = false;      ///< Unlike those two, no sync resets it.
-  std::uint64_t sync_receipt = 0;  ///< See lost_writes::receipt_key; 0 if none is in use.
+  bool has_ever_lost = false;           ///< Unlike those two, no sync resets it.
+  std::uint64_t sync_receipt = 0;       ///< See lost_writes::receipt_key; 0 if none is in use.
+  std::shared_ptr<LastSync> last_sync;  ///< Null unless it may spare another sync.
 };
 
 /// A file that the client has opened on the brick. It lives in the fd's slot, so a fiber that

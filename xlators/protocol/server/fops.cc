@@ -6,6 +6,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
@@ -293,19 +294,33 @@ Result<Write::Reply> admit_after(WriteOrder::Place& place, Server& server, Sessi
 /// As admit(), with the steps for relayed writes and stream writes.
 Result<Write::Reply> admit_write(Server& server, Session& session, IncomingCall& call, Write& op) {
   if (!op.fd) return fail(Errno::badf, "server");
-  std::optional<WriteOrder::Place> place;
-  if (op.xdata.contains(stream_keys::stream)) place.emplace(session.stream_writes, op);
+  WriteOrder::Place place(session.writes, op);
   const bool asks_for_offer = op.xdata.erase(relay::offer);
   if (op.xdata.contains(relay::token)) {
     TRY_VOID(server.relay().complete(op));
     if (session.is_lost) return fail(Errno::notconn, "server");
   }
-  const bool must_wait = place && op.xdata.contains(stream_keys::follows) && !place->is_first();
+  const bool must_wait = op.xdata.contains(stream_keys::follows) && !place.is_first();
   Result<Write::Reply> outcome =
-      must_wait ? admit_after(*place, server, session, call, op) : admit(server, session, call, op);
+      must_wait ? admit_after(place, server, session, call, op) : admit(server, session, call, op);
   if (outcome && asks_for_offer && server.relay().is_offered_to(call.connection()))
     outcome->xdata.set_int(relay::offer, 1);
+  if (outcome && session.write_count)
+    outcome->xdata.set_int(sync_keys::write_count, ++*session.write_count);
   return outcome;
+}
+
+/// As admit(), and reports which writes the sync covers.
+Result<Fsync::Reply> admit_sync(Server& server, Session& session, IncomingCall& call, Fsync& op) {
+  if (!op.fd) return fail(Errno::badf, "server");
+  if (op.xdata.erase(sync_keys::early)) {
+    const Wake wake = session.writes.wait_for_writes_to(*op.fd->inode());
+    if (wake != Wake::signaled || session.is_lost) return fail(Errno::notconn, "server");
+  }
+  const std::optional<std::int64_t> covered = session.write_count;
+  TRY(Fsync::Reply reply, admit(server, session, call, op));
+  if (covered) reply.xdata.set_int(sync_keys::write_count, *covered);
+  return reply;
 }
 
 /// Closes `fd`, whose gfid and number begin the arguments, unless a RELEASE has done so meanwhile.
@@ -333,6 +348,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   Result<typename F::Reply> outcome = std::unexpected(fd_error);
   if constexpr (std::same_as<F, Write>) {
     if (fd_error == Errno::ok) outcome = admit_write(server, session, call, *op);
+  } else if constexpr (std::same_as<F, Fsync>) {
+    if (fd_error == Errno::ok) outcome = admit_sync(server, session, call, *op);
   } else if (fd_error == Errno::ok) {
     outcome = admit(server, session, call, *op);
   }

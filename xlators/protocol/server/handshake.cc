@@ -7,6 +7,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/mount/epoch_keys.h"
@@ -128,6 +129,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
   session->accepts_lag_notices = dict.get_int(lag::notices) == 1;
   session->lag_number = dict.get_int(lag::session);
+  if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   session->answers_pings = dict.get_int(lag::answers_pings) == 1;
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);

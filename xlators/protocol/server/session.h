@@ -88,7 +88,9 @@ struct Session final : Slot {
   std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;
-  WriteOrder stream_writes;
+  WriteOrder writes;
+  /// The value of sync_keys::write_count; empty unless the client has asked for it.
+  std::optional<std::int64_t> write_count;
   CallInProgress* calls = nullptr;  ///< Newest first.
 };
 

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "core/reached.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -110,6 +111,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   TRY_VOID(store_size());
   const ChildSet targets = members();
   Fsync op{.fd = fd};
+  op.xdata.set_bytes(sync_keys::whole_lock, std::string(lock_.call.lk_owner.view()));
   if (has_atomic_writes_ && !is_synced_) attach_mark(op.xdata, current_point());
   Answers<Fsync> answers = group_.wind_all(targets, call, op);
   // These bricks have synced their fragments. They report a loss from before this lock. The

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include "protocol/compound/atomic_put.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/entry_keys.h"
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
@@ -49,6 +50,8 @@ Extent extent_of(const F& op) {
   } else if constexpr (AnyOf<F, Truncate, Ftruncate>) {
     return Extent::bytes(op.offset, 0);
   } else if constexpr (std::same_as<F, Fsync>) {
+    // An empty range does not wait for the writes in flight.
+    if (op.xdata.contains(sync_keys::early)) return {.start = 0, .end = 0, .names = {}};
     return Extent::whole(ChangeType::data);
   } else {
     return Extent::bytes(op.offset, op.size);

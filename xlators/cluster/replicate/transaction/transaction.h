@@ -465,6 +465,9 @@ class Transaction {
       op.xdata.set_text(keys::inodelk_dom_count, group_.domain());
       op.xdata.set_uint(keys::write_is_append, 4);
     }
+    if constexpr (std::same_as<F, Fsync>)
+      op.xdata.set_bytes(sync_keys::data_lock,
+                         std::string(refs_.front().held->lock().call.lk_owner.view()));
     return op;
   }
 
@@ -599,7 +602,7 @@ class Transaction {
     } else if constexpr (std::same_as<F, CopyFileRange>) {
       held.set_unsynced(op_.to);
     } else if constexpr (std::same_as<F, Fsync>) {
-      held.set_synced();
+      if (!op_.xdata.contains(sync_keys::early)) held.set_synced();
     }
   }
 

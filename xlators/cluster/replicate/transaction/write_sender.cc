@@ -3,14 +3,31 @@
 
 #include <algorithm>
 
+#include "protocol/compound/sync_keys.h"
 #include "protocol/streams/keys.h"
 
 namespace ashlar::replicate {
 
 Answers<Write> WriteSender::send(Call& call, const Write& op, ChildSet targets,
                                  const HeldLock& held) {
-  if (!op.xdata.contains(stream_keys::stream) && !relays_.applies_to(op))
-    return group_.wind_all(targets, call, op);
+  const bool is_plain = !op.xdata.contains(stream_keys::stream) && !relays_.applies_to(op);
+  Answers<Write> answers =
+      is_plain ? group_.wind_all(targets, call, op) : send_and_repeat(call, op, targets, held);
+  // An early sync would need a lock of its own, or would be followed by a second one on some brick.
+  const auto is_counted = [&](std::size_t child) {
+    return (*answers[child])->xdata.contains(sync_keys::write_count);
+  };
+  bool allows_early_sync = held.is_eager() && group_.options().post_op_delay.count > 0;
+  for (const std::size_t child : succeeded(answers)) allows_early_sync &= is_counted(child);
+  if (!allows_early_sync)
+    for (const std::size_t child : succeeded(answers))
+      (*answers[child])->xdata.erase(sync_keys::write_count);
+  return answers;
+}
+
+/// Suspends.
+Answers<Write> WriteSender::send_and_repeat(Call& call, const Write& op, ChildSet targets,
+                                            const HeldLock& held) {
   const bool follows = op.xdata.contains(stream_keys::follows);
   const auto own = sending_.insert(sending_.end(), {op.fd->inode().get(), op.offset});
   // Otherwise this write would be refused too, and so would each later one.

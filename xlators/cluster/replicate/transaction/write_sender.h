@@ -30,6 +30,8 @@ class WriteSender {
   };
   enum class Earlier : std::uint8_t { all, repeated };
 
+  Answers<Write> send_and_repeat(Call& call, const Write& op, ChildSet targets,
+                                 const HeldLock& held);
   void await_earlier(const Sending& own, Earlier which);
   Write request_for(std::size_t child, const Write& op) const;
   Answers<Write> send_first(Call& call, const Write& op, ChildSet targets);
