@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/file_lock.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/missing_file.h"
@@ -295,8 +296,7 @@ class ChildGroup {
     if (!record || !can_restore_from(done - before.sinks())) return answers;
     if (const auto crash =
             can_restore_from(done - missed) ? std::nullopt : known_crash(all() - done, *keep)) {
-      // Translators sync directories through anonymous fds, only to order their own steps.
-      if (keep->is_anonymous() && keep->inode()->is_dir()) return answers;
+      if (directory_sync::is_internal(*keep)) return answers;
       for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
     }
     record->clear_after_sync(before);

@@ -43,13 +43,20 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   return reply;
 }
 
+/// May also take the lock for the first write.
 /// cost  1 round trip; O_TRUNC is a separate change. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
   // Report a split brain at open, because write-behind would hide the failure of the writes.
   if (op.loc.inode) TRY_VOID(replicas_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
-  TRY(Open::Reply reply, open(call, request, op.flags));
+  const bool takes_lock = op.loc.inode && locks_.prepare_open(op, call);
+  Nursery ahead;
+  if (takes_lock) ahead.spawn([&] { locks_.lock_for_open(op.loc.inode, call); });
+  Result<Open::Reply> opened = open(call, request, op.flags);
+  ahead.join();
+  if (takes_lock) locks_.finish_open(*op.loc.inode, opened ? opened->fd : FdPtr());
+  TRY(Open::Reply reply, std::move(opened));
   if (op.flags & O_TRUNC) {
     Ftruncate truncate{.fd = reply.fd};
     TRY_VOID(change(call, truncate));

@@ -15,8 +15,10 @@ struct LockState : EagerLockEntry<HeldLock> {
   LocalOrder order;
   std::size_t single_count = 0;  ///< The non-eager locks that are not released yet.
   Nanos last_acquired{0};
-  Nanos eager_after{0};  ///< After contention, no eager lock is taken before this time.
-  Nanos backoff{0};      ///< The length of the last such pause.
+  Nanos eager_after{0};      ///< After contention, no lock is taken ahead of need before this time.
+  Nanos backoff{0};          ///< The length of the last such pause.
+  Nanos flushed_at{0};       ///< When a program last closed the file while its data was locked.
+  bool is_reopened = false;  ///< The last open for writing came soon after that.
 };
 
 /// The children with a good replica, according to the changelogs. For a directory, `data` refers to

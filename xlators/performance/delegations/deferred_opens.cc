@@ -7,7 +7,10 @@
 #include <mutex>
 #include <utility>
 
+#include "core/reached.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/directory_sync.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::delegation {
 
@@ -67,6 +70,22 @@ Result<FdPtr> DeferredOpens::real(const FdPtr& fd) {
   unlist(*deferred);
   if (!reply) return std::unexpected(std::move(reply).error());
   return deferred->real = std::move(reply->fd);
+}
+
+/// The directory is opened beside the sync, so that the fd learns of later losses even if another
+/// fd reports them first.
+Result<Fsyncdir::Reply> DeferredOpens::sync_directory(Call& call, Fsyncdir op) {
+  reached("delegations: a directory is synced before it is open");
+  const FdPtr fd = op.fd;
+  op.fd = directory_sync::fd_for_application(fd->inode());
+  Nursery beside;
+  beside.spawn([&] { (void)real(fd); });  // after a failure, the next fop on the fd tries again
+  Result<Fsyncdir::Reply> reply = self_.next(call, op);
+  beside.join();
+  // A directory that has been removed has nothing to sync.
+  if (!reply && is_gone(reply.error())) return Fsyncdir::Reply{};
+  if (!reply) find(fd)->real = {};  // that fd would report the error a second time
+  return reply;
 }
 
 /// After a failure, the next fop on the fd tries again and reports the error.

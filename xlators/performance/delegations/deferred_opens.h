@@ -51,6 +51,9 @@ class DeferredOpens {
   /// Returns the fd to pass to the child. Suspends for 1 round trip if it has to be opened.
   Result<FdPtr> real(const FdPtr& fd);
 
+  /// Syncs a directory that is_unopened(). Suspends for 1 round trip.
+  Result<Fsyncdir::Reply> sync_directory(Call& call, Fsyncdir op);
+
   bool has_file(const Gfid& file) const;
   bool has_files_in(const Gfid& directory) const;
   /// Opens all deferred files of the directory. Suspends.

@@ -181,10 +181,12 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
     return next(call, below);
   } else if constexpr (FdFop<F>) {
     if (!opens_.find(op.fd)) return next(call, op);
+    if constexpr (std::same_as<F, Fsyncdir>)
+      if (opens_.is_unopened(op.fd)) return opens_.sync_directory(call, op);
     const FdPtr given = op.fd;
     Result<FdPtr> real = opens_.real(given);
-    // A directory that has been removed is empty, and has nothing to sync.
-    if constexpr (AnyOf<F, Readdir, Readdirp, Fsyncdir>)
+    // A directory that has been removed is empty.
+    if constexpr (AnyOf<F, Readdir, Readdirp>)
       if (!real && (real.error() == Errno::stale || real.error() == Errno::noent))
         return typename F::Reply{};
     TRY(op.fd, std::move(real));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/compound_steps.h"
 #include "protocol/fops/slow_clock.h"
 
 namespace ashlar::delegation {
@@ -73,6 +74,14 @@ void OwnChange::attributes_set(const Iatt& stat) {
   if (object && object->covered_since < began_ &&
       cache_.activity.is_alone(object_key(stat.gfid), began_))
     cache_.set_stat(*object, stat);
+}
+
+/// A brick may change the attributes after the write: it runs an attached setattr, and it clears
+/// set-ID bits.
+void OwnChange::written(const Write& op, const Write::Reply& reply) {
+  if (!op.xdata.contains(compound_keys::then_setattr) &&
+      (reply.poststat.mode & (S_ISUID | S_ISGID)) == 0)
+    attributes_set(reply.poststat);
 }
 
 void OwnChange::added(const Loc& loc, const Iatt& stat, const Iatt& postparent) {

@@ -33,6 +33,8 @@ class OwnChange {
   void finish(const F& op, const Result<typename F::Reply>& reply) {
     if constexpr (AnyOf<F, Setattr, Fsetattr>) {
       if (reply && is_cacheable(reply->xdata)) attributes_set(reply->poststat);
+    } else if constexpr (std::same_as<F, Write>) {
+      if (reply && is_cacheable(reply->xdata)) written(op, *reply);
     } else if constexpr (std::same_as<F, Rename>) {
       reply ? renamed(op, *reply) : (failed(op.from, reply.error()), failed(op.to, reply.error()));
     } else if constexpr (std::same_as<F, Link>) {
@@ -65,6 +67,7 @@ class OwnChange {
   void set_new_object(Object& object, const Loc& loc, const Dict& request, const Iatt& stat);
 
   void attributes_set(const Iatt& stat);
+  void written(const Write& op, const Write::Reply& reply);
   void added(const Loc& loc, const Iatt& stat, const Iatt& postparent);
   void created(const Loc& loc, const Dict& request, const Iatt& stat, const Iatt& postparent);
   void removed(const Loc& loc, const Iatt& postparent);

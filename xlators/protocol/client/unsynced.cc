@@ -1,5 +1,6 @@
 // Tracks changes that the brick has acknowledged but not synced, so that fsync fails if the brick
 // has lost them (docs/internals/reconnect.md).
+#include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/recovery_keys.h"
@@ -24,9 +25,8 @@ Result<Void> ProtocolClient::record_sync(const Call& call, Fd& fd, std::uint64_t
                                          Dict& reply_xdata) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
-  // Translators sync directories through anonymous fds to order their own steps. The loss must be
-  // reported to the application, so such a sync does not consume it.
-  if (fd.is_anonymous() && fd.inode()->is_dir()) {
+  // The loss must be reported to the application, so a translator's own sync does not consume it.
+  if (directory_sync::is_internal(fd)) {
     if (known.lost_unsynced) reply_xdata.set_int(recovery_keys::earlier_loss, 1);
     return Void{};
   }

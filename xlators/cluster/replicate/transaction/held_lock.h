@@ -24,8 +24,9 @@ class GoodReplicas;
 class HeldLock : public SharedLock {
  public:
   struct Plan {
-    bool is_eager = false;  ///< Kept for further changes.
-    bool gives_up = false;  ///< Fail on contention instead of waiting.
+    bool is_eager = false;     ///< Kept for further changes.
+    bool gives_up = false;     ///< Fail on contention instead of waiting.
+    bool is_for_open = false;  ///< Taken with an open, before any change needed it.
   };
   HeldLock(Group& group, GoodReplicas& replicas, BrickLock lock, Plan plan);
 
@@ -91,6 +92,7 @@ class HeldLock : public SharedLock {
   ChangeType type() const { return lock_.extent.type; }
   const BrickLock& lock() const { return lock_; }
   bool is_eager() const { return plan_.is_eager; }
+  bool is_for_open() const { return plan_.is_for_open; }
   /// The children that still hold the lock and have every change made under it.
   ChildSet members() const;
   /// Whether some child is not a member and is not blamed yet.

@@ -3,9 +3,19 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
+#include "protocol/caller_flags.h"
 #include "xlators/cluster/replicate/keys.h"
 
 namespace ashlar::replicate {
+namespace {
+
+/// Programs open many files with O_RDWR that they only read.
+bool is_opened_to_write(std::int32_t flags) {
+  return (flags & O_ACCMODE) == O_WRONLY || ((flags & O_ACCMODE) == O_RDWR && (flags & O_APPEND));
+}
+
+}  // namespace
 
 // --- Acquiring -----------------------------------------------------------------------------------
 
@@ -51,6 +61,8 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
     last_entry_lock_ = lock_state.last_acquired;
     record_entry_change(*lockee.inode);
   }
+  if (type == ChangeType::data && lockee.fd && is_opened_to_write(lockee.fd->flags()))
+    writes_opened_files_ = true;
   if (!held) {
     lock_state.order.leave(ref.place);
     return std::unexpected(held.error());
@@ -100,13 +112,53 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
   if (!begun) {
     clear(lock_state);
     if (is_entry && begun.error() == Errno::again) {
-      back_off(lock_state);
+      back_off(lock_state, ChangeType::entry);
       return HeldLockPtr();
     }
     return std::unexpected(begun.error());
   }
   keep(lock_state, held);
   return held;
+}
+
+bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
+  if (!is_opened_to_write(op.flags) || !group_.options().eager_lock || delay() == Nanos(0) ||
+      caller.is_internal() || caller_flags::has(caller, caller_flags::housekeeping))
+    return false;
+  LockState& lock_state =
+      op.loc.inode->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
+  const bool is_contended = group_.lane().now() < lock_state.eager_after;
+  lock_state.is_reopened = !is_contended && is_recent(lock_state.flushed_at);
+  // An open must not make a thin arbiter vote.
+  const bool needs_vote = group_.quorum().is_arbitrated() && group_.up() != group_.all();
+  return writes_opened_files_ && !is_contended && !needs_vote;
+}
+
+void EagerLocks::lock_for_open(const InodePtr& file, const Call& caller) {
+  const Shield shield;
+  if (is_locked(*file, ChangeType::data)) return;
+  LockState& lock_state =
+      file->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
+  const Lockee whole{.inode = file, .fd = {}, .extent = Extent::whole(ChangeType::data)};
+  const auto held = std::make_shared<HeldLock>(
+      group_, replicas_, make_lock(whole, caller, true),
+      HeldLock::Plan{.is_eager = true, .gives_up = true, .is_for_open = true});
+  reserve(lock_state, held, false);
+  const Result<Void> begun = held->begin();
+  if (begun) {
+    reached("replicate: an open takes the data lock");
+    return keep(lock_state, held);
+  }
+  if (begun.error() == Errno::again) back_off(lock_state, ChangeType::data);
+  clear(lock_state);  // the first write locks, and reports any error
+}
+
+void EagerLocks::finish_open(Inode& file, const FdPtr& fd) {
+  const HeldLockPtr held =
+      file.slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data).held;
+  if (!held || !held->is_for_open()) return;
+  held->remember_fd(fd);
+  if (!fd && !held->has_changes()) held->close();
 }
 
 bool EagerLocks::expects_removal() const {
@@ -228,6 +280,7 @@ std::optional<EagerLocks::LockRef> EagerLocks::share_attributes(const InodePtr& 
 }
 
 void EagerLocks::on_released(HeldLock& held) {
+  if (held.is_for_open() && !held.has_changes()) writes_opened_files_ = false;
   if (held.is_from_creation && held.type() == ChangeType::metadata)
     sets_new_attributes_ = held.has_changes();
 }
@@ -239,10 +292,11 @@ HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
                                                                       : HeldLockPtr();
 }
 
-void EagerLocks::back_off(LockState& lock_state) {
+void EagerLocks::back_off(LockState& lock_state, ChangeType type) {
   lock_state.backoff = std::clamp(lock_state.backoff * 2, backoff_min, backoff_max);
   lock_state.eager_after = group_.lane().now() + lock_state.backoff;
-  uncontended_after_ = group_.lane().now() + backoff_max;
+  lock_state.is_reopened = false;
+  if (type == ChangeType::entry) uncontended_after_ = group_.lane().now() + backoff_max;
 }
 
 // --- Releasing -----------------------------------------------------------------------------------
@@ -276,7 +330,7 @@ void EagerLocks::on_contention(const Gfid& gfid, ChangeType type) {
   if (!lock_state || !lock_state->held) return;
   lock_state->held->is_awaited = true;
   lock_state->held->close();
-  if (type == ChangeType::entry) back_off(*lock_state);
+  if (type != ChangeType::metadata) back_off(*lock_state, type);
 }
 
 void EagerLocks::close(Inode& inode, ChangeType type) {
@@ -288,6 +342,15 @@ void EagerLocks::close(Inode& inode, ChangeType type) {
 void EagerLocks::file_flushed(Inode& file) {
   const HeldLockPtr data = find_open(file, ChangeType::data);
   if (!data) return close(file, ChangeType::data);
+  // A shell duplicates the descriptor and closes the original before it writes.
+  if (data->is_for_open() && !data->has_changes()) return;
+  LockState& lock_state =
+      file.slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
+  lock_state.flushed_at = group_.lane().now();
+  if (lock_state.is_reopened) {
+    reached("replicate: the data lock outlasts a close");
+    return;
+  }
   if (const HeldLockPtr attributes = find_open(file, ChangeType::metadata);
       attributes && attributes->is_from_creation)
     data->end_together_with(attributes);

@@ -27,6 +27,9 @@ struct Lockee {
 /// Entry and metadata locks are released after the delay even if they are in use, because bricks
 /// need not report contention for them. After contention, a directory is not locked eagerly for a
 /// time that doubles with each repetition.
+///
+/// An open for writing only, or for appending, requests the data lock. If it comes within the delay
+/// after a close, the lock also outlasts the next close. Both pause after contention for the file.
 class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodReplicas& replicas, Nursery& nursery)
@@ -62,6 +65,13 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// As acquire(), for the attributes of a file whose lock came with its creation. Returns nothing
   /// if that lock cannot be used at once. Does not suspend.
   std::optional<LockRef> share_attributes(const InodePtr& file);
+  /// Records an open of the file, and returns whether lock_for_open() should accompany it.
+  bool prepare_open(const Open& op, const Call& caller);
+  /// Locks the file's data eagerly, unless another owner has a lock on it.
+  /// cost  0 or 1 round trip; 2 with contention. Suspends.
+  void lock_for_open(const InodePtr& file, const Call& caller);
+  /// Must follow lock_for_open(). `fd` is null if the open has failed.
+  void finish_open(Inode& file, const FdPtr& fd);
   /// Whether a directory that is opened now is probably going to be emptied and removed.
   bool expects_removal() const;
   void record_rmdir() { last_rmdir_ = group_.lane().now(); }
@@ -94,7 +104,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   Nanos expiry(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;
   HeldLockPtr request_first(Dict& xdata, ChildSet targets, const Call& caller, ChangeType type);
-  void back_off(LockState& lock_state);
+  void back_off(LockState& lock_state, ChangeType type);
   BrickLock make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const;
   Result<HeldLockPtr> begin_single(LockState& lock_state, const Lockee& lockee, const Call& caller);
   /// Returns null if the directory is contended; the caller then tries again.
@@ -103,7 +113,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   Group& group_;
   GoodReplicas& replicas_;
   Nanos last_entry_lock_{0}, last_rmdir_{0};
-  Nanos uncontended_after_{0};        ///< Until then, other clients may want the directories too.
+  Nanos uncontended_after_{0};       ///< Until then, other clients may want the directories too.
+  bool writes_opened_files_ = true;  ///< No lock of an open has stayed unused since the last write.
   bool sets_new_attributes_ = false;  ///< Recent new files got attributes with their data.
 };
 
