@@ -38,6 +38,8 @@ PROGRAMS = {
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
+    "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
+                           "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
     # The simulators do not corrupt data silently.

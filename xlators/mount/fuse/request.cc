@@ -12,6 +12,7 @@
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/setid.h"
+#include "xlators/mount/fuse/open_reply.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -231,7 +232,7 @@ Result<Void> Request::created(const Iatt& stat, fuse_ino_t parent, std::string_v
   choose_caching(bridge_, info);
   bridge_.recorder_.handle_changed(handle);
   replied_ = true;
-  if (fuse_reply_create(request_, &entry, &info) != 0) {
+  if (reply_to_create(request_, entry, info) != 0) {
     bridge_.drop_handle(info.fh);
     bridge_.nodes_.forget(entry.ino, 1);
   }
@@ -280,7 +281,7 @@ void Request::opened(const fuse_file_info& info) {
   if (const Handle* handle = bridge_.find_handle(info.fh))
     bridge_.recorder_.handle_changed(*handle);
   replied_ = true;
-  if (fuse_reply_open(request_, &info) != 0) bridge_.drop_handle(info.fh);
+  if (reply_to_open(request_, info) != 0) bridge_.drop_handle(info.fh);
 }
 
 void Request::data(const Payload& payload) {

@@ -147,8 +147,8 @@ Result<std::string> Bridge::process_init(const std::string& request) {
   TRY(const std::string whole, capture_init_reply(session_, request));
   std::string body = whole.substr(sizeof(fuse_out_header));
   if (!is_initialised_ || body.size() < sizeof(fuse_init_out)) return whole;
-  const std::uint64_t wanted =
-      FUSE_PARALLEL_DIROPS | (options_.idmap ? init_flags::allow_idmap : 0);
+  std::uint64_t wanted = FUSE_PARALLEL_DIROPS | (options_.idmap ? init_flags::allow_idmap : 0);
+  if (options_.direct_io == MountOptions::DirectIo::on) wanted |= init_flags::direct_io_allow_mmap;
   const std::uint64_t offered = flags_of_init_request(request);
   if (options_.idmap && (offered & init_flags::allow_idmap) == 0)
     log_.warning("the option idmap needs Linux 6.12 or later; this mount cannot be ID-mapped");

@@ -7,9 +7,16 @@
 namespace ashlar::fuse {
 namespace {
 
+bool is_direct_mount(const Request& request) {
+  return request.options().direct_io == MountOptions::DirectIo::on;
+}
+
 Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offset,
                   fuse_file_info* info) {
-  if (Node* node = request.bridge().nodes_.find(id)) node->may_have_pages = true;
+  // The kernel names a lock owner only in a read that bypasses the page cache.
+  const bool fills_pages = !is_direct_mount(request) || info->lock_owner == 0;
+  if (Node* node = request.bridge().nodes_.find(id); node && fills_pages)
+    node->may_have_pages = true;
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(const FdPtr fd, request.fd_to_read(id, info));
   Read op{.fd = fd,
@@ -99,8 +106,9 @@ Result<Write::Reply> write_directly(Request& request, fuse_ino_t id, Write& op, 
     reply = request.send(op);
     request.bridge().drop_written_pages(id, offset, data.size());
   }
-  // The translators make an append durable by its flags alone.
-  if (reply && (info.flags & (O_DSYNC | O_APPEND)) == O_DSYNC)
+  // The translators make a write durable by its flags alone, which is enough for an append and for
+  // a mount that never writes through the page cache.
+  if (reply && !is_direct_mount(request) && (info.flags & (O_DSYNC | O_APPEND)) == O_DSYNC)
     TRY_VOID(sync_file(request, &info, (info.flags & O_SYNC) != O_SYNC));
   return reply;
 }
@@ -121,7 +129,8 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
            .data = Payload(bytes)};
   if (info->writepage) request.bridge().direct_writes_.copy_into(id, op.offset, bytes.bytes());
   const Handle* handle = request.bridge().find_handle(info->fh);
-  const bool is_direct = handle && handle->writes_directly;
+  const bool is_direct =
+      is_direct_mount(request) ? !info->writepage : handle && handle->writes_directly;
   if (Node* node = request.bridge().nodes_.find(id); node && !is_direct)
     node->may_have_pages = true;
   TRY(Write::Reply reply,
