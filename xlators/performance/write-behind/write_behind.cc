@@ -349,10 +349,9 @@ Result<Fsync::Reply> WriteBehind::sync(Call& call, Fsync op, WriteQueue& queue) 
   Result<Void> written;
   if (!queue.empty()) written = options_.resync_after_fsync ? queue.wait_written() : queue.drain();
   TRY_VOID(take_loss(*op.fd));
-  // A write-back error is reported only once, so that of the first sync stands.
-  if (!written) return std::unexpected(first ? written.error() : first.error());
-  Result<Fsync::Reply> second = next(call, op);
-  return first ? second : first;
+  TRY_VOID(first);  // a write-back error is reported only once
+  TRY_VOID(written);
+  return next(call, op);
 }
 
 // --- Closing ------------------------------------------------------------------------------------

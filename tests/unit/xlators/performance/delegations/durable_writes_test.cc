@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/compound/sync_keys.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -136,21 +137,22 @@ TEST_F(DurableWritesTest, ASyncThatHasOvertakenAWriteIsRepeated) {
   });
 }
 
-TEST_F(DurableWritesTest, TheErrorOfAnEarlySyncIsReportedAlthoughTheSecondSucceeds) {
+TEST_F(DurableWritesTest, TheErrorOfAnEarlySyncIsReportedWithoutASecondSync) {
   with_image("1", [&](App& app) {
     const FdPtr fd = open(app);
     commit(app, fd, 0);
     Tap& brick = brick_tap(0);
     brick.requests = {};
     brick.failing_fop = "fsync";
-    int syncs = 0;
-    tap(app, 0).on_request = [&](std::string_view fop, Dict&) {
-      if (fop == "fsync" && ++syncs == 2) brick.failing_fop = {};
+    bool is_early = false;
+    tap(app, 0).on_request = [&](std::string_view fop, Dict& xdata) {
+      if (fop == "fsync") is_early = xdata.contains(sync_keys::early);
     };
     write_page(app, fd, page);
     const Result<Fsync::Reply> synced = app.attempt(Fsync{.fd = fd});
     EXPECT_EQ(synced ? Errno::ok : synced.error().code, Errno::io);
-    EXPECT_EQ(brick.requests.of("fsync"), 2U);
+    EXPECT_TRUE(is_early);
+    EXPECT_EQ(brick.requests.of("fsync"), 1U);
     tap(app, 0).on_request = nullptr;
   });
 }
