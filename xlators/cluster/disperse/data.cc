@@ -12,7 +12,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  TRY(HeldLockPtr acquired, locks_.acquire_for_reading(inode, fd, call));
   const LockRef held(locks_, std::move(acquired));
   const std::uint64_t wanted_end = op.offset + op.size;
   Extent extent = Extent::bytes(group_.align_down(op.offset), op.size + group_.stripe_bytes());
@@ -44,7 +44,7 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
 /// For a read that failed after its caller had got enough other fragments. Suspends.
 void Disperse::report_unreadable(std::size_t child, const InodePtr& file) {
   Call own{.pid = pids::self_heal};  // any reader may report it, also on a read-only volume
-  Result<HeldLockPtr> acquired = locks_.acquire(file, Fd::anonymous(file, O_RDWR), own, false);
+  Result<HeldLockPtr> acquired = locks_.acquire_for_reading(file, Fd::anonymous(file, O_RDWR), own);
   if (!acquired) return;  // the next read that fails tries again
   const LockRef held(locks_, std::move(*acquired));
   if (!held->members().contains(child)) return;

@@ -21,6 +21,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   MissedChanges missed_changes;      ///< See ChildGroup::missed_changes().
   Nanos checked_after{0};  ///< The earliest time for the next check, see Disperse::check_later().
 
+  bool is_contended = false;  ///< Another client has held or requested the lock.
+  Nanos shares_after{0};      ///< Until then, this client is likely to change the file again.
+
   bool is_healed_now = false;
   bool is_wanted = false;  ///< A brick reported contention while the CREATE was still under way.
   bool waits_for_heal = false;  ///< In the queue of background heals.

@@ -143,6 +143,7 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
   for (const std::size_t child : having) xattrs[child] = EcXattrs::read((*answers[child])->xdata);
   Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
   InodeState& state = good_bricks_.state(inode);
+  state.is_contended |= !state.held && is_busy(answers);
   if (!group_.is_enough(known.up_to_date)) {
     state.epoch = 0;  // another client changed it on bricks that are not all reachable
     return {};
@@ -183,14 +184,14 @@ Result<ChildSet> Disperse::good_children(const Call& caller, const InodePtr& ino
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
   if (!known.up_to_date.empty() && asked_at == good_bricks_.epoch()) return known.up_to_date;
   // Another client is changing it, or it has no name and only the descriptor reaches it.
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, own, false));
+  TRY(HeldLockPtr acquired, locks_.acquire_for_reading(inode, fd, own));
   const LockRef held(locks_, std::move(acquired));
   return held->members();
 }
 
 Result<StatReply> Disperse::attributes(const Call& caller, const InodePtr& inode, const FdPtr& fd,
                                        const Dict& xdata) {
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, caller, false));
+  TRY(HeldLockPtr acquired, locks_.acquire_for_reading(inode, fd, caller));
   const LockRef held(locks_, std::move(acquired));
   return attributes_locked(*held, fd, xdata);
 }

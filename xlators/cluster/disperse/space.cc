@@ -130,7 +130,7 @@ Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();
-  TRY(HeldLockPtr acquired, locks_.acquire(inode, fd, call, false));
+  TRY(HeldLockPtr acquired, locks_.acquire_for_reading(inode, fd, call));
   const LockRef held(locks_, std::move(acquired));
   if (op.offset >= held->size()) return raise(Errno::nxio);
   Seek part = op;

@@ -80,7 +80,8 @@ void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr
       if (is_of_replicate(domain.name))
         xattrops.push_back(lock.extent.range.start == metadata_start ? afr_dirty_op(inode, 1)
                                                                      : index_refresh_op(inode));
-      if (is_of_disperse(domain.name)) xattrops.push_back(disperse_dirty_op(inode));
+      if (is_of_disperse(domain.name) && lock.extent.is_write)
+        xattrops.push_back(disperse_dirty_op(inode));
     }
   for (const NameDomain& domain : locks.name_domains)
     for (const auto& lock : domain.granted) {

@@ -59,6 +59,13 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
     return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
   }
   const Result<Void> begun = look(dirty, std::move(outcome.counted));
+  if (is_shared() && (begun ? has_undo_log_ : begun.error() == Errno::io)) {
+    reached("disperse: a reader needs the exclusive lock for a repair");
+    unlock(group_, lock_, locked_);
+    lock_.extent.is_shared = has_undo_log_ = has_found_dirty_ = false;
+    return begin(writes, change);
+  }
+  if (begun && is_shared()) reached("disperse: a file is read under a shared lock");
   // A writer has left its undo logs behind. Reading does not depend on the outcome.
   if (begun && has_undo_log_) (void)sync_internally();
   if (begun) return begun;
@@ -220,6 +227,7 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
     // The repairs are heal, which a reader may start also on a read-only volume.
     const std::int32_t pid = lock_.call.pid;
     if (!lock_.call.is_internal()) lock_.call.pid = pids::self_heal;
+    if (is_shared()) repair = repairs.end();
     repair = std::find_if(repair, repairs.end(), [&](const auto& one) { return one(seen); });
     lock_.call.pid = pid;
     if (repair == repairs.end())

@@ -15,8 +15,8 @@ namespace ashlar::disperse {
 
 struct QueuedWrite;
 
-/// This client's exclusive lock on an inode, from lock to unlock. It tracks the members: the bricks
-/// that hold the lock and have every change.
+/// This client's lock on an inode, from lock to unlock. It tracks the members: the bricks that hold
+/// the lock and have every change. The lock is exclusive unless is_shared() says otherwise.
 ///
 /// Promise  before a change that some brick lacks is acknowledged, the version is higher on all
 ///          bricks that have it. Before the first write, and before any change that some brick will
@@ -34,6 +34,9 @@ class HeldLock : public SharedLock {
   /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
   /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
   Result<Void> begin(bool writes, SetattrWithLock* change = nullptr);
+  /// Makes begin(false) take a lock that other readers can hold too, unless the file must be repaired
+  /// or synced first. Under such a lock, the caller may only read and report damage.
+  void prefer_shared() { lock_.extent.is_shared = true; }
   /// Makes begin() fail with EIO instead of rolling the file back to its last synced state.
   void forbid_rollback() { may_roll_back_ = false; }
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
@@ -79,6 +82,7 @@ class HeldLock : public SharedLock {
 
   /// Whether the lock is on a regular file, and no write has used it.
   bool is_for_reading() const { return !is_dir() && dirty_added_.data == 0 && !leaves_records_; }
+  bool is_shared() const { return lock_.extent.is_shared; }
   Nanos granted_at() const { return granted_at_; }
 
   // --- State -------------------------------------------------------------------------------------

@@ -1,24 +1,46 @@
 // Acquires disperse's eager locks, and decides how long they are kept.
 #include "xlators/cluster/disperse/transaction/lock_policy.h"
 
+#include "core/reached.h"
+
 namespace ashlar::disperse {
 
 Result<HeldLockPtr> EagerLocks::acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
                                         bool writes, SetattrWithLock* change) {
+  const Purpose purpose = writes ? Purpose::write : Purpose::change;
   return group_.retry_while_undecided(
-      [&] { return acquire_once(inode, fd, caller, writes, change); });
+      [&] { return acquire_once(inode, fd, caller, purpose, change); });
 }
 
+Result<HeldLockPtr> EagerLocks::acquire_for_reading(const InodePtr& inode, const FdPtr& fd,
+                                                    const Call& caller) {
+  return group_.retry_while_undecided(
+      [&] { return acquire_once(inode, fd, caller, Purpose::read, nullptr); });
+}
+
+/// A change after a read costs one more round trip if the read's lock is shared. So the lock is
+/// exclusive where sharing gains nothing, or where a change is likely to follow.
 Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr& fd,
-                                             const Call& caller, bool writes,
+                                             const Call& caller, Purpose purpose,
                                              SetattrWithLock* change) {
+  constexpr Nanos time_between_changes = std::chrono::seconds(2);
   Shield shield;
+  const bool writes = purpose == Purpose::write;
   InodeState& state = good_bricks_.state(*inode);
+  if (purpose != Purpose::read) state.shares_after = group_.lane().now() + time_between_changes;
   HeldLockPtr held = await_usable(state, Unlock::at_once);
+  while (held && held->is_shared() && purpose != Purpose::read) {
+    reached("disperse: a change waits for the shared lock of its own client");
+    held->close();
+    held = await_usable(state, Unlock::at_once);
+  }
   if (held) {
     held->remember_fd(fd);
   } else {
     held = std::make_shared<HeldLock>(group_, inode, fd, caller);
+    if (purpose == Purpose::read && inode->type() == S_IFREG && state.is_contended &&
+        group_.lane().now() >= state.shares_after)
+      held->prefer_shared();
     reserve(state, held, writes);
     const std::uint64_t asked_at = good_bricks_.epoch();
     const Result<Void> begun = held->begin(writes, change);
@@ -128,7 +150,8 @@ void EagerLocks::on_contention(const Gfid& gfid) {
   const InodePtr inode = group_.inodes().find(gfid);
   if (!inode) return;
   if (const HeldLockPtr held = present(*inode)) held->is_awaited = true;
-  good_bricks_.state(*inode).is_wanted = true;
+  InodeState& state = good_bricks_.state(*inode);
+  state.is_wanted = state.is_contended = true;
   close(*inode);
 }
 

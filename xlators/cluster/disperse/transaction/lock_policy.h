@@ -48,6 +48,10 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// cost  0 if it is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
   Result<HeldLockPtr> acquire(const InodePtr& inode, const FdPtr& fd, const Call& caller,
                               bool writes, SetattrWithLock* change = nullptr);
+  /// As acquire(), for a caller that changes nothing. The lock of a file is shared with other
+  /// clients if they use the file and this client has not changed it lately.
+  Result<HeldLockPtr> acquire_for_reading(const InodePtr& inode, const FdPtr& fd,
+                                          const Call& caller);
   /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
   /// or useful.
   HeldLockPtr request_with_create(Create& op, ChildSet targets, const Call& caller);
@@ -75,8 +79,10 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   void close_and_wait(Inode& inode);
 
  private:
+  enum class Purpose : std::uint8_t { read, change, write };
+
   Result<HeldLockPtr> acquire_once(const InodePtr& inode, const FdPtr& fd, const Call& caller,
-                                   bool writes, SetattrWithLock* change);
+                                   Purpose purpose, SetattrWithLock* change);
   /// How long an unused lock is kept.
   Nanos idle_timeout(const Inode& inode) const;
   Nanos expiry(const HeldLock& held) const override;
