@@ -34,6 +34,18 @@ inline constexpr KeyName claimant{"ashlar.lk.claimant"};
 /// connection. The request that reclaims the lock repeats it.
 inline constexpr KeyName receipt{"ashlar.lk.receipt"};
 
+/// In a request for a new lock, with the value 1: replicate and disperse may ask all bricks at once,
+/// and each brick checks the mode of the file. A translator removes the key to forbid that.
+inline constexpr KeyName shortcuts{"ashlar.lk.shortcuts"};
+
+/// In the reply to a request with `shortcuts`, with the value 1: after the grant, the file had no
+/// sticky bit, so it had not migrated. A set returns the key only if that is certain.
+inline constexpr KeyName not_sticky{"ashlar.lk.not-sticky"};
+
+/// In a request for a lock, within the client: the sender may have to undo the grant with an unlock.
+/// protocol/client fails the request with EBUSY if the owner has a lock in the range already.
+inline constexpr KeyName tentative{"ashlar.lk.tentative"};
+
 /// What EAGAIN means in the reply to a request with keys::lock_reclaim.
 inline constexpr std::string_view reclaim_refusal =
     "another program has the lock, or may have had it meanwhile";

@@ -1,6 +1,7 @@
 // The list of POSIX locks that were granted through an fd.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -28,6 +29,15 @@ class HeldLocks {
               std::optional<std::int64_t> receipt = {});
   /// Gives a new receipt to what is left of a lock that has been reclaimed.
   void renew(const Held& reclaimed, std::optional<std::int64_t> receipt);
+  /// Whether `matches(held)` is true of a lock that overlaps the range.
+  template <class Predicate>
+  bool has_overlapping(const Flock& range, Predicate matches) const {
+    const Range wanted = range_of(range);
+    return std::ranges::any_of(held_, [&](const Held& held) {
+      const Range own = range_of(held.range);
+      return own.first <= wanted.last && wanted.first <= own.last && matches(held);
+    });
+  }
   bool empty() const { return held_.empty(); }
   const std::vector<Held>& all() const { return held_; }
 

@@ -3,6 +3,7 @@
 #include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
@@ -36,6 +37,11 @@ Result<Rename::Reply> name_on_single(Durability& durability, const Call& call, R
   TRY(Rename::Reply reply, send(plain));
   TRY_VOID(durability.sync_new_name(call, op.to, reply.stat.gfid, 0));
   return reply;
+}
+
+bool is_new_lock(const Lk& op) {
+  return op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock &&
+         !op.xdata.contains(keys::lock_reclaim);
 }
 
 }  // namespace
@@ -74,6 +80,9 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     }
     if constexpr (std::same_as<F, Entrylk>)
       if (op.xdata.contains(cluster::all_subvolumes_key)) return lock_all_subvolumes(call, op);
+    if constexpr (std::same_as<F, Lk>)
+      if (is_new_lock(op) && !call.is_internal() && !inode->is_dir())
+        op.xdata.set_int(lock_keys::shortcuts, 1);
     if (is_single()) return next(call, op);
     if (inode->type() == 0) {
       Call own = as_root(call);

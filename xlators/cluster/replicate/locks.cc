@@ -1,4 +1,5 @@
 // Passes the locks that applications and higher translators request to all children.
+#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -20,11 +21,12 @@ Result<Entrylk::Reply> Replicate::fop(Call& call, Entrylk& op) { return pass_loc
 Result<Fentrylk::Reply> Replicate::fop(Call& call, Fentrylk& op) { return pass_lock(call, op); }
 /// A new POSIX lock invalidates the cached good replicas. The holder thus reads what the previous
 /// holder wrote, even if that client could not reach every brick.
-/// cost  1 round trip for each child; the next read of the file 1 more
+/// cost  as cluster::pass_lock; the next read of the file 1 round trip more
 Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
     return raise(Errno::opnotsupp, "set locks.mandatory-locking to optimal for mandatory locks");
+  if (group_.thin_arbiter() || mandatory_.is_on()) op.xdata.erase(lock_keys::shortcuts);
   // This finds out whether the file has a sole holder. The lock reports any failure itself.
   if (inode && group_.thin_arbiter()) (void)replicas_.readable(call, inode);
   const auto send = [&] {

@@ -189,6 +189,8 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno try_acquire(InodeLocks& locks, const PosixLock& wanted);
   Errno wait(InodeLocks& locks, const PosixLock& wanted);
   Result<Lk::Reply> unlock(const Lk& op, const PosixLock& request);
+  /// Suspends.
+  bool lacks_sticky_bit(const FdPtr& fd);
   bool is_mandatory(const Lk& op) const;
   /// Returns the number that locks through this fd carry, and assigns one if necessary.
   std::uint64_t assign_fd_number(Fd& fd);

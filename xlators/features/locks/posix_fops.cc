@@ -1,4 +1,6 @@
 // features/locks: lk and flush, and the release of POSIX locks when their fd closes.
+#include <sys/stat.h>
+
 #include "protocol/lock_keys.h"
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
@@ -113,7 +115,17 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   reply.flock.start = range->start;
   reply.flock.len = range->len();
   record_for_restart(call, op, wanted, reply.xdata);
+  if (op.xdata.contains(lock_keys::shortcuts) && lacks_sticky_bit(op.fd))
+    reply.xdata.set_int(lock_keys::not_sticky, 1);
   return reply;
+}
+
+/// After an error the client reads the mode itself, and reports what is wrong.
+bool Locks::lacks_sticky_bit(const FdPtr& fd) {
+  Call own = own_call();
+  Fstat look{.fd = fd};
+  const Result<Fstat::Reply> now = next(own, look);
+  return now && (now->stat.mode & S_ISVTX) == 0;
 }
 
 bool Locks::is_mandatory(const Lk& op) const {

@@ -115,6 +115,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void forget_numbers();
   void await_locked_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files);
   void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
+  bool has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const;
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
   void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
   bool may_have_locks(const Fd& fd) const {

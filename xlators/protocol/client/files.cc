@@ -231,6 +231,14 @@ void ProtocolClient::await_locked_files(const ConnectionPtr& connection,
   }
 }
 
+bool ProtocolClient::has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const {
+  const auto is_own = [&](const HeldLocks::Held& held) { return held.owner == owner; };
+  return std::ranges::any_of(remote_fds_, [&](const auto& weak) {
+    const RemoteFdPtr fd = weak.lock();
+    return fd && fd->gfid == gfid && fd->locks.has_overlapping(range, is_own);
+  });
+}
+
 /// Removes a range from the owner's locks on all fds of the file.
 void ProtocolClient::drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range) {
   for (const auto& weak : remote_fds_)

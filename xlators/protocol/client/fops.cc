@@ -156,6 +156,8 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.op == lost_writes::known_crash_ipc) return report_known_crash(op);
   if constexpr (std::same_as<F, Fsync>) add_sync_receipt(call, op);
   if constexpr (std::same_as<F, Lk>) {
+    if (op.xdata.erase(lock_keys::tentative) && has_lock_in(op.fd->gfid(), call.lk_owner, op.flock))
+      return raise(Errno::busy);
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
     if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(lock_keys::keep)) {
       if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;

@@ -3,6 +3,7 @@
 
 #include "core/graph.h"
 #include "core/lease.h"
+#include "core/reached.h"
 #include "protocol/lock_keys.h"
 
 namespace ashlar::cluster {
@@ -104,6 +105,106 @@ Result<Lk::Reply> reclaim_lock(ChildGroup& group, Call& call, const Lk& op,
   return std::unexpected(lock_error(group, answers, is_enough));
 }
 
+/// Releases a POSIX lock that the children have just granted. A child that has gone down since must
+/// learn of that too, because it would reclaim the lock.
+void undo_grants(ChildGroup& group, Call& call, const Lk& op, ChildSet children) {
+  const Shield shield;
+  // A lock that cannot be released went with its connection.
+  (void)group.ask_all<Lk>(children, [&](std::size_t child) {
+    Lk undo = unlocking(op);
+    if (const OpenFd* open = group.open_fd(*op.fd); open && open->fds[child])
+      undo.fd = open->fds[child];
+    return group.wind_opened(child, call, undo);
+  });
+}
+
+/// Asks one child after another. Returns a refusal; other outcomes are left in `answers`.
+Result<Void> lock_in_order(ChildGroup& group, Call& call, const Lk& op, ChildSet children,
+                           Answers<Lk>& answers) {
+  for (const std::size_t child : children) answers[child].reset();
+  for (const std::size_t child : children)
+    if (!answers[child].emplace(group.wind(child, call, op)) &&
+        is_refusal(answers[child]->error().code))
+      return std::unexpected(answers[child]->error());
+  return Void{};
+}
+
+/// The children that have refused a POSIX lock, or have not been asked because the request was
+/// tentative.
+ChildSet undecided(const Answers<Lk>& answers) {
+  ChildSet children = failed_with(answers, Errno::busy);
+  for (const std::size_t child : failed(answers))
+    if (is_refusal(answers[child]->error().code)) children.add(child);
+  return children;
+}
+
+/// Completes a non-blocking request that the first child has granted. A rival that has lost there
+/// may still have to undo its grants on the others, so a refusal is not final at once.
+Result<Void> lock_remaining(ChildGroup& group, Call& call, const Lk& op, Answers<Lk>& answers) {
+  constexpr std::chrono::milliseconds pause_max(256);
+  for (std::chrono::milliseconds pause(1);; pause *= 4) {
+    const ChildSet asked = undecided(answers);
+    Answers<Lk> again = group.wind_all(asked, call, op);
+    for (const std::size_t child : asked) answers[child] = std::move(again[child]);
+    const ChildSet left = undecided(answers);
+    if (left.empty()) return Void{};
+    if (pause > pause_max || this_fiber::sleep_for(pause) == Wake::canceled)
+      return std::unexpected(answers[left.front()]->error());
+  }
+}
+
+/// As lock_in_order(), but begins by asking all children without waiting. An undo releases the
+/// owner's earlier locks in the range too, so all requests but the first are tentative.
+Result<Void> lock_at_once(ChildGroup& group, Call& call, const Lk& op, ChildSet children,
+                          Answers<Lk>& answers) {
+  answers = group.wind_each<Lk>(children, call, [&](std::size_t child) {
+    Lk attempt = not_waiting(op);
+    if (child != children.front()) attempt.xdata.set_int(lock_keys::tentative, 1);
+    return attempt;
+  });
+  const ChildSet left = undecided(answers);
+  if (left.empty()) {
+    reached("all bricks of a set answer a lock request at once");
+    return Void{};
+  }
+  const bool waits = op.cmd == LockCmd::setlkw;
+  const ChildSet too_early = succeeded(answers) - ChildSet::first_of(left.front());
+  if (!waits && too_early != succeeded(answers)) return lock_remaining(group, call, op, answers);
+  if (!too_early.empty()) reached("a lock that only later bricks have granted is undone");
+  undo_grants(group, call, op, too_early);
+  for (const std::size_t child : too_early) answers[child].reset();
+  const Error error = answers[left.front()]->error();
+  if (error != Errno::busy && !(waits && error == Errno::again)) return std::unexpected(error);
+  return lock_in_order(group, call, op, left | too_early, answers);
+}
+
+/// Combines the replies of the children that have granted a POSIX lock. The migrator may have
+/// changed the mode on other bricks than it has locked, so only all bricks prove that it has not.
+Lk::Reply merge_grants(const ChildGroup& group, const Answers<Lk>& answers) {
+  const ChildSet granted = succeeded(answers);
+  Lk::Reply reply = **answers[granted.front()];
+  bool is_in_place = granted == group.all();
+  for (const std::size_t child : granted)
+    is_in_place = is_in_place && (*answers[child])->xdata.contains(lock_keys::not_sticky);
+  if (!is_in_place) reply.xdata.erase(lock_keys::not_sticky);
+  return reply;
+}
+
+Result<Lk::Reply> take_lock(ChildGroup& group, Call& call, const Lk& op,
+                            const IsEnough& is_enough) {
+  Answers<Lk> answers(group.size());
+  const Result<Void> asked = op.xdata.contains(lock_keys::shortcuts)
+                                 ? lock_at_once(group, call, op, group.up(), answers)
+                                 : lock_in_order(group, call, op, group.up(), answers);
+  const ChildSet granted = succeeded(answers);
+  if (asked && !granted.empty() && is_enough(granted)) {
+    watch_strict_lock(group, *op.fd, granted, is_enough);
+    return merge_grants(group, answers);
+  }
+  undo_grants(group, call, op, granted);
+  return std::unexpected(asked ? lock_error(group, answers, is_enough) : asked.error());
+}
+
 }  // namespace
 
 template <class F>
@@ -158,35 +259,18 @@ Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnoug
       if (answers[child].emplace(group.wind(child, call, op))) return std::move(*answers[child]);
     return std::unexpected(lock_error(group, answers, is_enough));
   }
-  if (is_unlock(op)) {
-    answers = group.wind_all(up, call, op);
-  } else {
-    for (const std::size_t child : up) {
-      answers[child].emplace(group.wind(child, call, op));
-      if (*answers[child] || !is_refusal(answers[child]->error().code)) continue;
-      Shield shield;
-      (void)group.wind_all(succeeded(answers), call, unlocking(op));
-      return std::move(*answers[child]);
-    }
+  if (!is_unlock(op)) return take_lock(group, call, op, is_enough);
+  answers = group.wind_all(up, call, op);
+  const ChildSet done = succeeded(answers);
+  if (done.empty() || !is_enough(done))
+    return std::unexpected(lock_error(group, answers, is_enough));
+  if (OpenFd* open = group.open_fd(*keep); open && open->lock_holders) {
+    // A brick's reply has the type `unlock` if the fd has no lock left.
+    const ChildSet holders = done & open->lock_holders();
+    if (!holders.empty() && (*answers[holders.front()])->flock.type == Flock::unlock)
+      open->lock_holders = nullptr;
   }
-  const ChildSet granted = succeeded(answers);
-  if (!granted.empty() && is_enough(granted)) {
-    Lk::Reply& reply = **answers[granted.front()];
-    if (!is_unlock(op)) {
-      watch_strict_lock(group, *keep, granted, is_enough);
-    } else if (OpenFd* open = group.open_fd(*keep); open && open->lock_holders) {
-      // A brick's reply has the type `unlock` if the fd has no lock left.
-      const ChildSet holders = granted & open->lock_holders();
-      if (!holders.empty() && (*answers[holders.front()])->flock.type == Flock::unlock)
-        open->lock_holders = nullptr;
-    }
-    return std::move(reply);
-  }
-  if (!is_unlock(op)) {
-    Shield shield;
-    (void)group.wind_all(granted, call, unlocking(op));
-  }
-  return std::unexpected(lock_error(group, answers, is_enough));
+  return std::move(**answers[done.front()]);
 }
 
 Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,

@@ -233,7 +233,7 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
 /// the file has left is worthless, so the location is checked after the lock is granted. The
 /// migrator's own lock can cause a refusal, so a refusal is final only if the file is not
 /// migrating.
-/// cost  2 round trips; 1 to unlock
+/// cost  1 round trip if the bricks make that check, otherwise 2; 1 to unlock
 Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
   const InodePtr inode = op.fd->inode();
   const bool only_gives_up = op.flock.type == Flock::unlock;
@@ -241,6 +241,7 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     Lk copy = op;
     Result<Lk::Reply> reply = send_to(child, call, copy);
+    if (reply && reply->xdata.erase(lock_keys::not_sticky)) return reply;
     if (op.xdata.contains(lock_keys::probe) || (!reply && is_lock_lost(op.fd, reply.error())))
       return reply;
     const bool is_gone = !reply && is_absent(reply.error().code);
