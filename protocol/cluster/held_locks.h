@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "protocol/cluster/lock_delegation.h"
 
 namespace ashlar::client {
 
@@ -37,6 +38,12 @@ class HeldLocks {
       const Range own = range_of(held.range);
       return own.first <= wanted.last && wanted.first <= own.last && matches(held);
     });
+  }
+  void add_to(lock_delegation::Digest& digest) const {
+    for (const Held& held : held_) {
+      const Range range = range_of(held.range);
+      digest.add(held.owner, held.range.type == Flock::write, range.first, range.last);
+    }
   }
   bool empty() const { return held_.empty(); }
   const std::vector<Held>& all() const { return held_; }

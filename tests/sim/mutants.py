@@ -40,6 +40,7 @@ PROGRAMS = {
                                "--gtest_filter=WriteDelegationTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
+    "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }

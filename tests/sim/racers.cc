@@ -56,7 +56,7 @@ void Racers::prepare() {
   const auto make_all = [&]() -> Result<Void> {
     TRY(const Session::Place top, session.find(std::string(race_directory)));
     TRY_VOID(session.make(top.loc, new_gfid(plan_), Mkdir{.mode = 0755}));
-    for (const char* name : {"counter", "log"}) {
+    for (const char* name : {counters[0], counters[1], counters[2], "log"}) {
       TRY(const Session::Place place, session.find(path_of(name)));
       TRY_VOID(session.make(place.loc, new_gfid(plan_), Mknod{.mode = S_IFREG | 0644}));
     }
@@ -90,7 +90,7 @@ void Racers::attempt(std::size_t client, std::uint64_t owner, RandomStream rando
   // Those that wake together mostly do the same.
   const std::uint64_t kind =
       RandomStream(cluster_.lane().now() / std::chrono::milliseconds(100)).below(4);
-  const Result<Void> outcome = kind == 0   ? count(session, random)
+  const Result<Void> outcome = kind == 0   ? count(session, client, random)
                                : kind == 1 ? append(session)
                                            : change_name(session, random);
   cluster_.trace().add(Trace::operation, "{}/{} races for {}: {}", process->name, owner,
@@ -114,29 +114,43 @@ Result<OpenFilePtr> Racers::open(Session& session, const char* name, std::int32_
 
 // --- The counter --------------------------------------------------------------------------------
 
-Result<Void> Racers::count(Session& session, RandomStream& random) {
-  constexpr int requests_max = 8;
-  TRY(const OpenFilePtr file, open(session, "counter", O_RDWR));
-  Result<Void> outcome = fail(Errno::again);
-  for (int i = 0; i < requests_max && !outcome && outcome.error() == Errno::again; ++i) {
-    this_fiber::sleep_for(Nanos(i * random.below(4'000'000)));
-    outcome = session.lock(*file);
-    cluster_.lock_model.requested(session.process(), *file, outcome, cluster_.is_calm && outcome);
+Result<Void> Racers::count(Session& session, std::size_t client, RandomStream& random) {
+  const std::size_t counter =
+      random.below(2) == 0 ? 2 : (client + (random.below(5) == 0 ? 1 : 0)) % 2;
+  TRY(const OpenFilePtr file, open(session, counters[counter], O_RDWR));
+  Result<Void> outcome = Void{};
+  for (std::uint64_t left = 1 + random.below(4); left > 0 && outcome; --left) {
+    outcome = lock_counter(session, *file, random);
+    if (outcome) outcome = update_counter(session, *file, counter);
+    if (!outcome || left == 1) break;
+    cluster_.lock_model.releasing(*file);
+    outcome = session.unlock(*file);
+    if (outcome) cluster_.lock_model.released(*file);
   }
-  if (outcome) outcome = update_counter(session, *file);
   cluster_.lock_model.releasing(*file);
   const Result<Void> closed = session.close(*file);
   cluster_.lock_model.released(*file);
   return outcome ? closed : outcome;
 }
 
-Result<Void> Racers::update_counter(Session& session, OpenFile& file) {
+Result<Void> Racers::lock_counter(Session& session, OpenFile& file, RandomStream& random) {
+  constexpr int requests_max = 8;
+  Result<Void> outcome = fail(Errno::again);
+  for (int i = 0; i < requests_max && !outcome && outcome.error() == Errno::again; ++i) {
+    this_fiber::sleep_for(Nanos(i * random.below(4'000'000)));
+    outcome = session.lock(file);
+    cluster_.lock_model.requested(session.process(), file, outcome, cluster_.is_calm && outcome);
+  }
+  return outcome;
+}
+
+Result<Void> Racers::update_counter(Session& session, OpenFile& file, std::size_t counter) {
   const std::uint64_t offset = counter_offset(cluster_.shape());
   TRY(const std::uint64_t previous, read_counter(session, file, offset));
   const std::uint64_t number = ++events_;
-  Value& value = values_[number] = {.previous = previous};
-  cluster_.trace().add(Trace::operation, "{} changes the counter from {} to {}",
-                       session.process().name, value.previous, number);
+  Value& value = values_[counter][number] = {.previous = previous};
+  cluster_.trace().add(Trace::operation, "{} changes {} from {} to {}", session.process().name,
+                       counters[counter], value.previous, number);
   Write update = write_of(file, number, 1);
   update.offset = offset;
   const Result<Void> written = status_of(session.send(update));
@@ -150,10 +164,10 @@ Result<Void> Racers::update_counter(Session& session, OpenFile& file) {
 }
 
 /// An acknowledged value that is no ancestor of the last one was overwritten unread.
-Result<Void> Racers::verify_counter(Session& session) {
-  TRY(const OpenFilePtr file, open(session, "counter", O_RDONLY));
+Result<Void> Racers::verify_counter(Session& session, std::size_t counter) {
+  TRY(const OpenFilePtr file, open(session, counters[counter], O_RDONLY));
   TRY(const std::uint64_t last, read_counter(session, *file, counter_offset(cluster_.shape())));
-  std::map<std::uint64_t, Value> others = values_;
+  std::map<std::uint64_t, Value> others = values_[counter];
   for (std::uint64_t number = last; number != 0;) {
     const auto value = others.extract(number);
     if (!value) return fail(Errno::proto, "sim", "the counter has a value that nobody wrote");
@@ -296,9 +310,11 @@ Result<Void> Racers::verify_names(Session& session, std::set<std::string>& seen)
 void Racers::verify(std::size_t client, std::set<std::string>& seen) {
   const Using process(cluster_.client(client));
   Session session(cluster_, *process, first_owner);
-  seen.insert({std::string(race_directory), path_of("counter"), path_of("log")});
+  seen.insert({std::string(race_directory), path_of("log")});
+  for (const char* name : counters) seen.insert(path_of(name));
   for (const Result<Void>& verified :
-       {verify_counter(session), verify_log(session), verify_names(session, seen)})
+       {verify_counter(session, 0), verify_counter(session, 1), verify_counter(session, 2),
+        verify_log(session), verify_names(session, seen)})
     if (!verified) cluster_.trace().wrong("in the end: {}", describe(verified.error()));
 }
 

@@ -1,6 +1,7 @@
 // Racers: applications on all clients that use the same names and files at the same time.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -15,13 +16,13 @@ namespace ashlar::sim {
 
 inline constexpr std::string_view race_directory = "race";
 
-/// They rely on what Ashlar promises to applications that race: they update a counter under a POSIX
-/// lock, append records to one log, and create, remove and replace a few names. All members suspend.
+/// They rely on what Ashlar promises to applications that race: they update counters under POSIX
+/// locks, append records to one log, and create, remove and replace a few names. All members suspend.
 class Racers {
  public:
   explicit Racers(Cluster& cluster) : cluster_(cluster), plan_(cluster.streams().races.fork()) {}
 
-  /// Creates the directory, the counter and the log. Nothing may fail meanwhile.
+  /// Creates the directory, the counters and the log. Nothing may fail meanwhile.
   void prepare();
   /// Returns when each racer has made so many attempts.
   void run(int attempts);
@@ -29,7 +30,11 @@ class Racers {
   void verify(std::size_t client, std::set<std::string>& seen);
 
  private:
-  /// A value of the counter. Each is written once, by the holder of the lock.
+  /// All clients use the last counter alike. Each of the others is mostly used by one client, which
+  /// therefore gets delegations of its locks.
+  static constexpr std::array counters = {"counter0", "counter1", "counter"};
+
+  /// A value of a counter. Each is written once, by the holder of the lock.
   struct Value {
     std::uint64_t previous = 0;  ///< What that holder had read.
     bool is_acknowledged = false;
@@ -40,21 +45,22 @@ class Racers {
   };
 
   void attempt(std::size_t client, std::uint64_t owner, RandomStream random);
-  Result<Void> count(Session& session, RandomStream& random);
-  Result<Void> update_counter(Session& session, OpenFile& file);
+  Result<Void> count(Session& session, std::size_t client, RandomStream& random);
+  Result<Void> lock_counter(Session& session, OpenFile& file, RandomStream& random);
+  Result<Void> update_counter(Session& session, OpenFile& file, std::size_t counter);
   Result<Void> append(Session& session);
   Result<Void> change_name(Session& session, RandomStream& random);
   Result<Void> create(Session& session, const Loc& loc, const Gfid& gfid);
   Result<OpenFilePtr> open(Session& session, const char* name, std::int32_t flags);
   Result<std::vector<std::uint64_t>> read_words(Session& session, const char* name);
-  Result<Void> verify_counter(Session& session);
+  Result<Void> verify_counter(Session& session, std::size_t counter);
   Result<Void> verify_log(Session& session);
   Result<Void> verify_names(Session& session, std::set<std::string>& seen);
   std::uint8_t number_of(const std::optional<Iatt>& stat) const;
 
   Cluster& cluster_;
   RandomStream plan_;
-  std::map<std::uint64_t, Value> values_;
+  std::array<std::map<std::uint64_t, Value>, counters.size()> values_;
   std::map<std::uint64_t, Record> records_;
   NameRace names_;
   std::vector<Gfid> files_;  ///< That were created under those names.

@@ -233,14 +233,23 @@ void Worker::read(const Opened& file) {
 
 // --- Locks and descriptors ----------------------------------------------------------------------
 
+/// A descriptor's second lock can bring a delegation, under which the client grants the third.
 void Worker::lock(Opened& file) {
-  const Result<Void> locked = session_->lock(*file.open);
-  said("lock " + file.what, locked ? nullptr : &locked.error());
-  // Requests that race can refuse each other.
-  cluster_.lock_model.requested(session_->process(), *file.open, locked,
-                                cluster_.is_calm && !(domain_->is_raced() && !locked));
-  file.is_locked = locked || locked.error() != Errno::again;
-  file.had_lock |= file.is_locked;
+  for (std::size_t repetitions = draw(3);; --repetitions) {
+    const Result<Void> locked = session_->lock(*file.open);
+    said("lock " + file.what, locked ? nullptr : &locked.error());
+    // Requests that race can refuse each other.
+    cluster_.lock_model.requested(session_->process(), *file.open, locked,
+                                  cluster_.is_calm && !(domain_->is_raced() && !locked));
+    file.is_locked = locked || locked.error() != Errno::again;
+    file.had_lock |= file.is_locked;
+    if (!locked || repetitions == 0) return;
+    cluster_.lock_model.releasing(*file.open);
+    const Result<Void> unlocked = session_->unlock(*file.open);
+    said("unlock " + file.what, unlocked ? nullptr : &unlocked.error());
+    if (!unlocked) return;
+    cluster_.lock_model.released(*file.open);
+  }
 }
 
 /// The descriptor is closed if the unlock fails, because nobody knows then who has the lock.

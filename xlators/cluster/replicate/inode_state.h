@@ -46,6 +46,7 @@ struct InodeState final : Slot {
   Nanos known_until = never;  ///< The expiry, if only one child was asked.
   Nanos checked_at{0};        ///< When the children last confirmed `readable`.
   bool is_doubted = false;    ///< Something has put the last assessment in doubt.
+  Nanos posix_locked_at{0};   ///< When a granted POSIX lock last did so.
   /// Set by replica.split-brain-choice: the child to read from despite a split brain.
   std::optional<std::size_t> choice;
   Nanos choice_ends{0};

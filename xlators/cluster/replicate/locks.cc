@@ -1,4 +1,5 @@
 // Passes the locks that applications and higher translators request to all children.
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -36,7 +37,11 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   Result<Lk::Reply> reply =
       group_.thin_arbiter() ? partial_locks_.pass(call, op, send, alone) : send();
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
-  if (reply && inode && is_lock) replicas_.forget(*inode);
+  if (!reply || !inode || !is_lock) return reply;
+  Nanos& locked_at = replicas_.state(*inode).posix_locked_at;
+  if (lock_delegation::keeps_cache(reply->xdata, locked_at)) return reply;
+  locked_at = lane().now();
+  replicas_.forget(*inode);
   return reply;
 }
 Result<Lease::Reply> Replicate::fop(Call& call, Lease& op) { return pass_lock(call, op); }

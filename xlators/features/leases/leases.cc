@@ -14,6 +14,7 @@
 #include "core/lease.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
+#include "protocol/lock_keys.h"
 #include "xlators/features/leases/fop_access.h"
 
 namespace ashlar::leases {
@@ -45,6 +46,8 @@ class Leases final : public EveryFopXlator<Leases> {
     if (!applies_to(call, op.xdata)) return next(call, op);
     if (asks_for_local_file(op))
       return raise(Errno::opnotsupp, "local reads are not possible while features.leases is on");
+    // A client that granted locks itself would not break the leases of others.
+    if constexpr (std::same_as<F, Lk>) op.xdata.erase(lock_keys::shortcuts);
     const std::optional<Access> access = access_of(op);
     const InodePtr inode(access ? target_inode(op) : nullptr);
     if (!inode) return next(call, op);

@@ -99,6 +99,8 @@ std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
   if (!command->is_interrupt && call.uid != 0)
     return raise(Errno::perm, "only root may clear locks");
   if (InodeLocks* locks = find_locks(*inode)) {
+    if (command->kind == ClearCommand::Kind::posix && command->takes_granted)
+      if (!await_return(*locks, lane().now() + recall_timeout)) return raise(Errno::intr);
     if (command->kind == ClearCommand::Kind::inode)
       clear_in_domains<RangeExtent>(*locks, *command);
     else if (command->kind == ClearCommand::Kind::entry)
@@ -155,6 +157,11 @@ void Locks::clear_posix(const Call& call, InodeLocks& locks, ClearCommand& comma
   if (command.takes_granted)
     command.granted = locks.posix.drop_granted(
         [&](const PosixLock& lock) { return command.matches(lock.range); });
+  if (command.takes_granted) locks.contended_at = lane().now();
+  if (command.takes_granted && locks.posix.delegation && command.matches(ByteRange())) {
+    end_delegation(locks);
+    ++command.granted;
+  }
   serve_waiting_posix(locks);
 }
 

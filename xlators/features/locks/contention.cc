@@ -63,7 +63,9 @@ Result<Ipc::Reply> Locks::check_blocks_others(const ClientPtr& client) const {
   bool blocks = false;
   for (const InodePtr& inode : locked_) {
     const InodeLocks& locks = *find_locks(*inode);
-    if (std::ranges::any_of(locks.posix.granted(), is_its_own)) return raise(Errno::busy);
+    if (std::ranges::any_of(locks.posix.granted(), is_its_own) ||
+        (locks.posix.delegation && is_its_own(*locks.posix.delegation)))
+      return raise(Errno::busy);
     blocks = blocks || std::ranges::any_of(locks.range_domains, has_wanted_lock) ||
              std::ranges::any_of(locks.name_domains, has_wanted_lock);
   }

@@ -80,6 +80,10 @@ void dump_posix(StateDump& out, const Clock& clock, const PosixLocks& locks) {
                          holder_text(lock.holder),
                          times_text(clock, lock.asked_at, lock.granted_at, is_granted)));
   };
+  if (locks.delegation) {
+    out.value("posixlk-delegated", 1);
+    dump(*locks.delegation, true);
+  }
   for (const PosixLock& lock : locks.granted()) dump(lock, true);
   for (const PosixLocks::Request& request : locks.waiting()) dump(request.lock, false);
 }

@@ -92,9 +92,12 @@ void Locks::record_for_restart(const Call& call, const Lk& op, const PosixLock& 
 void Locks::record_lost_locks(const InodeLocks& locks, const ClientPtr& gone) {
   const auto* known = gone->slots().get<ConnectionReceipt>(index());
   if (known == nullptr) return;
-  for (const PosixLock& lock : locks.posix.granted())
+  const auto record = [&](const PosixLock& lock) {
     if (!lock.is_kept() && is_same_client(lock.holder.client, gone))
-      receipts_.record_lost(locks.inode.gfid(), lock.summary(), known->receipt);
+      receipts_.record_lost(locks.inode.gfid(), lock.summary(), known->receipt, lane().now());
+  };
+  for (const PosixLock& lock : locks.posix.granted()) record(lock);
+  if (locks.posix.delegation) record(*locks.posix.delegation);
 }
 
 }  // namespace ashlar::locks

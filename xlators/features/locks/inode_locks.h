@@ -28,6 +28,14 @@ struct InodeLocks final : Slot {
   std::uint32_t removals = 0;  ///< Calls that remove the inode, or wait to.
   WaitQueue range_locks_changed;
 
+  /// A hash of the client that has last requested a POSIX lock or changed the file, and the time.
+  std::size_t last_user = 0;
+  Nanos last_used_at = Nanos::min();
+  /// When another client than that one did so, or owners last had to compete for a lock.
+  Nanos contended_at = Nanos::min();
+  bool is_recalled = false;  ///< The holder of the delegation has been asked to return it.
+  WaitQueue delegation_ended;
+
   ClientPtr migrator;        ///< Is migrating the POSIX locks; new requests wait for it.
   bool is_migrated = false;  ///< The POSIX locks have moved to another brick.
   WaitQueue migration_ended;

@@ -71,6 +71,7 @@ bool LockHistory::allows_reclaim(const Gfid& gfid, const LockSummary& wanted,
   for (const LockSummary& lock : file.ended | std::views::reverse) {
     const auto overlaps = [&](const ByteRange& range) { return range.overlaps(lock.range); };
     if (std::ranges::none_of(unproven, overlaps)) continue;
+    if (lock.is_delegation) return lock.claimant == wanted.claimant;
     if (lock.owner != wanted.owner) {
       if (lock.is_write || wanted.is_write) return false;
     } else if (is_as_strong(lock, wanted)) {

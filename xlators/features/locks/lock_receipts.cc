@@ -35,12 +35,18 @@ LockReceipts::Receipt LockReceipts::issue() {
   return Receipt{current_.epoch} << connection_bits | connections_;
 }
 
-void LockReceipts::record_lost(const Gfid& file, const LockSummary& lock, Receipt receipt) {
+void LockReceipts::record_lost(const Gfid& file, const LockSummary& lock, Receipt receipt,
+                               Nanos now) {
   if (lost_.size() == lost_max) {
     // A lock that is no longer watched counts as taken.
     for (const auto& [gfid, lost] : std::exchange(lost_, {})) revoke(lost.receipt);
   }
-  lost_.emplace(file, Lost{.lock = lock, .receipt = receipt});
+  lost_.emplace(file, Lost{.lock = lock, .receipt = receipt, .lost_at = now});
+}
+
+bool LockReceipts::has_lost_since(const Gfid& file, Nanos time) const {
+  const auto [first, end] = lost_.equal_range(file);
+  return std::any_of(first, end, [&](const auto& entry) { return entry.second.lost_at > time; });
 }
 
 void LockReceipts::record_granted(const Gfid& file, const LockSummary& lock, bool is_reclaim) {
@@ -52,7 +58,8 @@ void LockReceipts::record_granted(const Gfid& file, const LockSummary& lock, boo
   }
   for (auto [at, end] = lost_.equal_range(file); at != end;) {
     const LockSummary& lost = at->second.lock;
-    const bool is_own = lost.owner == lock.owner;
+    const bool is_own = lost.is_delegation ? is_reclaim && lost.claimant == lock.claimant
+                                           : lost.owner == lock.owner;
     const bool is_over =
         lost.range.overlaps(lock.range) && (is_own ? is_reclaim : lost.is_write || lock.is_write);
     if (is_over && !is_own) revoke(at->second.receipt);

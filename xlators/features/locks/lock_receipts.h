@@ -27,7 +27,9 @@ class LockReceipts {
   /// Returns the receipt for a new connection.
   Receipt issue();
   /// The connection with that receipt has ended while it had `lock`.
-  void record_lost(const Gfid& file, const LockSummary& lock, Receipt receipt);
+  void record_lost(const Gfid& file, const LockSummary& lock, Receipt receipt, Nanos now);
+  /// Whether a lock on the file was lost after `time`, and has been neither reclaimed nor taken.
+  bool has_lost_since(const Gfid& file, Nanos time) const;
   /// Revokes the receipts of the lost locks that conflict with `lock`.
   void record_granted(const Gfid& file, const LockSummary& lock, bool is_reclaim);
   /// False if an earlier process may have granted one of the receipt's locks to another owner.
@@ -44,6 +46,7 @@ class LockReceipts {
   struct Lost {
     LockSummary lock;
     Receipt receipt;
+    Nanos lost_at;
   };
 
   void revoke(Receipt receipt);

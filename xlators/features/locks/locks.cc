@@ -37,6 +37,8 @@ Result<Void> Locks::reconfigure(const OptionMap& map) {
 void Locks::apply(const Options& fresh) {
   options_ = fresh;
   mode_ = options_.mode();
+  if (has_mandatory_locking())
+    for (const InodePtr& inode : locked_inodes()) recall(*find_locks(*inode));
   if (!has_mandatory_locking())
     for (const InodePtr& inode : locked_inodes()) {
       InodeLocks& locks = *find_locks(*inode);
@@ -59,6 +61,7 @@ void Locks::client_gone(Client& client) {
     drop_of_client<NameExtent>(locks, gone);
     record_lost_locks(locks, gone);
     keep_posix_locks(locks, gone);
+    keep_delegation(locks, gone);
     const auto is_its_own = [&](const PosixLock& lock) {
       return !lock.is_kept() && is_same_client(lock.holder.client, gone);
     };
@@ -86,6 +89,7 @@ void Locks::fini() {
     for (RangeDomain& domain : locks.range_domains) drop_all(domain);
     for (NameDomain& domain : locks.name_domains) drop_all(domain);
     drop_all(locks.posix);
+    end_delegation(locks);
     locks.migrator = {};
     locks.migration_ended.wake_all();
     list(locks);

@@ -32,6 +32,7 @@ enum class OnFileLock : std::uint8_t { wait, fail, proceed };
 /// Place     brick graph, below the xlators that do not know locks; one child.
 /// Promise   lock fops end here. No lock outlives its holder's connection, and no POSIX lock
 ///           outlives its fd, unless the client has asked the brick to keep it for a successor.
+///           A delegation of POSIX locks outlives its connection until its term ends.
 ///           After a restart, former holders get POSIX locks first. A POSIX lock cannot be
 ///           reclaimed if another owner has held it meanwhile. Waiting requests are served in order
 ///           of arrival. The removal of an inode waits for the inode locks of other clients. Other
@@ -48,6 +49,8 @@ class Locks final : public EveryFopXlator<Locks> {
   /// How long a lock with lock_keys::keep outlives its connection. Clients wait equally long for a
   /// silent brick by default.
   static constexpr Nanos keep_time = std::chrono::seconds(42);
+  /// A delegation that has not come back after this time is reported as a conflicting lock.
+  static constexpr Nanos recall_timeout = std::chrono::seconds(10);
 
   Locks(Setup setup, Options options)
       : EveryFopXlator<Locks>(std::move(setup)), options_(std::move(options)) {}
@@ -93,11 +96,11 @@ class Locks final : public EveryFopXlator<Locks> {
     // A file that migrates to this brick does not bring the history of its locks along.
     if constexpr (AnyOf<F, Open>)
       if (call.pid == pids::rebalance && op.loc.inode) history_.add_gap(op.loc.gfid());
-    if (op.xdata.empty()) return next(call, op);
-    const CountRequest asked = CountRequest::in(op.xdata);
-    if (!asked.any()) return next(call, op);
-    Result<typename F::Reply> reply = next(call, op);
-    if (reply) add_counts_of(asked, op, *reply);
+    if (!effects.object || !(effects.data || effects.attributes || effects.xattrs))
+      return pass_with_counts(call, op);
+    const InodePtr changed(effects.object);
+    Result<typename F::Reply> reply = pass_with_counts(call, op);
+    recall_after_change(call, *changed);
     return reply;
   }
 
@@ -189,6 +192,8 @@ class Locks final : public EveryFopXlator<Locks> {
   Errno try_acquire(InodeLocks& locks, const PosixLock& wanted);
   Errno wait(InodeLocks& locks, const PosixLock& wanted);
   Result<Lk::Reply> unlock(const Lk& op, const PosixLock& request);
+  /// The reply has the type `unlock` only if the fd has no lock left.
+  Lk::Reply reply_to_unlock(const Lk& op, const InodeLocks& locks) const;
   /// Suspends.
   bool lacks_sticky_bit(const FdPtr& fd);
   bool is_mandatory(const Lk& op) const;
@@ -196,6 +201,29 @@ class Locks final : public EveryFopXlator<Locks> {
   std::uint64_t assign_fd_number(Fd& fd);
   std::uint64_t fd_number(Fd& fd) const;
   void serve_waiting_posix(InodeLocks& locks);
+
+  // Delegations of POSIX locks, delegation.cc
+
+  void record_use(InodeLocks& locks, const Call& call) const;
+  bool may_delegate(const InodeLocks& locks, const Call& call) const;
+  /// Whether the request asks for a delegation, and its client knows the same locks as the brick.
+  static bool asks_for_delegation(const InodeLocks& locks, const Lk& op);
+  /// Replaces all locks of the file by a delegation to the client that was granted `lock`.
+  PosixLock delegate(InodeLocks& locks, PosixLock lock);
+  /// Serves a request with lock_delegation::hand_back.
+  Result<Lk::Reply> take_back(const Lk& op, InodeLocks& locks, PosixLock lock);
+  void recall(InodeLocks& locks);
+  /// Recalls the delegation, if there is one, and waits for its end or for `deadline`.
+  /// errors  intr. Suspends.
+  Result<Void> await_return(InodeLocks& locks, Nanos deadline);
+  /// As await_return(), before a request of `claimant` is compared with the file's locks.
+  Result<Void> await_return_for(const Lk& op, InodeLocks& locks, std::uint64_t claimant);
+  /// Returns when no delegation can hide the caller's change from the next lock holder. Suspends.
+  void recall_after_change(const Call& call, Inode& inode);
+  /// Keeps the delegation of a client whose connection has ended for as long as it may be in use.
+  void keep_delegation(InodeLocks& locks, const ClientPtr& gone);
+  /// The caller serves the queue.
+  void end_delegation(InodeLocks& locks);
 
   // After a restart, grace.cc
 
@@ -276,6 +304,8 @@ class Locks final : public EveryFopXlator<Locks> {
 
   // Counts in replies, counts.cc
 
+  template <class F>
+  Result<typename F::Reply> pass_with_counts(Call& call, F& op);
   void add_counts(const CountRequest& asked, Inode* inode, Dict& counts) const;
   /// `found` is the inode that the name leads to, or null if the reply does not say.
   void add_counts(const CountRequest& asked, const Loc& loc, const InodePtr& found,
@@ -299,6 +329,16 @@ class Locks final : public EveryFopXlator<Locks> {
   Mutex saving_receipts_;
   bool expires_kept_locks_ = false;  ///< expire_kept_locks() is running.
 };
+
+template <class F>
+Result<typename F::Reply> Locks::pass_with_counts(Call& call, F& op) {
+  if (op.xdata.empty()) return next(call, op);
+  const CountRequest asked = CountRequest::in(op.xdata);
+  if (!asked.any()) return next(call, op);
+  Result<typename F::Reply> reply = next(call, op);
+  if (reply) add_counts_of(asked, op, *reply);
+  return reply;
+}
 
 template <class F>
 void Locks::add_counts_of(const CountRequest& asked, const F& op, typename F::Reply& reply) const {

@@ -31,9 +31,11 @@ Dict parsed(std::string_view bytes, bool& ok) {
 
 Result<DictReply> Locks::get_lockinfo(Fd& fd) {
   DictReply reply;
-  const std::uint64_t number = fd_number(fd);
   InodeLocks* locks = find_locks(*fd.inode());
-  if (number == 0 || !locks || !locks->posix.has_lock_of_fd(number)) return reply;
+  if (!locks) return reply;
+  TRY_VOID(await_return(*locks, lane().now() + recall_timeout));
+  const std::uint64_t number = fd_number(fd);
+  if (number == 0 || !locks->posix.has_lock_of_fd(number)) return reply;
   TRY(const std::string key, lockinfo_key());
   Dict info;
   info.set_uint(DictKey(key), number);
@@ -114,6 +116,9 @@ Result<Getactivelk::Reply> Locks::fop(Call&, Getactivelk& op) {
   Getactivelk::Reply reply;
   InodeLocks* locks = find_locks(*op.loc.inode);
   if (!locks) return reply;
+  TRY_VOID(await_return(*locks, lane().now() + recall_timeout));
+  if (locks->posix.delegation)
+    return raise(Errno::again, "the client that grants the file's POSIX locks does not answer");
   for (const PosixLock& lock : locks->posix.granted())
     reply.locks.push_back({.flock = lock.flock(),
                            .client_uid = lock.holder.client ? lock.holder.client->uid() : "",

@@ -1,6 +1,7 @@
 // features/locks: lk and flush, and the release of POSIX locks when their fd closes.
 #include <sys/stat.h>
 
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
@@ -34,6 +35,8 @@ Locks::FdLocks::~FdLocks() {
   InodeLocks* locks = owner.find_locks(inode);
   if (!locks) return;
   locks->posix.drop_granted([&](const PosixLock& lock) { return lock.fd_number == number; });
+  if (locks->posix.delegation && locks->posix.delegation->fd_number == number)
+    owner.end_delegation(*locks);
   owner.serve_waiting_posix(*locks);
 }
 
@@ -64,11 +67,17 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
     if (outcome != Errno::ok) return raise(outcome);
     return Lk::Reply{.flock = {.type = Flock::unlock}};
   }
-  InodeLocks* locks = find_locks(*op.fd->inode());
   const PosixLock* conflicting = nullptr;
-  if (locks)
-    conflicting = locks->posix.conflict(
-        {.holder = Holder::of(call), .range = *range, .is_write = op.flock.type == Flock::write});
+  if (InodeLocks* locks = find_locks(*op.fd->inode())) {
+    const PosixLock wanted{.holder = Holder::of(call),
+                           .range = *range,
+                           .is_write = op.flock.type == Flock::write,
+                           .claimant = claimant_of(call, op)};
+    record_use(*locks, call);
+    TRY_VOID(await_return_for(op, *locks, wanted.claimant));
+    conflicting = locks->posix.conflict(wanted);
+    if (conflicting) locks->contended_at = lane().now();
+  }
   Lk::Reply reply{.flock = op.flock};
   if (conflicting)
     reply.flock = conflicting->flock();
@@ -89,24 +98,29 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   if (is_mandatory(op) && op.flock.type != Flock::unlock && !is_reclaim) {
     TRY(is_fencing, is_enforced(*op.fd->inode()));
   }
-  if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   PosixLock wanted{.holder = Holder::of(call),
                    .range = *range,
                    .is_write = op.flock.type == Flock::write,
                    .is_mandatory = is_mandatory(op),
                    .claimant = claimant_of(call, op),
                    .outlives_connection = op.xdata.contains(lock_keys::keep)};
+  if (op.xdata.contains(lock_delegation::hand_back)) return take_back(op, locks, wanted);
+  if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   if (op.flock.type == Flock::unlock) return unlock(op, wanted);
   if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
   if (const auto receipt = op.xdata.get_int(lock_keys::receipt);
       is_reclaim && receipt && !receipts_.is_valid(*receipt))
     return raise(Errno::again);
+  record_use(locks, call);
+  TRY_VOID(await_return_for(op, locks, wanted.claimant));
+  const bool wants_delegation = asks_for_delegation(locks, op);
   wanted.fd_number = assign_fd_number(*op.fd);
   wanted.asked_at = wanted.granted_at = lane().now();
   if (is_fencing) preempt(locks, wanted);
   Errno outcome = is_reclaim ? reclaim(locks, wanted) : try_acquire(locks, wanted);
   if (outcome == Errno::again && op.cmd == LockCmd::setlkw && !is_reclaim) {
     trace("BLOCKED", call, op);
+    locks.contended_at = lane().now();
     outcome = wait(locks, wanted);
   }
   trace(outcome == Errno::ok ? "GRANTED" : "TRYAGAIN", call, op);
@@ -114,9 +128,17 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   Lk::Reply reply{.flock = op.flock};
   reply.flock.start = range->start;
   reply.flock.len = range->len();
-  record_for_restart(call, op, wanted, reply.xdata);
-  if (op.xdata.contains(lock_keys::shortcuts) && lacks_sticky_bit(op.fd))
+  if (op.xdata.contains(lock_keys::shortcuts) && lacks_sticky_bit(op.fd)) {
     reply.xdata.set_int(lock_keys::not_sticky, 1);
+    if (wanted.fd_number != 0 && may_delegate(locks, call)) {
+      reply.xdata.set_int(lock_delegation::offer, 1);
+      if (wants_delegation) {
+        wanted = delegate(locks, wanted);
+        reply.xdata.set_int(lock_delegation::delegate, 1);
+      }
+    }
+  }
+  record_for_restart(call, op, wanted, reply.xdata);
   return reply;
 }
 
@@ -162,10 +184,15 @@ Result<Lk::Reply> Locks::unlock(const Lk& op, const PosixLock& request) {
   record_ended_locks(locks);
   locks.posix.clear(request.holder, request.range);
   if (op.xdata.contains(lock_keys::rollback)) locks.posix.take_ended();  // no program has held it
+  Lk::Reply reply = reply_to_unlock(op, locks);
+  serve_waiting_posix(locks);
+  return reply;
+}
+
+Lk::Reply Locks::reply_to_unlock(const Lk& op, const InodeLocks& locks) const {
   Lk::Reply reply{.flock = op.flock};
   const std::uint64_t number = fd_number(*op.fd);
   if (number != 0 && locks.posix.has_lock_of_fd(number)) reply.flock.type = Flock::read;
-  serve_waiting_posix(locks);
   return reply;
 }
 

@@ -26,6 +26,8 @@ bool PosixLocks::has_mandatory() const {
 const PosixLock* PosixLocks::conflict(const PosixLock& wanted) const {
   for (const PosixLock& held : granted_)
     if (are_in_conflict(held, wanted)) return &held;
+  if (delegation && !(delegation->is_kept() && delegation->claimant == wanted.claimant))
+    return &*delegation;
   return nullptr;
 }
 

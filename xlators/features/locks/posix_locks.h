@@ -2,6 +2,7 @@
 #pragma once
 
 #include <list>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,8 @@ struct LockSummary {
   std::uint64_t owner = 0;  ///< A hash of the lock's claimant and lk-owner.
   ByteRange range;
   bool is_write = false;
+  std::uint64_t claimant = 0;
+  bool is_delegation = false;  ///< It stands for any locks of any owners of the claimant.
 };
 
 /// A byte-range lock as in fcntl(2).
@@ -28,10 +31,12 @@ struct PosixLock {
   std::uint64_t claimant = 0;        ///< A hash of lock_keys::claimant.
   bool outlives_connection = false;  ///< The request had lock_keys::keep.
   Nanos kept_until = never;          ///< Set when the connection of such a lock has ended.
+  bool is_delegation = false;        ///< See PosixLocks::delegation.
 
   bool is_kept() const { return kept_until != never; }
   LockSummary summary() const {
-    return {claimant ^ std::hash<std::string_view>()(holder.owner.view()), range, is_write};
+    return {claimant ^ std::hash<std::string_view>()(holder.owner.view()), range, is_write,
+            claimant, is_delegation};
   }
   /// Returns the lock in its wire form.
   Flock flock() const {
@@ -57,8 +62,12 @@ class PosixLocks {
   };
   using Queue = std::list<Request>;
 
-  bool empty() const { return granted_.empty() && waiting_.empty(); }
-  std::size_t count() const { return granted_.size() + waiting_.size(); }
+  /// Set while a client grants the file's locks itself. It is a write lock on the whole file, which
+  /// conflicts with all requests. Once it is kept, its claimant can reclaim locks in spite of it.
+  std::optional<PosixLock> delegation;
+
+  bool empty() const { return count() == 0; }
+  std::size_t count() const { return granted_.size() + waiting_.size() + (delegation ? 1 : 0); }
   const std::vector<PosixLock>& granted() const { return granted_; }
   const Queue& waiting() const { return waiting_; }
   bool has_mandatory() const;

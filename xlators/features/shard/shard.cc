@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 
 namespace ashlar::shard {
@@ -220,9 +221,11 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
     if (OpenFile* open = reply ? op.fd->slots().template get<OpenFile>(index()) : nullptr)
       track_locks(open->has_locks, op, *reply);
     if (!reply || op.cmd == LockCmd::getlk || op.flock.type == Flock::unlock) return reply;
+    const FileStatePtr state = known(op.fd->gfid());
+    if (state && lock_delegation::keeps_cache(reply->xdata, state->posix_locked_at)) return reply;
     // As after an open: a replica of a shard may have missed the writes of the lock's last holder.
     store_.forget_all(op.fd->gfid());
-    if (const FileStatePtr state = known(op.fd->gfid())) state->posix_locked_at = lane().now();
+    if (state) state->posix_locked_at = lane().now();
     return reply;
   } else {
     // The reply has the attributes of a file that may never have been looked up.

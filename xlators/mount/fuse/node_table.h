@@ -40,6 +40,8 @@ struct Node {
   Iatt stat;
   EntryName cached_name;   ///< The name that the kernel was last allowed to cache, see KernelCache.
   std::uint32_t pins = 0;  ///< System calls that are about to open it, see PathRetries.
+  /// When the kernel's caches were last invalidated for a lock on the file, counted from the start.
+  Nanos revalidated_at{0};
   std::uint32_t open_handles = 0;
   std::uint32_t readable_handles = 0;  ///< Those of them that are not write-only.
   Kind kind = Kind::ordinary;

@@ -1,4 +1,5 @@
 // Turns the brick's callbacks into events for the translators above.
+#include "protocol/cluster/lock_delegation.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -30,7 +31,10 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
         notify_parents(RecallLease{.gfid = m->gfid, .lease_type = m->lease_type});
       return;
     case msg::inodelk_contention:
-      if (auto m = xdr::read<msg::InodelkContentionBody>(body); m)
+      if (auto m = xdr::read<msg::InodelkContentionBody>(body);
+          m && m->domain == lock_delegation::recall_domain)
+        recall_delegation(m->gfid);
+      else if (m)
         notify_parents(InodelkContention{
             .gfid = m->gfid, .flock = m->flock, .pid = m->pid, .domain = std::move(m->domain)});
       return;

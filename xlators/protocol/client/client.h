@@ -1,7 +1,9 @@
 // The translator protocol/client, which sends fops to one brick.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,6 +46,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   ~ProtocolClient() override;
 
   Result<Void> init() override;
+  /// Returns all lock delegations.
+  void catch_up() override;
   void fini() override;
   Result<Void> reconfigure(const OptionMap& options) override;
   void dump(StateDump& out) const override;
@@ -114,6 +118,12 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void reopen_all(const ConnectionPtr& connection);
   void forget_numbers();
   void await_locked_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files);
+  /// The open fds of the file. cost  a pass over all fds
+  std::vector<RemoteFdPtr> fds_of(const Gfid& gfid) const;
+  /// Sends a lock that a program holds already, or an unlock, with the key `reason`. Suspends.
+  Result<Lk::Reply> resend_lock(Connection& connection, const RemoteFd& fd,
+                                const HeldLocks::Held& lock, KeyName reason);
+  void record_lock(const Call& call, const Lk& op, std::optional<std::int64_t> receipt);
   void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
   bool has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const;
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
@@ -122,6 +132,37 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
     const auto* known = fd.inode()->slots().get<RemoteInode>(index());
     return known && known->was_locked;
   }
+
+  // lock_delegations.cc
+  struct LockDelegation;
+  using LockDelegationPtr = std::shared_ptr<LockDelegation>;
+  /// As exchange(), but a delegation of the file's locks may answer the request.
+  Result<Lk::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, Lk& op);
+  Result<Flush::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, Flush& op);
+  template <class F>
+  Result<typename F::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, F& op) {
+    return exchange(connection, call, op);
+  }
+  template <class F>
+  Result<typename F::Reply> exchange_counted(const ConnectionPtr& connection, Call& call, F& op);
+  template <class F>
+  std::optional<Result<typename F::Reply>> answer_or_return(const Call& call, const F& op);
+  std::optional<Result<Lk::Reply>> answer(const LockDelegation& held, const Call& call,
+                                          const Lk& op);
+  std::optional<Result<Flush::Reply>> answer(const LockDelegation& held, const Call& call,
+                                             const Flush& op);
+  std::optional<std::int64_t> digest_for_delegation(const Call& call, const Lk& op);
+  Result<Lk::Reply> lock_and_delegate(const ConnectionPtr& connection, Call& call, Lk op);
+  void hold_until_due(const LockDelegationPtr& held);
+  Result<Void> hand_back(const LockDelegation& held);
+  void end_delegation(LockDelegation& held);
+  /// Ends a delegation that was requested through `fd`, which is being closed. Returns false if the
+  /// fd must stay open on the brick until then; release() is called again.
+  bool end_delegation_of(RemoteFd& fd);
+  void recall_delegation(const Gfid& file);
+  void recall_all_delegations();
+  /// After the locks have been reclaimed on a new connection. Suspends.
+  void return_lost_delegations(Connection& connection);
 
   // unsynced.cc
   void record_unsynced(const InodePtr& inode);
@@ -202,6 +243,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// The connection on which fd numbers are valid: set from SETVOLUME until the connection is lost.
   ConnectionPtr session_;
   std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
+  std::map<Gfid, LockDelegationPtr> lock_delegations_;
+  std::set<Gfid> lost_delegations_;  ///< The brick may have kept them from an earlier connection.
+  std::uint64_t delegated_lock_count_ = 0;  ///< Of the locks that this client has granted itself.
 
   struct Lag {
     bool has_notices = false;  ///< The brick has confirmed lag::notices.

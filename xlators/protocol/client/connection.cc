@@ -428,6 +428,8 @@ void ProtocolClient::dump(StateDump& out) const {
   out.value("open-fds", open);
   out.value("requests-sent", request_count_);
   out.value("left-behind", lag_.is_left ? 1 : 0);
+  out.value("lock-delegations", lock_delegations_.size());
+  out.value("locks-granted-locally", delegated_lock_count_);
   out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();

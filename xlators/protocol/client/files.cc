@@ -87,7 +87,8 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
 /// Sends RELEASE without waiting for the reply, because it runs in a destructor.
 void ProtocolClient::release(RemoteFd& fd) {
   fd.is_closed = true;
-  if (fd.number < 0 || !session_ || fd.stays_open) return;
+  const bool ends_delegation = lock_delegations_.contains(fd.gfid);
+  if (!end_delegation_of(fd) || fd.number < 0 || !session_ || fd.stays_open) return;
   Connection& connection = *session_;
   XdrWriter out = connection.begin_call(msg::programs::glfs4,
                                         fd.is_dir ? proc_releasedir : proc_release, Call{});
@@ -97,11 +98,12 @@ void ProtocolClient::release(RemoteFd& fd) {
   fd.number = glfs4::no_fd;
   ++request_count_;
   // If the process ended before this is sent, the brick would keep the locks.
-  const bool ends_locks = fd.has_kept_locks && !fd.locks.empty();
+  const bool ends_locks = ends_delegation || (fd.has_kept_locks && !fd.locks.empty());
   connection.post(std::move(out), ends_locks ? FlushPolicy::now : FlushPolicy::deferred);
 }
 
 void ProtocolClient::forget_numbers() {
+  recall_all_delegations();
   std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock()) {
@@ -171,19 +173,24 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   return raise(Errno::badfd);
 }
 
+Result<Lk::Reply> ProtocolClient::resend_lock(Connection& connection, const RemoteFd& fd,
+                                              const HeldLocks::Held& lock, KeyName reason) {
+  const Call caller{.pid = lock.pid, .lk_owner = lock.owner};
+  OneNumber number(fd.number);
+  FdPtr nameless(new Fd(inodes().intern(fd.gfid), fd.flags));
+  Lk request{.fd = nameless, .cmd = LockCmd::setlk, .flock = lock.range};
+  request.xdata.set_int(reason, 1);
+  if (fd.has_kept_locks) request.xdata.set_int(lock_keys::keep, 1);
+  if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
+  if (lock.receipt) request.xdata.set_int(lock_keys::receipt, *lock.receipt);
+  std::int64_t ignored = 0;
+  return ask_brick(connection, caller, request, number, ignored);
+}
+
 Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd) {
   const std::vector<HeldLocks::Held> held = fd.locks.all();
   for (const HeldLocks::Held& lock : held) {
-    const Call caller{.pid = lock.pid, .lk_owner = lock.owner};
-    OneNumber number(fd.number);
-    FdPtr nameless(new Fd(inodes().intern(fd.gfid), fd.flags));
-    Lk request{.fd = nameless, .cmd = LockCmd::setlk, .flock = lock.range};
-    request.xdata.set_int(keys::lock_reclaim, 1);
-    if (fd.has_kept_locks) request.xdata.set_int(lock_keys::keep, 1);
-    if (lock.is_mandatory) request.xdata.set_uint(keys::lock_mode, 1);
-    if (lock.receipt) request.xdata.set_int(lock_keys::receipt, *lock.receipt);
-    std::int64_t ignored = 0;
-    auto taken = ask_brick(*connection, caller, request, number, ignored);
+    const Result<Lk::Reply> taken = resend_lock(*connection, fd, lock, keys::lock_reclaim);
     if (taken) fd.locks.renew(lock, taken->xdata.get_int(lock_keys::receipt));
     if (taken || !connection->is_open()) continue;
     log_.warning(
@@ -214,6 +221,7 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
     });
   }
   nursery.join();
+  return_lost_delegations(*connection);
   nursery_.spawn([this, connection, open] { await_locked_files(connection, open); });
 }
 
@@ -233,17 +241,35 @@ void ProtocolClient::await_locked_files(const ConnectionPtr& connection,
 
 bool ProtocolClient::has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const {
   const auto is_own = [&](const HeldLocks::Held& held) { return held.owner == owner; };
-  return std::ranges::any_of(remote_fds_, [&](const auto& weak) {
-    const RemoteFdPtr fd = weak.lock();
-    return fd && fd->gfid == gfid && fd->locks.has_overlapping(range, is_own);
+  return std::ranges::any_of(fds_of(gfid), [&](const RemoteFdPtr& fd) {
+    return fd->locks.has_overlapping(range, is_own);
   });
+}
+
+std::vector<RemoteFdPtr> ProtocolClient::fds_of(const Gfid& gfid) const {
+  std::vector<RemoteFdPtr> fds;
+  for (const auto& weak : remote_fds_)
+    if (RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid && !fd->is_closed)
+      fds.push_back(std::move(fd));
+  return fds;
+}
+
+/// Records a granted lock or an unlock. It replaces the owner's locks through other fds too.
+void ProtocolClient::record_lock(const Call& call, const Lk& op,
+                                 std::optional<std::int64_t> receipt) {
+  drop_locks(op.fd->gfid(), call.lk_owner, op.flock);
+  RemoteFd* known = remote(*op.fd);
+  if (!known) return;
+  if (op.xdata.contains(lock_keys::keep)) known->has_kept_locks = true;
+  known->locks.record(call.lk_owner, call.pid, op.flock, op.xdata.get_int(keys::lock_mode) == 1,
+                      receipt);
 }
 
 /// Removes a range from the owner's locks on all fds of the file.
 void ProtocolClient::drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range) {
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid)
-      fd->locks.record(owner, 0, range);
+      fd->locks.record(owner, 0, {.type = Flock::unlock, .start = range.start, .len = range.len});
 }
 
 }  // namespace ashlar::client

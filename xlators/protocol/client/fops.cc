@@ -164,6 +164,9 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
       return Lk::Reply{.flock = {.type = Flock::unlock}};
     }
   }
+  // Closing the file on the brick may end a delegation, which only release() prepares for.
+  if constexpr (std::same_as<F, Fxattrop>)
+    if (lock_delegations_.contains(op.fd->gfid())) op.xdata.erase(compound_keys::then_release);
   if constexpr (std::same_as<F, Fsetxattr>)
     if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
   if constexpr (std::same_as<F, Flush>)
@@ -238,7 +241,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
     const std::optional<std::int64_t> number = is_logged(op) ? claim.begin_attempt() : std::nullopt;
     if (number) op.xdata.set_int(request_log::number, *number);
-    Result<typename F::Reply> outcome = exchange(connection, call, op);
+    Result<typename F::Reply> outcome = exchange_or_answer(connection, call, op);
     if (number) op.xdata.erase(request_log::number);
     is_in_doubt =
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
@@ -380,6 +383,9 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   return outcome;
 }
 
+template Result<Lk::Reply> ProtocolClient::exchange(const ConnectionPtr&, Call&, Lk&);
+template Result<Flush::Reply> ProtocolClient::exchange(const ConnectionPtr&, Call&, Flush&);
+
 /// Validates a successful reply and updates the client's state from it.
 template <class F>
 Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call, F& op,
@@ -408,11 +414,10 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   } else if constexpr (AnyOf<F, Readdir, Readdirp>) {
     for (DirEntry& entry : reply.entries) entry.d_off = offsets_.pack(entry.d_off);
   } else if constexpr (std::same_as<F, Lk>) {
-    RemoteFd* known = remote(*op.fd);
-    if (known && op.xdata.contains(lock_keys::keep)) known->has_kept_locks = true;
-    if (known && (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw))
-      known->locks.record(call.lk_owner, call.pid, op.flock, op.xdata.get_int(keys::lock_mode) == 1,
-                          reply.xdata.get_int(lock_keys::receipt));
+    if (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw)
+      record_lock(call, op, reply.xdata.get_int(lock_keys::receipt));
+    if (RemoteFd* known = remote(*op.fd); known && op.xdata.contains(lock_keys::shortcuts))
+      known->has_offer = reply.xdata.erase(lock_delegation::offer);
   } else if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk>) {
     if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
       reply.xdata.set_int(atomic_put::key, 1);

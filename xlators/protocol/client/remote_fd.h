@@ -19,6 +19,7 @@ namespace ashlar::client {
 struct RemoteInode final : Slot {
   /// A POSIX lock was once requested: closing one of its files may end locks.
   bool was_locked = false;
+  std::uint32_t lock_requests = 0;  ///< The LK and FLUSH requests that await their replies.
   /// Acknowledged changes of the file's data or the directory's names, through any fd.
   std::uint64_t changes = 0;
   std::uint64_t synced_changes = 0;  ///< How many of them a sync has made durable.
@@ -50,6 +51,7 @@ struct RemoteFd {
   HeldLocks locks;
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
   bool stays_open = false;      ///< On the brick, until the connection ends; see lock_keys::keep.
+  bool has_offer = false;       ///< The last lock came with lock_delegation::offer.
   /// Serves short-circuit reads until it expires; see local_reads.cc.
   std::shared_ptr<LocalReader> local_reader;
   std::uint32_t reads = 0;  ///< Reads through the brick since the last request for a reader.

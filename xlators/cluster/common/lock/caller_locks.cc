@@ -4,6 +4,7 @@
 #include "core/graph.h"
 #include "core/lease.h"
 #include "core/reached.h"
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 
 namespace ashlar::cluster {
@@ -178,15 +179,24 @@ Result<Void> lock_at_once(ChildGroup& group, Call& call, const Lk& op, ChildSet 
   return lock_in_order(group, call, op, left | too_early, answers);
 }
 
-/// Combines the replies of the children that have granted a POSIX lock. The migrator may have
-/// changed the mode on other bricks than it has locked, so only all bricks prove that it has not.
+/// Combines the replies of the children that have granted a POSIX lock. Another client's lock or
+/// change reaches a quorum, and so would have ended one of their delegations. Without those, only
+/// all bricks prove that the file has not migrated: the migrator may have changed the mode on other
+/// bricks than it has locked.
 Lk::Reply merge_grants(const ChildGroup& group, const Answers<Lk>& answers) {
   const ChildSet granted = succeeded(answers);
   Lk::Reply reply = **answers[granted.front()];
-  bool is_in_place = granted == group.all();
-  for (const std::size_t child : granted)
-    is_in_place = is_in_place && (*answers[child])->xdata.contains(lock_keys::not_sticky);
-  if (!is_in_place) reply.xdata.erase(lock_keys::not_sticky);
+  bool is_in_place = granted == group.all(), is_delegated = true;
+  std::int64_t since = 0;
+  for (const std::size_t child : granted) {
+    const Dict& xdata = (*answers[child])->xdata;
+    is_in_place = is_in_place && xdata.contains(lock_keys::not_sticky);
+    is_delegated = is_delegated && xdata.contains(lock_delegation::held_since);
+    since = std::max(since, xdata.get_int(lock_delegation::held_since).value_or(0));
+  }
+  reply.xdata.erase(lock_delegation::held_since);
+  if (is_delegated) reply.xdata.set_int(lock_delegation::held_since, since);
+  if (!is_in_place && !is_delegated) reply.xdata.erase(lock_keys::not_sticky);
   return reply;
 }
 

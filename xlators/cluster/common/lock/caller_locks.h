@@ -16,8 +16,8 @@ using IsEnough = std::function<bool(ChildSet)>;
 template <class F>
 Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnough& is_enough);
 
-/// With lock_keys::shortcuts, asks all children at once, and the first child decides between rivals.
-/// Otherwise it locks one child after another.
+/// With lock_keys::shortcuts, asks all children at once, and the first child decides between
+/// rivals. Otherwise it locks one child after another.
 /// cost  1 round trip, and 2 if the owner has a lock in the range. Without shortcuts, or after
 ///       waiting, 1 for each child. Suspends.
 Result<Lk::Reply> pass_lock(ChildGroup& group, Call& call, Lk& op, const IsEnough& is_enough);

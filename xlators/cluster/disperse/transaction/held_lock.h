@@ -34,8 +34,8 @@ class HeldLock : public SharedLock {
   /// cost  1 round trip; more with contention or GlusterFS bricks. Suspends.
   /// errors  notconn: too few bricks are up · io: too few are consistent · noent, stale: it is gone
   Result<Void> begin(bool writes, SetattrWithLock* change = nullptr);
-  /// Makes begin(false) take a lock that other readers can hold too, unless the file must be repaired
-  /// or synced first. Under such a lock, the caller may only read and report damage.
+  /// Makes begin(false) take a lock that other readers can hold too, unless the file must be
+  /// repaired or synced first. Under such a lock, the caller may only read and report damage.
   void prefer_shared() { lock_.extent.is_shared = true; }
   /// Makes begin() fail with EIO instead of rolling the file back to its last synced state.
   void forbid_rollback() { may_roll_back_ = false; }

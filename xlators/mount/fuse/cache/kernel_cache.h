@@ -38,10 +38,12 @@ class KernelCache {
   void renamed(NodeTable& nodes, const EntryName& from, const EntryName& to);
 
   /// A lock was granted: replies to earlier requests are not cached from now on.
-  void lock_granted() { locked_at_ = lane_.now(); }
+  void lock_granted() { locked_at_ = lock_used_at_ = lane_.now(); }
+  /// A lock was granted that needs no invalidation.
+  void lock_granted_again() { lock_used_at_ = lane_.now(); }
   Nanos locked_at() const { return locked_at_; }
   /// A lock was granted within the last two seconds.
-  bool are_locks_in_use() const { return locked_at_ >= lane_.now() - std::chrono::seconds(2); }
+  bool are_locks_in_use() const { return lock_used_at_ >= lane_.now() - std::chrono::seconds(2); }
   /// Returns the notifications that revoke everything. One revocation runs at a time.
   std::deque<Invalidator::Item> begin_revocation();
   /// The kernel has handled those notifications.
@@ -86,7 +88,7 @@ class KernelCache {
   std::map<EntryName, Grant> names_;
   AttributeGrants attributes_, being_revoked_;  ///< By node.
   std::size_t sweep_at_ = 0;                    ///< A number of records.
-  Nanos locked_at_ = Nanos::min();
+  Nanos locked_at_ = Nanos::min(), lock_used_at_ = Nanos::min();
   Nanos unknown_names_end_ = Nanos::min();
 };
 

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/fuse/request.h"
@@ -89,8 +90,8 @@ void on_interrupt(fuse_req_t, void* data) {
 
 /// Waits for the lock without a time limit, and repeats the request after a graph switch or a
 /// pause. Suspends.
-Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
-                           const Flock& lock) {
+Result<Lk::Reply> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
+                                const Flock& lock) {
   for (;;) {
     TRY_VOID(request.bridge().pause_.hold_back(request));
     TRY(FdPtr fd, request.fd(&info));
@@ -121,10 +122,7 @@ Result<Void> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file_info
                            !fuse_req_interrupted(request.raw());
     waiting.erase(place);
     if (blocked->is_abandoned) return fail(Errno::intr);
-    if (!moved && !is_paused) {
-      if (!blocked->reply) return std::unexpected(std::move(blocked->reply).error());
-      return Void{};
-    }
+    if (!moved && !is_paused) return blocked->reply;
     if (blocked->reply) release_lock(*blocked);
     // A request that waits has given up its owner's locks on the range.
     Flock given_up = lock;
@@ -189,13 +187,38 @@ Result<Void> revalidate(Request& request, fuse_ino_t id, const fuse_file_info& i
   return is_longer ? extend_in_kernel(request, id, now->stat.size) : Void{};
 }
 
+/// Invalidates what the kernel has cached from before a lock was granted. That is unnecessary if it
+/// was done for an earlier lock, and no other client has locked or changed the file since.
+/// Suspends.
+void refresh_caches(Request& request, fuse_ino_t id, const fuse_file_info& info,
+                    const Lk::Reply& granted) {
+  Bridge& bridge = request.bridge();
+  Node* node = bridge.nodes_.find(id);
+  if (node && !node->may_seem_shorter &&
+      lock_delegation::keeps_cache(granted.xdata, node->revalidated_at))
+    return bridge.cache_.lock_granted_again();
+  const Nanos began = bridge.lane_.now();
+  bridge.lock_granted(id);
+  const Result<Void> current = revalidate(request, id, info);
+  // The lock is held by now, and a program that got an error would not release it.
+  if (!current)
+    bridge.log_.warning("cannot read the size of a file that was just locked: {}",
+                        describe(current.error()));
+  if (node = bridge.nodes_.find(id); !node) return;
+  if (current)
+    node->revalidated_at = std::max(node->revalidated_at, began);
+  else
+    node->may_seem_shorter = true;
+}
+
 Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
                       bool wait) {
   request.set_lock_owner(info.lock_owner);
   lock.lk_owner = request.call().lk_owner;
   if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
+  Lk::Reply reply;
   if (wait && lock.type != Flock::unlock) {
-    TRY_VOID(wait_for_lock(request, id, info, lock));
+    TRY(reply, wait_for_lock(request, id, info, lock));
   } else {
     TRY(FdPtr fd, request.fd(&info));
     // A released lock must not be reclaimed, even if the bricks never receive this request.
@@ -204,17 +227,11 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
           .cmd = LockCmd::setlk,
           .flock = lock,
           .xdata = lock_xdata(request.bridge())};
-    TRY_VOID(request.send(op));
+    TRY(reply, request.send(op));
   }
   if (lock.type != Flock::unlock) {
     record_lock(request, id, info, lock);
-    request.bridge().lock_granted(id);
-    // The lock is held by now, and a program that got an error would not release it.
-    if (const Result<Void> current = revalidate(request, id, info); !current) {
-      request.bridge().log_.warning("cannot read the size of a file that was just locked: {}",
-                                    describe(current.error()));
-      if (Node* node = request.bridge().nodes_.find(id)) node->may_seem_shorter = true;
-    }
+    refresh_caches(request, id, info, reply);
   }
   request.done();
   return Void{};

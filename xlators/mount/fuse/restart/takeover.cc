@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 
+#include "protocol/caller_flags.h"
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/fops/gone.h"
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"
@@ -41,7 +43,8 @@ Result<Void> Takeover::prepare(const Inheritance& inheritance) {
   if (!stop_) report_lost_writes(table);
   // The predecessor loses nothing by a failure until the first lock moves, so the locks come last.
   TRY_VOID(for_each_working_handle(&Takeover::reopen_file));
-  return for_each_working_handle(&Takeover::acquire_locks);
+  TRY_VOID(for_each_working_handle(&Takeover::acquire_locks));
+  return stop_ ? Void{} : for_each_working_handle(&Takeover::return_lock_delegation);
 }
 
 /// The requests that a client has left unanswered can only be answered through its own open file.
@@ -192,6 +195,19 @@ Result<Void> Takeover::acquire_locks(Handle& handle) {
     if (found != stop_->lockinfo.end() && found->first == handle.id) lockinfo = found->second;
   }
   return restore_locks(bridge_, handle, lockinfo);
+}
+
+/// The bricks keep a crashed client's delegation of POSIX locks, which excludes all other clients.
+/// Its locks have been reclaimed by now. Suspends.
+Result<Void> Takeover::return_lock_delegation(Handle& handle) {
+  if (handle.is_dir) return Void{};
+  Call call = caller_flags::for_housekeeping({.pid = handle.fd->pid()});
+  call.lk_owner = LkOwner::from_number(1);  // the kernel gives no program this owner
+  Lk op{.fd = handle.fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}};
+  op.xdata.set_int(lock_delegation::hand_back, 1);
+  // A brick that misses the request ends the delegation when its time is up.
+  (void)bridge_.graph_->graph->top().fop(call, op);
+  return Void{};
 }
 
 Result<Void> Takeover::complete() {

@@ -33,6 +33,7 @@ class Takeover {
   Result<Void> for_each_working_handle(Result<Void> (Takeover::*step)(Handle&));
   Result<Void> reopen_file(Handle& handle);
   Result<Void> acquire_locks(Handle& handle);
+  Result<Void> return_lock_delegation(Handle& handle);
 
   Bridge& bridge_;
   Inheritance inheritance_;

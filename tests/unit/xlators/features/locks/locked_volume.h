@@ -29,7 +29,8 @@ class Locker {
                                 .start = start,
                                 .len = len,
                                 .pid = pid_,
-                                .lk_owner = LkOwner::from_number(pid_)}});
+                                .lk_owner = LkOwner::from_number(pid_)},
+                      .xdata = xdata});
   }
   Errno set(std::uint32_t type, std::int64_t start = 0, std::int64_t len = 0) {
     return code_of(request(LockCmd::setlk, type, start, len));
@@ -54,6 +55,7 @@ class Locker {
   }
 
   FdPtr fd;
+  Dict xdata;  ///< Of each lock request.
 
  private:
   template <class R>

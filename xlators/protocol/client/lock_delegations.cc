@@ -1,0 +1,311 @@
+// Grants the POSIX locks of a file without a request while the brick has delegated them
+// (docs/internals/locks.md).
+//
+// Such a lock is recorded in RemoteFd::locks like any other. It is therefore reclaimed after a lost
+// connection, or makes its fd fail, and the translators above need not know who has granted it.
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <utility>
+
+#include "core/reached.h"
+#include "protocol/cluster/lock_delegation.h"
+#include "protocol/lock_keys.h"
+#include "xlators/protocol/client/client.h"
+
+namespace ashlar::client {
+namespace {
+
+/// Each lock takes one request when the delegation is returned.
+constexpr std::size_t delegated_locks_max = 64;
+
+std::size_t count_locks(const std::vector<RemoteFdPtr>& fds) {
+  std::size_t count = 0;
+  for (const RemoteFdPtr& fd : fds) count += fd->locks.all().size();
+  return count;
+}
+
+/// Whether the request is valid, and asks for nothing that only the brick can do.
+bool is_ordinary_lock(const Lk& op) {
+  const Flock& range = op.flock;
+  const auto is_known = [](const Dict::Entry& entry) {
+    return entry.first == lock_keys::shortcuts || entry.first == lock_keys::keep ||
+           entry.first == lock_keys::rollback;
+  };
+  return (op.cmd == LockCmd::getlk || op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw) &&
+         range.type <= Flock::unlock && range.start >= 0 && range.len >= 0 &&
+         range.len <= std::numeric_limits<std::int64_t>::max() - range.start &&
+         std::ranges::all_of(op.xdata, is_known);
+}
+
+/// The unlock that returns a delegation.
+HeldLocks::Held final_unlock() {
+  return {.owner = LkOwner::from_number(1), .range = {.type = Flock::unlock}, .receipt = {}};
+}
+
+Nanos since_epoch(FileTime time) { return std::chrono::seconds(time.sec) + Nanos(time.nsec); }
+
+}  // namespace
+
+struct ProtocolClient::LockDelegation {
+  enum class State : std::uint8_t { requested, held, returning, ended };
+
+  /// The monotonic clock stands still while the host is suspended, so the time of day counts too.
+  bool may_grant(const Lane& lane) const {
+    return state == State::held && !is_recalled && connection->is_open() &&
+           lane.now() < requested_at + lock_delegation::client_term &&
+           since_epoch(lane.wall_time()) < requested_on_wall + lock_delegation::client_term;
+  }
+  void recall() {
+    is_recalled = true;
+    changed.notify_all();
+  }
+
+  State state = State::requested;
+  ConnectionPtr connection;
+  RemoteFdPtr fd;  ///< It has requested the delegation, which ends when the brick closes it.
+  bool outlives_connection = false;  ///< The request had lock_keys::keep.
+  bool is_recalled = false;
+  Nanos requested_at{0}, requested_on_wall{0}, granted_at{0};
+  std::optional<std::int64_t> receipt;
+  Condition changed;
+};
+
+// --- Requests -----------------------------------------------------------------------------------
+
+Result<Lk::Reply> ProtocolClient::exchange_or_answer(const ConnectionPtr& connection, Call& call,
+                                                     Lk& op) {
+  for (;;) {
+    if (auto reply = answer_or_return(call, op)) return *std::move(reply);
+    const std::optional<std::int64_t> digest = digest_for_delegation(call, op);
+    if (!digest) return exchange_counted(connection, call, op);
+    // Other requests for the file wait behind this one, so it must not block.
+    Lk asking = op;
+    asking.cmd = LockCmd::setlk;
+    asking.xdata.set_int(lock_delegation::delegate, *digest);
+    Result<Lk::Reply> reply = lock_and_delegate(connection, call, std::move(asking));
+    if (reply || reply.error() != Errno::again || op.cmd != LockCmd::setlkw) return reply;
+  }
+}
+
+Result<Flush::Reply> ProtocolClient::exchange_or_answer(const ConnectionPtr& connection, Call& call,
+                                                        Flush& op) {
+  if (auto reply = answer_or_return(call, op)) return *std::move(reply);
+  return exchange_counted(connection, call, op);
+}
+
+template <class F>
+Result<typename F::Reply> ProtocolClient::exchange_counted(const ConnectionPtr& connection,
+                                                           Call& call, F& op) {
+  const InodePtr inode = op.fd->inode();
+  ++remote(*inode).lock_requests;
+  Result<typename F::Reply> reply = exchange(connection, call, op);
+  --remote(*inode).lock_requests;
+  return reply;
+}
+
+/// Gives up a delegation that cannot answer the request, and returns nothing once the file has
+/// none. An unlock has been recorded already, so the wait is not interruptible. May suspend.
+template <class F>
+std::optional<Result<typename F::Reply>> ProtocolClient::answer_or_return(const Call& call,
+                                                                          const F& op) {
+  const Shield shield;
+  for (;;) {
+    const auto found = lock_delegations_.find(op.fd->gfid());
+    if (found == lock_delegations_.end()) return std::nullopt;
+    const LockDelegationPtr held = found->second;
+    const RemoteFd* fd = remote(*op.fd);
+    if (held->may_grant(lane()) && fd && fd->number != glfs4::no_fd && !call.lk_owner.is_null())
+      if (auto reply = answer(*held, call, op)) return reply;
+    if (held->state == LockDelegation::State::held) held->recall();
+    held->changed.wait();
+  }
+}
+
+/// The brick keeps the queue of waiting requests, and merges the locks that F_GETLK describes. So
+/// only a non-blocking request is answered in spite of a conflict.
+std::optional<Result<Lk::Reply>> ProtocolClient::answer(const LockDelegation& held,
+                                                        const Call& call, const Lk& op) {
+  if (!is_ordinary_lock(op)) return std::nullopt;
+  RemoteFd& fd = *remote(*op.fd);
+  Lk::Reply reply{.flock = op.flock};
+  if (op.cmd != LockCmd::getlk && op.flock.type == Flock::unlock) {
+    drop_locks(fd.gfid, call.lk_owner, op.flock);
+    if (!fd.locks.empty()) reply.flock.type = Flock::read;
+    return reply;
+  }
+  const std::vector<RemoteFdPtr> fds = fds_of(fd.gfid);
+  const auto is_rival = [&](const HeldLocks::Held& lock) {
+    return !(lock.owner == call.lk_owner) &&
+           (lock.range.type == Flock::write || op.flock.type == Flock::write);
+  };
+  const auto has_rival = [&](const RemoteFdPtr& one) {
+    return one->locks.has_overlapping(op.flock, is_rival);
+  };
+  if (std::ranges::any_of(fds, has_rival)) {
+    if (op.cmd != LockCmd::setlk) return std::nullopt;
+    reached("a client refuses a lock under its delegation");
+    return raise(Errno::again);
+  }
+  if (op.cmd == LockCmd::getlk) {
+    reply.flock.type = Flock::unlock;
+    return reply;
+  }
+  if (!op.xdata.contains(lock_keys::shortcuts) || count_locks(fds) >= delegated_locks_max ||
+      op.xdata.contains(lock_keys::keep) != held.outlives_connection)
+    return std::nullopt;
+  reached("a client grants a lock under its delegation");
+  ++delegated_lock_count_;
+  record_lock(call, op, held.receipt);
+  reply.xdata.set_int(lock_keys::not_sticky, 1);
+  reply.xdata.set_int(lock_delegation::held_since, held.granted_at.count());
+  return reply;
+}
+
+std::optional<Result<Flush::Reply>> ProtocolClient::answer(const LockDelegation& /*held*/,
+                                                           const Call& call, const Flush& op) {
+  drop_locks(op.fd->gfid(), call.lk_owner, {.type = Flock::unlock});
+  return Flush::Reply{};
+}
+
+// --- Acquiring ----------------------------------------------------------------------------------
+
+/// Returns nothing if the request is not to ask for a delegation. The client must know all its
+/// locks on the file, so no other request may be under way. An fd that has lost its locks must not
+/// get them back because the brick's history shows a delegation of this client.
+std::optional<std::int64_t> ProtocolClient::digest_for_delegation(const Call& call, const Lk& op) {
+  const RemoteFd* own = remote(*op.fd);
+  if (!own || !own->has_offer || !op.xdata.contains(lock_keys::shortcuts) ||
+      !is_ordinary_lock(op) || call.deadline != never || remote(*op.fd->inode()).lock_requests > 0)
+    return std::nullopt;
+  const std::vector<RemoteFdPtr> fds = fds_of(own->gfid);
+  if (count_locks(fds) >= delegated_locks_max) return std::nullopt;
+  lock_delegation::Digest digest;
+  for (const RemoteFdPtr& fd : fds) {
+    if (!fd->locks.empty() && (fd->is_bad || fd->number == glfs4::no_fd)) return std::nullopt;
+    fd->locks.add_to(digest);
+  }
+  return digest.value();
+}
+
+/// Sends a request with lock_delegation::delegate. Suspends, and is not interruptible.
+Result<Lk::Reply> ProtocolClient::lock_and_delegate(const ConnectionPtr& connection, Call& call,
+                                                    Lk op) {
+  const Shield shield;
+  const auto held = std::make_shared<LockDelegation>();
+  held->connection = connection;
+  held->fd = remote_shared(*op.fd);
+  held->fd->has_offer = false;
+  held->outlives_connection = op.xdata.contains(lock_keys::keep);
+  held->requested_at = lane().now();
+  held->requested_on_wall = since_epoch(lane().wall_time());
+  lock_delegations_[held->fd->gfid] = held;
+  Result<Lk::Reply> reply = exchange(connection, call, op);
+  if (reply && reply->xdata.erase(lock_delegation::delegate)) {
+    held->state = LockDelegation::State::held;
+    held->granted_at = lane().now();
+    held->receipt = reply->xdata.get_int(lock_keys::receipt);
+    held->changed.notify_all();
+    nursery_.spawn([this, held] { hold_until_due(held); });
+    return reply;
+  }
+  // Without a reply the brick may have delegated the locks.
+  if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::badmsg)) {
+    lost_delegations_.insert(held->fd->gfid);
+    if (connection->is_open())
+      connection->close(Error(Errno::notconn, name(), "a request for a lock has got no reply"));
+  }
+  end_delegation(*held);
+  return reply;
+}
+
+// --- Returning ----------------------------------------------------------------------------------
+
+/// The body of a delegation's fiber. If the brick cannot get the locks, closing the connection
+/// makes the client reclaim them.
+void ProtocolClient::hold_until_due(const LockDelegationPtr& held) {
+  const auto has_ended = [&] { return held->state == LockDelegation::State::ended; };
+  held->changed.wait_until([&] { return held->is_recalled || has_ended(); },
+                           held->requested_at + lock_delegation::client_term);
+  if (has_ended()) return;
+  held->state = LockDelegation::State::returning;
+  if (const Result<Void> returned = hand_back(*held); !returned) {
+    lost_delegations_.insert(held->fd->gfid);
+    if (held->connection->is_open())
+      held->connection->close(Error(Errno::notconn, name(),
+                                    "cannot send delegated locks: " + describe(returned.error())));
+  }
+  end_delegation(*held);
+  if (held->fd->is_closed) release(*held->fd);
+}
+
+/// cost  1 round trip, and 1 more if locks are held. Suspends.
+Result<Void> ProtocolClient::hand_back(const LockDelegation& held) {
+  if (!held.connection->is_open()) return raise(Errno::notconn);
+  const Shield shield;
+  std::vector<std::pair<RemoteFdPtr, HeldLocks::Held>> locks;
+  for (const RemoteFdPtr& fd : fds_of(held.fd->gfid))
+    for (const HeldLocks::Held& lock : fd->locks.all()) locks.emplace_back(fd, lock);
+  if (!locks.empty()) reached("a client returns a lock delegation while locks are held");
+  const auto send = [&](const auto& one) -> Result<Void> {
+    const auto& [fd, lock] = one;
+    if (fd->is_closed) return Void{};
+    const Result<Lk::Reply> sent =
+        resend_lock(*held.connection, *fd, lock, lock_delegation::hand_back);
+    if (!sent && !fd->is_closed) return std::unexpected(sent.error());
+    return Void{};
+  };
+  for (const Result<Void>& sent : parallel(locks, send)) TRY_VOID(sent);
+  TRY_VOID(resend_lock(*held.connection, *held.fd, final_unlock(), lock_delegation::hand_back));
+  return Void{};
+}
+
+void ProtocolClient::end_delegation(LockDelegation& held) {
+  held.state = LockDelegation::State::ended;
+  held.changed.notify_all();
+  lock_delegations_.erase(held.fd->gfid);
+}
+
+bool ProtocolClient::end_delegation_of(RemoteFd& fd) {
+  const auto found = lock_delegations_.find(fd.gfid);
+  if (found == lock_delegations_.end() || found->second->fd.get() != &fd) return true;
+  const LockDelegationPtr held = found->second;
+  if (!held->may_grant(lane()) || fd.stays_open || count_locks(fds_of(fd.gfid)) > 0) {
+    held->recall();
+    return false;
+  }
+  end_delegation(*held);
+  return true;
+}
+
+void ProtocolClient::recall_delegation(const Gfid& file) {
+  if (const auto found = lock_delegations_.find(file); found != lock_delegations_.end())
+    found->second->recall();
+}
+
+void ProtocolClient::recall_all_delegations() {
+  for (const auto& [file, held] : lock_delegations_) held->recall();
+}
+
+void ProtocolClient::catch_up() {
+  const Shield shield;
+  recall_all_delegations();
+  for (const auto& [file, held] : std::map(lock_delegations_))
+    while (held->state != LockDelegation::State::ended) held->changed.wait();
+}
+
+/// After any other error than a lost connection, the brick ends the delegation when its time is up.
+void ProtocolClient::return_lost_delegations(Connection& connection) {
+  const std::set<Gfid> files = std::exchange(lost_delegations_, {});
+  parallel(files, [&](const Gfid& file) {
+    RemoteFd anonymous;
+    anonymous.gfid = file;
+    anonymous.number = glfs4::anonymous_fd;
+    if (!resend_lock(connection, anonymous, final_unlock(), lock_delegation::hand_back) &&
+        !connection.is_open())
+      lost_delegations_.insert(file);
+    return Void{};
+  });
+}
+
+}  // namespace ashlar::client
