@@ -115,12 +115,16 @@ Result<OpenFilePtr> Racers::open(Session& session, const char* name, std::int32_
 // --- The counter --------------------------------------------------------------------------------
 
 Result<Void> Racers::count(Session& session, std::size_t client, RandomStream& random) {
-  const std::size_t counter =
-      random.below(2) == 0 ? 2 : (client + (random.below(5) == 0 ? 1 : 0)) % 2;
+  constexpr std::uint64_t pause_max_ns = 60'000'000;
+  const bool is_visit = random.below(4) == 0;
+  const std::size_t counter = random.below(3) == 0 ? 2 : (client + (is_visit ? 1 : 0)) % 2;
+  // A visitor comes late, so that the other client may hold a lock under a delegation by then.
+  if (is_visit && counter != 2) this_fiber::sleep_for(Nanos(2 * random.below(pause_max_ns)));
   TRY(const OpenFilePtr file, open(session, counters[counter], O_RDWR));
   Result<Void> outcome = Void{};
   for (std::uint64_t left = 1 + random.below(4); left > 0 && outcome; --left) {
     outcome = lock_counter(session, *file, random);
+    if (outcome && counter != 2) this_fiber::sleep_for(Nanos(random.below(pause_max_ns)));
     if (outcome) outcome = update_counter(session, *file, counter);
     if (!outcome || left == 1) break;
     cluster_.lock_model.releasing(*file);
