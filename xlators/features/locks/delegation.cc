@@ -57,7 +57,7 @@ PosixLock Locks::delegate(InodeLocks& locks, PosixLock lock) {
   lock.asked_at = lock.granted_at = lane().now();
   locks.posix.drop_granted([](const PosixLock&) { return true; });
   locks.posix.delegation = lock;
-  locks.is_recalled = false;
+  locks.recalled_at.reset();
   list(locks);
   return lock;
 }
@@ -81,7 +81,9 @@ Result<Lk::Reply> Locks::take_back(const Lk& op, InodeLocks& locks, PosixLock lo
 
 void Locks::recall(InodeLocks& locks) {
   const std::optional<PosixLock>& held = locks.posix.delegation;
-  if (!held || std::exchange(locks.is_recalled, true) || held->is_kept()) return;
+  if (!held || locks.recalled_at) return;
+  locks.recalled_at = lane().now();
+  if (held->is_kept()) return;
   reached("a brick recalls a lock delegation");
   notify_parents(InodelkContention{.client = held->holder.client,
                                    .gfid = locks.inode.gfid(),
@@ -100,7 +102,6 @@ Result<Void> Locks::await_return(InodeLocks& locks, Nanos deadline) {
 /// another claimant is refused whatever the holder sends.
 Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, std::uint64_t claimant) {
   const bool is_reclaim = op.xdata.contains(keys::lock_reclaim);
-  const Nanos deadline = lane().now() + recall_timeout;
   while (const std::optional<PosixLock>& held = locks.posix.delegation) {
     const bool is_own = held->claimant == claimant;
     if (is_own && held->is_kept()) {
@@ -110,6 +111,7 @@ Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, std::uint6
       break;
     }
     recall(locks);
+    const Nanos deadline = *locks.recalled_at + recall_timeout;
     if ((is_reclaim ? !is_own : op.cmd == LockCmd::setlkw) || lane().now() >= deadline) break;
     if (locks.delegation_ended.wait(deadline) == Wake::canceled) return raise(Errno::intr);
   }
@@ -156,7 +158,7 @@ void Locks::end_delegation(InodeLocks& locks) {
   const std::optional<PosixLock> ended = std::exchange(locks.posix.delegation, std::nullopt);
   if (!ended) return;
   if (!ended->is_kept()) history_.add(locks.inode.gfid(), ended->summary());
-  if (locks.is_recalled) locks.contended_at = lane().now();
+  if (locks.recalled_at) locks.contended_at = lane().now();
   locks.delegation_ended.wake_all();
 }
 

@@ -33,7 +33,7 @@ struct InodeLocks final : Slot {
   Nanos last_used_at = Nanos::min();
   /// When another client than that one did so, or owners last had to compete for a lock.
   Nanos contended_at = Nanos::min();
-  bool is_recalled = false;  ///< The holder of the delegation has been asked to return it.
+  std::optional<Nanos> recalled_at;  ///< When the present delegation was first in the way.
   WaitQueue delegation_ended;
 
   ClientPtr migrator;        ///< Is migrating the POSIX locks; new requests wait for it.

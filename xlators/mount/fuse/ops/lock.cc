@@ -69,10 +69,16 @@ bool interrupt_on_bricks(const BlockedLock& blocked) {
   return blocked.graph.top().fop(call, op).has_value();
 }
 
-/// Interrupts the blocked LK, or else abandons it. Suspends.
+/// Interrupts the blocked LK, or else abandons it. The interrupt is repeated, because the request
+/// may not be waiting on any brick yet. Suspends.
 void withdraw(const std::shared_ptr<BlockedLock>& blocked) {
-  const bool understood = interrupt_on_bricks(*blocked);
-  if (understood || blocked->is_done) return;
+  constexpr Nanos interval = std::chrono::milliseconds(100);
+  const auto is_done = [&] { return blocked->is_done; };
+  while (interrupt_on_bricks(*blocked))
+    if (blocked->changed.wait_until(is_done, blocked->graph.lane().now() + interval) !=
+        Wake::timed_out)
+      return;
+  if (blocked->is_done) return;
   blocked->is_abandoned = true;
   blocked->changed.notify_all();
 }

@@ -222,6 +222,7 @@ TEST_P(LockDelegationTest, ASilentHolderCountsAsAConflictAndDelaysAChangeOnlyFor
     disconnect("a", true);
     EXPECT_LT(time_of([&] { EXPECT_EQ(other.write("new"), Errno::ok); }), 4s);
     EXPECT_EQ(other.set(Flock::write), Errno::again);
+    EXPECT_LT(time_of([&] { EXPECT_EQ(other.test().type, Flock::write); }), 1s);
   });
 }
 

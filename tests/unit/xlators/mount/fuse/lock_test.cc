@@ -138,6 +138,27 @@ TEST_F(FuseLocks, ThatWaitEndWhenABrickHearsOfTheInterrupt) {
   });
 }
 
+TEST_F(FuseLocks, ThatWaitEndIfTheFirstInterruptComesTooEarly) {
+  with_file([&] {
+    Condition changed;
+    int interrupts = 0;
+    child->on<Lk>([&](Call&, Lk&) -> Result<Lk::Reply> {
+      const Nanos deadline = Lane::current().now() + 20s;
+      const Wake wake = changed.wait_until([&] { return interrupts > 1; }, deadline);
+      return fail(wake == Wake::signaled ? Errno::intr : Errno::timedout);
+    });
+    child->on<Fgetxattr>([&](Call&, Fgetxattr&) -> Result<Fgetxattr::Reply> {
+      ++interrupts;
+      changed.notify_all();
+      return DictReply{};
+    });
+    const std::uint64_t waiting = send(FUSE_SETLKW, F_WRLCK);
+    lookup("f3");
+    interrupt(waiting);
+    EXPECT_EQ(kernel->receive(waiting).error, EINTR);
+  });
+}
+
 TEST_F(FuseLocks, ThatAreGrantedAfterTheInterruptAreGivenBack) {
   with_file([&] {
     Condition changed;
