@@ -270,8 +270,7 @@ Outcome<Void> check_not_thin_arbiter(const ClusterState& state, const ReplaceBri
   return refuse(fmt::format(
       "brick: {1} does not exist in volume: {0}. It is the thin arbiter. To replace it, wait until "
       "all bricks are up and 'gluster volume heal {0} info' lists nothing, and then start a new "
-      "thin "
-      "arbiter with the same host name and path",
+      "thin arbiter with the same host name and path",
       command.volume, command.source));
 }
 

@@ -1,4 +1,6 @@
 // Passes the locks that applications and higher translators request to all children.
+#include "protocol/cluster/lock_delegation.h"
+#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -20,11 +22,12 @@ Result<Entrylk::Reply> Replicate::fop(Call& call, Entrylk& op) { return pass_loc
 Result<Fentrylk::Reply> Replicate::fop(Call& call, Fentrylk& op) { return pass_lock(call, op); }
 /// A new POSIX lock invalidates the cached good replicas. The holder thus reads what the previous
 /// holder wrote, even if that client could not reach every brick.
-/// cost  1 round trip for each child; the next read of the file 1 more
+/// cost  as cluster::pass_lock; the next read of the file 1 round trip more
 Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
     return raise(Errno::opnotsupp, "set locks.mandatory-locking to optimal for mandatory locks");
+  if (group_.thin_arbiter() || mandatory_.is_on()) op.xdata.erase(lock_keys::shortcuts);
   // This finds out whether the file has a sole holder. The lock reports any failure itself.
   if (inode && group_.thin_arbiter()) (void)replicas_.readable(call, inode);
   const auto send = [&] {
@@ -34,7 +37,11 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   Result<Lk::Reply> reply =
       group_.thin_arbiter() ? partial_locks_.pass(call, op, send, alone) : send();
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
-  if (reply && inode && is_lock) replicas_.forget(*inode);
+  if (!reply || !inode || !is_lock) return reply;
+  Nanos& locked_at = replicas_.state(*inode).posix_locked_at;
+  if (lock_delegation::keeps_cache(reply->xdata, locked_at)) return reply;
+  locked_at = lane().now();
+  replicas_.forget(*inode);
   return reply;
 }
 Result<Lease::Reply> Replicate::fop(Call& call, Lease& op) { return pass_lock(call, op); }

@@ -208,7 +208,10 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
   if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
-  flags& sync_flags ? changed.set_synced() : changed.acknowledge(offset + written);
+  if (flags & sync_flags)
+    changed.set_synced();
+  else
+    changed.acknowledge(offset + written);
   Write::Reply reply{.written = written, .prestat = before, .poststat = state.stat};
   if (const auto count = answers.front()->xdata.get_int(sync_keys::write_count))
     reply.xdata.set_int(sync_keys::write_count, *count);
