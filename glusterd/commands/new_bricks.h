@@ -20,8 +20,8 @@ Outcome<Brick> parse_brick(const std::string& text);
 /// connected peer. Suspends.
 std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks);
 
-/// Returns the members of a reply: a `warning` if the volume's thin arbiter is on the node of one of
-/// `bricks`, which are located. Suspends.
+/// Returns the members of a reply: a `warning` if the volume's thin arbiter is on the node of one
+/// of `bricks`, which are located. Suspends.
 nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,
                                        const std::vector<Brick>& bricks);
 

@@ -5,6 +5,7 @@
 
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/snapshot_bricks.h"
 #include "volfiles/graph_builder.h"
 #include "volfiles/volume_options.h"
 
@@ -65,6 +66,22 @@ Outcome<Void> blame_new_replicas(Services& services, const Volume& volume,
       TRY_VOID(blame_on(services.bricks, volume, {group.begin(), group.end()}, blame));
   }
   return Void{};
+}
+
+Outcome<Void> blame_if_stale(Bricks& processes, const Snapshot& snapshot, const Volume& volume,
+                             const Brick& brick) {
+  const auto is_stale = [&](const Brick& one) {
+    const auto original = std::ranges::find(snapshot.origin.bricks, one.id, &Brick::id);
+    return original != snapshot.origin.bricks.end() &&
+           snapshot.stale_bricks.contains(brick_name(*original));
+  };
+  // Heal needs a source, so the other brick must be current.
+  if (volume.thin_arbiters.empty() || !is_stale(brick) ||
+      std::ranges::all_of(set_containing(volume, brick), is_stale))
+    return Void{};
+  return blame_on(processes, volume, {brick},
+                  {.counters = {"trusted.afr." + leaf_name(volume, brick)},
+                   .is_granular = is_enabled(volume, "cluster.granular-entry-heal")});
 }
 
 void trigger_heal(Services& services, const std::string& volume) {

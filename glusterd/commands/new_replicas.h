@@ -28,6 +28,13 @@ Outcome<Void> blame_local(Bricks& processes, const Volume& volume, const std::ve
 Outcome<Void> blame_on(Bricks& processes, const Volume& volume, const std::vector<Brick>& bricks,
                        const Blame& blame);
 
+/// A restored snapshot or a clone has a new volume id, for which a thin arbiter has no record. If
+/// `brick` was stale in the snapshot, it therefore blames itself as a new brick does, so that no
+/// client uses it alone. Does nothing on a volume without a thin arbiter. Suspends.
+/// volume  the volume that has the content of the snapshot
+Outcome<Void> blame_if_stale(Bricks& processes, const Snapshot& snapshot, const Volume& volume,
+                             const Brick& brick);
+
 /// Starts an index heal on this node's self-heal daemon. If that fails, the next periodic crawl
 /// heals the bricks. Suspends.
 void trigger_heal(Services& services, const std::string& volume);

@@ -47,20 +47,6 @@ Outcome<bool> restore_own_copy(const Snapshot& snapshot, const Brick& brick) {
   return refuse(restored.error());
 }
 
-/// The restored volume has a new id, for which a thin arbiter has no record. A stale brick therefore
-/// blames itself as a new one does, so that no client uses it alone. Blocks.
-Outcome<Void> mark_if_stale(const Snapshot& snapshot, const Volume& volume, const Brick& brick) {
-  const auto is_stale = [&](const Brick& one) {
-    return snapshot.stale_bricks.contains(brick_name(one));
-  };
-  // Heal needs a source, so the other brick must be current.
-  if (volume.thin_arbiters.empty() || !is_stale(brick) ||
-      std::ranges::all_of(set_containing(volume, brick), is_stale))
-    return Void{};
-  return add_pending_xattrs(brick, {"trusted.afr." + leaf_name(volume, brick)},
-                            is_enabled(volume, "cluster.granular-entry-heal"));
-}
-
 }  // namespace
 
 void SnapshotBrickWork::reconcile() {
@@ -136,7 +122,7 @@ Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& 
       offload([&] { return has_finished_restore(snapshot, volume, brick); }));
   if (!is_finished) {
     TRY(const bool had_copy, offload([&] { return restore_own_copy(snapshot, brick); }));
-    TRY_VOID(had_copy ? offload([&] { return mark_if_stale(snapshot, volume, brick); })
+    TRY_VOID(had_copy ? blame_if_stale(bricks_, snapshot, volume, brick)
                       : prepare_refill(snapshot, volume, brick));
     TRY_VOID(
         offload([&] { return claim_brick_directory(brick, snapshot.id_after_restore, true); }));

@@ -9,6 +9,7 @@
 #include <ctime>
 #include <iterator>
 
+#include "glusterd/commands/new_replicas.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/snapshots/alignment.h"
 #include "glusterd/snapshots/capture_events.h"
@@ -120,9 +121,12 @@ Outcome<Void> SnapshotCaptures::copy(const Snapshot& snapshot) {
 
 Outcome<Change> SnapshotCaptures::finish(const Snapshot& snapshot) {
   if (snapshot.is_clone()) {
-    const Snapshot* source = cluster_.state().snapshot_catalog.find(snapshot.clone_of);
-    if (source == nullptr) return refuse("the snapshot was deleted in the meantime");
-    CloneSettings settings = clone_settings(cluster_.state(), *source);
+    const Snapshot* found = cluster_.state().snapshot_catalog.find(snapshot.clone_of);
+    if (found == nullptr) return refuse("the snapshot was deleted in the meantime");
+    const Snapshot source = *found;
+    const Volume clone = volume_of_copies(cluster_.state(), snapshot);
+    for (const Brick& brick : clone.bricks) TRY_VOID(blame_if_stale(bricks_, source, clone, brick));
+    CloneSettings settings = clone_settings(cluster_.state(), source);
     if (!settings.dropped.empty())
       jobs_[snapshot.id].progress.warnings.push_back(
           fmt::format("the clone does not have these options of volume {}: {}",

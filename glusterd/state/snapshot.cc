@@ -129,6 +129,8 @@ Volume volume_of_copies(const ClusterState& state, const Snapshot& snapshot) {
 Volume snapshot_volume(const ClusterState& state, const Snapshot& snapshot) {
   Volume volume = volume_of_copies(state, snapshot);
   volume.options.merge(reading_options(state, snapshot));
+  // A snapshot has the id of its origin, so its processes would change that volume's record.
+  volume.thin_arbiters.clear();
   return volume;
 }
 

@@ -15,6 +15,7 @@ from lib.ok_to_stop import obstacles, wait_until_ok
 from lib.pool import make_pool
 from lib.shell import run, wait_for
 from lib.thin_arbiter import ThinArbiter, create_volume, kill_brick
+from lib.volume import Volume
 
 TRY_LOCK = "import fcntl, os, sys; fcntl.lockf(os.open(sys.argv[1], os.O_RDWR), fcntl.LOCK_EX | fcntl.LOCK_NB)"
 
@@ -273,8 +274,7 @@ def test_it_is_not_removed_while_a_brick_is_down_or_stale(box):
     assert arbiter.name not in nodes[0].gluster("volume", "info", "vol").stdout
 
 
-@timeout(240)
-def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_after_the_restore(box):
+def volume_with_a_stale_snapshot(box):
     nodes, arbiter, volume, mount = set_up(box)
     store(mount / "file", "old")
     nodes[0].gluster("volume", "heal", "vol", "disable")
@@ -283,6 +283,12 @@ def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_after_the_rest
     mount.unmount()
     nodes[0].gluster("volume", "start", "vol", "force")
     snapshots.take(volume, "stale")
+    return nodes, arbiter, volume
+
+
+@timeout(240)
+def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_after_the_restore(box):
+    nodes, _, volume = volume_with_a_stale_snapshot(box)
     nodes[0].gluster("volume", "stop", "vol")
     snapshots.snapshot(nodes[0], "restore", "stale")
     nodes[0].gluster("volume", "start", "vol")
@@ -298,6 +304,50 @@ def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_after_the_rest
     kill_brick(volume, 0)
     wait_for("the file", lambda: error_of((mount / "file").read_text) is None)
     assert (mount / "file").read_text() == "new"
+
+
+@timeout(240)
+def test_a_brick_that_was_stale_in_a_snapshot_is_not_served_alone_in_a_clone(box):
+    nodes, _, volume = volume_with_a_stale_snapshot(box)
+    unhealable = next(volume.bricks[1].glob(".glusterfs/snaps/*/file"))
+    run(["chattr", "+i", unhealable])  # an active snapshot heals itself
+    try:
+        snapshots.snapshot(nodes[0], "activate", "stale")
+        snapshots.snapshot(nodes[0], "clone", "copy", "stale")
+    finally:
+        run(["chattr", "-i", unhealable])
+    clone = Volume(nodes[0], "copy", *(next(brick.glob(".glusterfs/clones/*")) for brick in volume.bricks))
+    clone.nodes = nodes
+    nodes[0].gluster("volume", "heal", "copy", "disable")
+    nodes[0].gluster("volume", "start", "copy")
+    mount = nodes[0].mount(nodes[0], "copy")
+    clone.wait_for_bricks(mount, 2)
+    kill_brick(clone, 0)
+    assert (clone.bricks[1] / "file").read_text() == "old"
+    assert error_of((mount / "file").read_text) == errno.ENOTCONN
+
+
+@timeout(240)
+def test_an_active_snapshot_leaves_the_record_of_its_volume_alone(box):
+    nodes, arbiter, volume = volume_with_a_stale_snapshot(box)
+    snapshots.snapshot(nodes[0], "activate", "stale")
+    copy = next(volume.bricks[1].glob(".glusterfs/snaps/*/file"))
+    wait_for("the heal of the snapshot", lambda: copy.read_text() == "new", timeout_s=60)
+    assert (snapshots.mount_snapshot(volume, "stale") / "file").read_text() == "new"
+    served = nodes[0].gluster("system::", "getspec", "/snaps/stale/vol").stdout
+    assert "cluster/replicate" in served and "thin-arbiter" not in served, served
+    assert arbiter.stale() == {"vol-client-1"}
+
+
+@timeout(240)
+def test_a_snapshot_that_lacks_a_brick_does_not_record_that_brick_of_its_volume(box):
+    nodes, arbiter, volume, mount = set_up(box)
+    store(mount / "file", "text")
+    mount.unmount()
+    kill_brick(volume, 1)
+    snapshots.take(volume, "partial", activate=True)
+    assert (snapshots.mount_snapshot(volume, "partial") / "file").read_text() == "text"
+    assert not arbiter.stale()
 
 
 @timeout(120)

@@ -18,7 +18,7 @@ namespace ashlar::posix {
 
 /// When a file or its checksums were last changed.
 struct Stamp {
-  /// Set in `marked_epoch` if the scrubber has computed the checksums and no change has begun since.
+  /// Set in `marked_epoch` from when the scrubber has computed the checksums to the next change.
   /// A kill cannot separate such checksums from their data; only the loss of the page cache can.
   static constexpr std::uint32_t computed_bit = 1u << 30;
 
