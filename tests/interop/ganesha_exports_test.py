@@ -37,7 +37,7 @@ def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
     refused = admin.gluster("nfs-ganesha", "enable", check=False)
     assert refused.returncode != 0 and "cluster.enable-shared-storage" in refused.stdout + refused.stderr
     admin.gluster("volume", "set", "all", "cluster.enable-shared-storage", "enable")
-    admin.gluster("nfs-ganesha", "enable")
+    assert admin.gluster("nfs-ganesha", "enable").stdout == "nfs-ganesha: success\n"
 
     def expect(*names):
         wait_for(f"the exports {names}", lambda: exported(server) == included(server) == set(names), poll_s=0.3)
