@@ -59,8 +59,8 @@ def _flushes(bricks: list[Path]) -> int:
                for one in devices)
 
 
-@at_two_sizes("rebalance of more directories", Cost("disk flushes for each directory and brick", "flushes", at_most=0.5),
-              usual=3000, smoke=100)
+@at_two_sizes("rebalance of more directories",
+              Cost("disk flushes for each directory and brick", "flushes", at_most=0.5), usual=3000, smoke=100)
 def more_directories(box: Any, count: int) -> Values:
     """A third brick on XFS is added to a volume with empty directories, so no flush is due to a migration."""
     nodes = make_pool(box, 3)

@@ -9,7 +9,7 @@
 
 namespace ashlar::glusterd {
 
-/// Whether a page has the latency histograms of the kinds of requests that a brick has never served.
+/// Whether a page has the latency histograms that have counted no request.
 enum class EmptyHistograms : std::uint8_t { shown, omitted };
 
 void add_node_metrics(MetricsText& out, const NodeFacts& facts);

@@ -295,6 +295,8 @@ class Healer final : public HealWork {
   void post_split_brain(const Inode& inode, const char* type) const;
   void post_split_brain(const Loc& place, const Inspection& found) const;
   Result<Void> record_name(Call& call, const Loc& place, const Inspection& directory);
+  Result<Void> resolve_gfidless(Call& call, const Loc& place, const Inspection& found,
+                                const Inspection& directory, const HealRequest& request);
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);
   Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);

@@ -119,9 +119,7 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   // The remains of an interrupted creation are removed if another brick has a complete object.
   const ChildSet made = authorities & found.with_gfid();
   if (made.empty()) {
-    TRY(const bool is_undone, undo_interrupted_mkdir(call, place, found, directory));
-    if (is_undone) return Healed::healed;
-    TRY_VOID(give_gfid(call, place, found, request));
+    TRY_VOID(resolve_gfidless(call, place, found, directory, request));
     return heal_locked_name(call, place, look_at_name(call, place, present), directory, request,
                             awaited);
   }
@@ -386,6 +384,13 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   if (succeeded(answers) != having) return std::unexpected(most_relevant_error(answers));
   reached("replicate heal: an object that has a gfid on no brick gets one");
   return Void{};
+}
+
+/// Removes an object that has a gfid on no brick, or assigns one. Suspends.
+Result<Void> Healer::resolve_gfidless(Call& call, const Loc& place, const Inspection& found,
+                                      const Inspection& directory, const HealRequest& request) {
+  TRY(const bool is_undone, undo_interrupted_mkdir(call, place, found, directory));
+  return is_undone ? Void{} : give_gfid(call, place, found, request);
 }
 
 /// Removes an object that has the right gfid but the wrong type. Distribute's linkto file for a

@@ -1,4 +1,4 @@
-// Records which bricks have a client's POSIX locks, and repeats the locks on a brick that lacks them.
+// Records which bricks have a client's POSIX locks, and repeats them on a brick that lacks them.
 #include "xlators/cluster/replicate/thin_arbiter/partial_locks.h"
 
 #include <algorithm>
