@@ -224,22 +224,6 @@ TEST_F(WholeTask, AnXattrStaysThatIsSetWhileItsDirectoryIsHandedOver) {
   });
 }
 
-TEST_F(WholeTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
-  with(3, [&] {
-    fill(client({0, 1}));
-    const auto task = process({{"rebal-throttle", "lazy"}});
-    Rebalance::Counters half_way;
-    Nursery nursery;
-    nursery.spawn([&] { task->run(); });
-    while ((half_way = task->counters()).scanned < files / 2)
-      this_fiber::sleep_for(std::chrono::microseconds(100));
-    nursery.join();
-    const Nanos took = task->counters().run_time - half_way.run_time;
-    EXPECT_GT(half_way.time_left, took / 3);
-    EXPECT_LT(half_way.time_left, took * 3);
-  });
-}
-
 /// A directory is listed by the subvolume that its name hashes to.
 TEST_F(WholeTask, AllDirectoriesAreListedFromTheMomentThatANewBrickHasARange) {
   with(3, [&] {
@@ -340,6 +324,23 @@ class LongTask : public WholeTask {
     return static_cast<double>(CountsRequests::requests) / static_cast<double>(nodes * directories);
   }
 };
+
+/// Within one batch, the listings without files to migrate end first, so this needs many batches.
+TEST_F(LongTask, TheTimeThatIsLeftGoesByTheFilesOfTheVolume) {
+  with(3, [&] {
+    make_leaves(client({0, 1}), files / 4, 4);
+    const auto task = process({{"rebal-throttle", "lazy"}});
+    Rebalance::Counters half_way;
+    Nursery nursery;
+    nursery.spawn([&] { task->run(); });
+    while ((half_way = task->counters()).scanned < files / 2)
+      this_fiber::sleep_for(std::chrono::microseconds(100));
+    nursery.join();
+    const Nanos took = task->counters().run_time - half_way.run_time;
+    EXPECT_GT(half_way.time_left, took / 3);
+    EXPECT_LT(half_way.time_left, took * 3);
+  });
+}
 
 TEST_F(LongTask, ABatchSharesItsSyncsIfTheBricksConfirmThem) {
   constexpr int directories = 100;
