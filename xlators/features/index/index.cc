@@ -269,12 +269,13 @@ Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
                              [&] { return track(call, op, op.fd ? op.fd->inode() : InodePtr()); });
 }
 
-/// A failed write-back damages the copy, and the client may die before it has blamed the brick.
+/// A failed write-back damages the copy. The caller may die before it has blamed the brick, or may
+/// be healing only the attributes.
 /// cost  0, or 1 syscall after a failure
 Result<Fsync::Reply> Index::fop(Call& call, Fsync& op) {
   const InodePtr file = op.fd ? op.fd->inode() : InodePtr();
   Result<Fsync::Reply> reply = next(call, op);
-  if (reply || !file || pending_.empty() || call.pid == pids::self_heal) return reply;
+  if (reply || !file || pending_.empty()) return reply;
   if (const Errno code = reply.error().code;
       code != Errno::io && code != Errno::nospc && code != Errno::dquot)
     return reply;

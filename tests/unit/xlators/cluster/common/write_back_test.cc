@@ -105,9 +105,9 @@ class WriteBackScene {
     return gate.fop(call, sync).has_value();
   }
   /// Fails a sync that only this brick sees, as when a client dies before it can blame the brick.
-  void lose_writes_on(std::size_t brick) const {
+  void lose_writes_on(std::size_t brick, std::int32_t pid = 0) const {
     fail_next_sync_on(brick);
-    Call call;
+    Call call{.pid = pid};
     Fsync sync{.fd = Fd::anonymous(other_fd->inode(), O_RDWR)};
     Xlator& gate = SimGroup::gate(*other_graph, brick);
     EXPECT_FALSE(gate.fop(call, sync));
@@ -167,15 +167,16 @@ TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt)
 }
 
 TEST_F(WriteBackTest, ADamagedCopyIsHealedThoughNoClientUsesTheFileAgain) {
-  with_each_form([](WriteBackScene& scene) {
-    scene.append();
-    settle();
-    scene.lose_writes_on(0);
-    scene.heal();
-    scene.group.stop(1);
-    settle();
-    EXPECT_TRUE(scene.is_read_right());
-  });
+  for (const std::int32_t pid : {std::int32_t{0}, std::int32_t{pids::self_heal}})
+    with_each_form([pid](WriteBackScene& scene) {
+      scene.append();
+      settle();
+      scene.lose_writes_on(0, pid);
+      scene.heal();
+      scene.group.stop(1);
+      settle();
+      EXPECT_TRUE(scene.is_read_right());
+    });
 }
 
 TEST_F(WriteBackTest, ASetConfirmsAWholeCommitOnlyIfAllBricksAreUpAndVerified) {
