@@ -92,7 +92,7 @@ void Monitor::close() {
   disks_.close();
 }
 
-std::string Monitor::metrics(EmptyHistograms empty) {
+std::string Monitor::metrics(UnusedSeries unused) {
   MetricsText more;
   Nursery beside;
   if (pool_metrics_) beside.spawn([&] { pool_metrics_(more); });
@@ -101,7 +101,7 @@ std::string Monitor::metrics(EmptyHistograms empty) {
   for (const std::unique_ptr<Feature>& feature : services_.features)
     feature->add_metrics(services_, facts, out);
   beside.join();
-  return std::move(more).take() + finish_metrics(std::move(out), facts, empty);
+  return std::move(more).take() + finish_metrics(std::move(out), facts, unused);
 }
 
 HttpReply Monitor::answer(const HttpRequest& request) {
@@ -112,7 +112,7 @@ HttpReply Monitor::answer(const HttpRequest& request) {
   if (request.is_post()) return method_not_allowed("GET, HEAD");
   if (path != "/healthz")
     return {.type = "text/plain; version=0.0.4; charset=utf-8",
-            .body = metrics(is_compact ? EmptyHistograms::omitted : EmptyHistograms::shown)};
+            .body = metrics(is_compact ? UnusedSeries::omitted : UnusedSeries::shown)};
   const std::vector<std::string> problems = problems_of(node_facts());
   if (problems.empty()) return {.body = "ok\n"};
   HttpReply reply{.status = 503, .body = ""};

@@ -42,7 +42,7 @@ class Monitor final : public Feature {
  private:
   bool try_to_listen(const Endpoint& endpoint);
   HttpReply answer(const HttpRequest& request);
-  std::string metrics(EmptyHistograms empty);
+  std::string metrics(UnusedSeries unused);
   void collect_volumes(NodeFacts& facts);
   void collect_disks(NodeFacts& facts);
   void ask_for_traffic(NodeFacts& facts);

@@ -96,8 +96,8 @@ void add_node_metrics(MetricsText& out, const NodeFacts& facts) {
   add_rebalances(out, facts);
 }
 
-std::string finish_metrics(MetricsText out, const NodeFacts& facts, EmptyHistograms empty) {
-  add_traffic_metrics(out, facts.bricks, empty);
+std::string finish_metrics(MetricsText out, const NodeFacts& facts, UnusedSeries unused) {
+  add_traffic_metrics(out, facts.bricks, unused);
   const bool is_complete = out.is_complete();
   return std::move(out).take() +
          fmt::format(

@@ -9,15 +9,15 @@
 
 namespace ashlar::glusterd {
 
-/// Whether a page has the latency histograms that have counted no request.
-enum class EmptyHistograms : std::uint8_t { shown, omitted };
+/// Whether a page has the bricks' histograms and counters that have counted nothing.
+enum class UnusedSeries : std::uint8_t { shown, omitted };
 
 void add_node_metrics(MetricsText& out, const NodeFacts& facts);
 void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks,
-                         EmptyHistograms empty);
+                         UnusedSeries unused);
 /// Returns the whole page. The traffic comes last, because many clients can fill the page.
 std::string finish_metrics(MetricsText out, const NodeFacts& facts,
-                           EmptyHistograms empty = EmptyHistograms::shown);
+                           UnusedSeries unused = UnusedSeries::shown);
 
 /// Returns one sentence for each problem. An empty list means that the node is healthy.
 std::vector<std::string> problems_of(const NodeFacts& facts);

@@ -25,10 +25,10 @@ void add_brick_sample(MetricsText& out, const BrickFacts& brick,
 }
 
 void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& traffic,
-                   EmptyHistograms empty) {
+                   UnusedSeries unused) {
   for (std::size_t kind = 0; kind < request_kind_names.size(); ++kind) {
     const RequestCounts& counts = traffic.requests[kind];
-    if (counts.count == 0 && empty == EmptyHistograms::omitted) continue;
+    if (counts.count == 0 && unused == UnusedSeries::omitted) continue;
     const TrafficLabel label{"kind", std::string(request_kind_names[kind])};
     double below = 0;
     for (std::size_t i = 0; i < counts.buckets.size(); ++i) {
@@ -47,7 +47,7 @@ void add_latencies(MetricsText& out, const BrickFacts& brick, const Traffic& tra
 }  // namespace
 
 void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks,
-                         EmptyHistograms empty) {
+                         UnusedSeries unused) {
   const BrickFacts* current = nullptr;
   const auto family = [&](const char* name, const char* type, const char* help, auto add_samples) {
     out.family(name, type, help);
@@ -59,19 +59,22 @@ void add_traffic_metrics(MetricsText& out, const std::vector<BrickFacts>& bricks
   const auto add = [&](std::initializer_list<TrafficLabel> labels, std::uint64_t value) {
     add_brick_sample(out, *current, labels, static_cast<double>(value));
   };
+  const auto add_counter = [&](std::initializer_list<TrafficLabel> labels, std::uint64_t value) {
+    if (value > 0 || unused == UnusedSeries::shown) add(labels, value);
+  };
   out.family("ashlar_brick_responds", "gauge", "Whether a running brick replies in two seconds.");
   for (const BrickFacts& brick : bricks)
     if (brick.is_up) add_brick_sample(out, brick, {}, brick.is_responsive ? 1 : 0);
   family("ashlar_brick_request_duration_seconds", "histogram", "Time to serve a request.",
-         [&](const Traffic& traffic) { add_latencies(out, *current, traffic, empty); });
+         [&](const Traffic& traffic) { add_latencies(out, *current, traffic, unused); });
   family("ashlar_brick_io_bytes_total", "counter", "Bytes of file data.",
          [&](const Traffic& traffic) {
-           add({{"kind", "read"}}, traffic.of(RequestKind::read).bytes);
-           add({{"kind", "write"}}, traffic.of(RequestKind::write).bytes);
+           add_counter({{"kind", "read"}}, traffic.of(RequestKind::read).bytes);
+           add_counter({{"kind", "write"}}, traffic.of(RequestKind::write).bytes);
          });
   family("ashlar_brick_errors_total", "counter", "Requests that failed with this error.",
          [&](const Traffic& traffic) {
-           for (const auto& [error, count] : traffic.errors) add({{"error", error}}, count);
+           for (const auto& [error, count] : traffic.errors) add_counter({{"error", error}}, count);
          });
   family("ashlar_brick_clients", "gauge", "Connected client processes.",
          [&](const Traffic& traffic) { add({}, traffic.clients); });
