@@ -226,8 +226,10 @@ class Transaction {
 
   /// The child that has the vote of a thin arbiter is a majority by itself.
   std::size_t voters() const { return group_.quorum().is_arbitrated() ? 1 : group_.size(); }
+  /// A member can be lost while this waits for the vote.
   bool seek_quorum(ChildSet children) {
-    return is_sole_holder(children) || (!children.empty() && group_.seek_quorum(children));
+    return is_sole_holder(children) ||
+           (!children.empty() && group_.seek_quorum(children) && members().contains(children));
   }
 
   /// A child that dropped out of one lock is excluded from the others too.

@@ -65,6 +65,43 @@ TEST_F(ThinArbiterTest, ALockIsInDoubtIfTheLostBrickCouldHaveGrantedItToAnotherC
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_lock_on_one_brick));
 }
 
+/// The lease ends during the write, and the brick that has the change fails while the
+/// client renews its vote.
+void lose_brick_during_last_vote(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  GroupTest::settle();
+  SimGroup::gate(*graph, 1).before = [](std::string_view) { return Errno::notconn; };
+  bool is_writing = false;
+  bool is_written = false;
+  SimGroup::gate(*graph, 0).after = [&](std::string_view fop) {
+    if (fop != Write::name) return Errno::ok;
+    is_writing = true;
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    is_writing = false;
+    is_written = true;
+    return Errno::ok;
+  };
+  SimGroup::gate(*graph, 2).after = [&](std::string_view) {
+    while (is_writing) this_fiber::sleep_for(std::chrono::milliseconds(1));
+    if (is_written && group.is_up(0)) {
+      group.stop(0);
+      this_fiber::sleep_for(std::chrono::milliseconds(10));
+    }
+    return Errno::ok;
+  };
+  EXPECT_FALSE(client.write(fd, 0, "new"));
+  EXPECT_FALSE(group.is_up(0));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AWriteFailsIfItsOnlyBrickIsLostWhileTheClientWaitsForTheVote) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_brick_during_last_vote));
+}
+
 TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
   for (const std::size_t failing : {0U, 1U})
     REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
