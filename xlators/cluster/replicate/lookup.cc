@@ -93,6 +93,17 @@ Result<Void> check_no_return(Group& group, const Answers<Lookup>& answers) {
                      "let self-heal run");
 }
 
+/// With a thin arbiter, one brick is enough to serve a file that is unlinked but open.
+std::optional<Lookup::Reply> find_at_sole_holder(const Group& group, const Lookup& op,
+                                                 const Answers<Lookup>& answers) {
+  const ChildSet having = succeeded(answers);
+  if (group.thin_arbiter() == nullptr || !op.xdata.contains(keys::unlinked_lookup) ||
+      having.size() != 1 || without_object(answers).empty())
+    return std::nullopt;
+  const Lookup::Reply& reply = **answers[having.front()];
+  return reply.stat.nlink == 0 ? std::optional(reply) : std::nullopt;
+}
+
 }  // namespace
 
 bool Replicate::is_hidden(const Inode& parent, std::string_view entry, const Call& call) const {
@@ -311,6 +322,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);
   std::uint64_t asked_at = replicas_.epoch();
   Answers<Lookup> answers = send_lookup(call, op);
+  if (auto held = find_at_sole_holder(group_, op, answers)) return *std::move(held);
   if (lacks_quorum(op, answers) && healer_.can_begin() && call.pid != pids::heal_info) {
     healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
     asked_at = replicas_.epoch();

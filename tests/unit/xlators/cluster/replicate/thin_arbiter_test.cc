@@ -102,6 +102,37 @@ TEST_F(ThinArbiterTest, AWriteFailsIfItsOnlyBrickIsLostWhileTheClientWaitsForThe
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_brick_during_last_vote));
 }
 
+/// Shard removes the shards of a file when this lookup reports it gone.
+TEST_F(ThinArbiterTest, AnUnlinkedFileIsNotReportedGoneWhileOneBrickHasItOpen) {
+  for (const std::size_t restarted : {0U, 1U})
+    REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
+      const auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(std::chrono::seconds(2));
+      // The brick that will lose the file gets the vote.
+      group.stop(1 - restarted);
+      make_file(client, "missed", "");
+      group.start(1 - restarted);
+      settle();
+      make_file(client, "f", "text");
+      FdPtr fd = open_file(client, "f");
+      Lookup look{.loc = Loc::of(fd->inode())};
+      look.xdata.set_int(keys::unlinked_lookup, 1);
+      EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f", fd->inode())}));
+      settle();
+      group.stop(restarted);
+      group.start(restarted);
+      settle();
+      const auto found = client.send(look);
+      EXPECT_TRUE(found && found->stat.nlink == 0);
+      fd = {};
+      settle();
+      const auto gone = client.send(look);
+      EXPECT_TRUE(!gone && (gone.error() == Errno::stale || gone.error() == Errno::noent));
+      graph->stop();
+    }));
+}
+
 TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
   for (const std::size_t failing : {0U, 1U})
     REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
