@@ -293,6 +293,33 @@ def test_fsync_fails_if_only_a_brick_that_missed_the_write_kept_its_power(box):
     assert (mount / "file").read_bytes() == content("again", 30_000)
 
 
+def test_fsync_fails_if_a_brick_has_lost_only_the_size_of_a_sharded_file(box):
+    volume, mount = start(box, "distribute", "xfs", SHARDS)
+    names = [f"file{number}" for number in range(24)]
+    for name in names:
+        write(mount / name, b"old", at=5 * MIB, sync=os.fsync)
+    volume.sync()
+    connections = mount.log().count("connected to")
+    files = {name: os.open(mount / name, os.O_WRONLY) for name in names}
+    for fd in files.values():
+        os.pwrite(fd, b"new", 6 * MIB)
+        os.close(os.dup(fd))
+    volume.lose_power(0)
+    volume.restore_power(0)
+    wait_for("the client to reconnect", lambda: mount.log().count("connected to") > connections)
+    synced = []
+    for name, fd in files.items():
+        try:
+            os.fsync(fd)
+            synced.append(name)
+        except OSError as error:
+            assert error.errno == errno.EIO
+        os.close(fd)
+    assert 0 < len(synced) < len(names)
+    other = volume.node.mount(volume.node, volume.name)
+    assert [name for name in synced if (other / name).stat().st_size != 6 * MIB + 3] == []
+
+
 def test_heal_info_shows_an_unverified_brick_until_it_is_compared(box):
     volume, mount = start(box, "replica3", "xfs")
     write(mount / "file", b"content")

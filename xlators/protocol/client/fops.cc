@@ -7,6 +7,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/shard_sizes.h"
 #include "protocol/cluster/superseded.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/file_end.h"
@@ -70,6 +71,12 @@ Inode* changed_file(const F& op) {
   if constexpr (std::same_as<F, Unlink>) return op.loc.inode.get();
   if constexpr (std::same_as<F, Open>) return op.flags & O_TRUNC ? op.loc.inode.get() : nullptr;
   return InodeWrite<F> ? target_inode(op) : nullptr;
+}
+
+/// Whether an xattrop adds to the size of a sharded file, whose new data may be on other bricks.
+bool changes_sharded_size(const Dict& operands) {
+  const std::string_view sizes = operands.get_bytes(shard::sizes_key).value_or("");
+  return sizes.substr(0, sizeof(std::uint64_t)).find_first_not_of('\0') != std::string_view::npos;
 }
 
 constexpr Flock whole_file_unlock{.type = Flock::unlock};
@@ -494,6 +501,8 @@ void ProtocolClient::count_unsynced_change(const F& op) {
     if (!is_synchronous(op)) record_unsynced(op.fd->inode());
   } else if constexpr (changes_data<F>) {
     if ((op.fd->flags() & O_DSYNC) == 0) record_unsynced(op.fd->inode());
+  } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
+    if (changes_sharded_size(op.dict)) record_unsynced(InodePtr(target_inode(op)));
   } else if constexpr (std::same_as<F, CopyFileRange>) {
     record_unsynced(op.to->inode());
   } else if constexpr (std::same_as<F, Truncate>) {
