@@ -1,6 +1,7 @@
 // Heals the owner, mode and xattrs of an object.
 #include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/torn_layout.h"
 
@@ -48,7 +49,12 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
     });
     const ChildSet old = outdated(found.seen, *plan);
     plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
-    plan->healed = make_durable(call, inode, found.seen[plan->source]->stat.type(), plan->healed);
+    const Iatt& stat = found.seen[plan->source]->stat;
+    const ChildSet written =
+        std::exchange(plan->healed, make_durable(call, inode, stat.type(), plan->healed));
+    // A failed sync may have discarded data that the brick had not written back yet.
+    if (stat.is_regular() && written != plan->healed)
+      blame_unless_last(group_, replicas_, inode, written - plan->healed);
     const ChildSet unhealed = plan->sinks - plan->healed;
     const auto undone =
         is_special(found.seen[plan->source]->stat)

@@ -179,6 +179,25 @@ TEST_F(WriteBackTest, ADamagedCopyIsHealedThoughNoClientUsesTheFileAgain) {
     });
 }
 
+TEST_F(WriteBackTest, AReplicaIsHealedIfTheHealOfItsAttributesHasDamagedIt) {
+  with({.bricks = 2}, [](WriteBackScene& scene) {
+    scene.append();
+    settle();
+    Call call;
+    Xattrop interrupted{.loc = Loc::of(scene.fd->inode())};
+    interrupted.dict.set_bytes(DictKey("trusted.afr.dirty"),
+                               std::string("\0\0\0\0\0\0\0\1\0\0\0\0", 12));
+    Xlator& first = SimGroup::gate(*scene.other_graph, 0);
+    EXPECT_TRUE(first.fop(call, interrupted));
+    scene.fail_next_sync_on(1);
+    scene.heal();
+    EXPECT_TRUE(failing_files.empty());
+    scene.group.stop(0);
+    settle();
+    EXPECT_TRUE(scene.is_read_right());
+  });
+}
+
 TEST_F(WriteBackTest, ASetConfirmsAWholeCommitOnlyIfAllBricksAreUpAndVerified) {
   with_each_form([](WriteBackScene& scene) {
     const auto is_confirmed = [&] {
