@@ -274,8 +274,15 @@ Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child s
     TRY_VOID(steps_.await_switch(call, op.from.inode, source, *state.peer));
     return Void{};
   }
-  // Ashlar's migrator notices the new name and leaves the file where it is.
-  if (state.phase != Phase::migrating || !state.peer || state.is_ashlar_migration()) return Void{};
+  if (state.phase != Phase::migrating || !state.peer) return Void{};
+  // Whoever takes the copy lock next notices the new name, and leaves the file where it is. The
+  // present holder may have counted the names already, so the caller checks the source afterwards.
+  if (state.is_ashlar_migration()) {
+    LockSet wait(context_, call);
+    TRY_VOID(
+        unless_gone(wait.lock_inode(source, op.from.inode, dht_keys::copy_domain, Flock::write)));
+    return Void{};
+  }
   Link copy = op;
   copy.xdata.set_text(keys::internal_fop, "yes");
   copy.xdata.set_text(dht_keys::force_replace, "yes");

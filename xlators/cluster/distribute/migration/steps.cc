@@ -199,11 +199,12 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
   if (locked && source != target) {
     const Result<MigrationState> left = read_state(call, inode, source);
     if (!left && !is_absent(left.error().code)) return std::unexpected(left.error());
-    // The migration was cancelled, or a client has just appended to the source: the target is
-    // obsolete.
+    // The target is obsolete if the migration was cancelled, or if a client has just appended to
+    // the source or has given it another name.
     const bool has_gone_on =
         left && left->phase != Phase::linkto &&
-        (left->phase != Phase::migrating || (seen.size && left->stat.size != *seen.size));
+        (left->phase != Phase::migrating || (seen.size && left->stat.size != *seen.size) ||
+         left->stat.nlink > seen.stat.nlink);
     if (has_gone_on) {
       TRY_VOID(confirm_source(call, inode, source, *left));
       TRY_VOID(discard_copy(call, inode, target));

@@ -9,6 +9,7 @@
 
 #include "protocol/inode_keys.h"
 #include "tests/unit/xlators/capability.h"
+#include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -93,6 +94,43 @@ TEST_F(FileMove, WhoEndsADeadMoveTakesTheAccessControlListAlong) {
     ASSERT_TRUE(is_data_on(file.target, file.name) && !is_data_on(file.source, file.name));
     EXPECT_EQ(xattr_on(file.target, file.name, "system.posix_acl_access"), acl);
   });
+}
+
+/// The link is made before another client ends the migration, or while it does.
+TEST_F(FileMove, ALinkToTheSourceOfADeadMigrationIsKept) {
+  static const XlatorModule gates = {xlator_abi_hash(), "test/gate", &XlatorFactory<Gate>::make,
+                                     &XlatorFactory<Gate>::options};
+  for (const bool is_concurrent : {false, true})
+    with(2, [&] {
+      SCOPED_TRACE(is_concurrent);
+      PathClient user = client();
+      const File file = make(user, "");
+      const std::string second = name_on(file.source, "", "second");
+      const Link link{.from = Loc::of(user.inode(*user.stat(file.name))),
+                      .to = Loc::of(user.root(), second)};
+      mark(file.source, file, "s 0640", "vol-client-1");
+      mark(file.target, file, "t 0640 0", "vol-client-0");
+      above_leaves = &gates;
+      PathClient other = client();
+      above_leaves = nullptr;
+      Nursery linker;
+      bool has_begun = !is_concurrent;
+      if (!is_concurrent) EXPECT_TRUE(user.send(link));
+      Gate& target = SimGroup::gate(graph_of_last_client(), file.target);
+      target.before = [&](std::string_view fop) {
+        if (fop != Fsync::name || std::exchange(has_begun, true)) return Errno::ok;
+        linker.spawn([&] { EXPECT_TRUE(user.send(link)); });
+        this_fiber::sleep_for(std::chrono::milliseconds(100));
+        return Errno::ok;
+      };
+      EXPECT_TRUE(other.write(open(other, file.name), 0, "new"));
+      linker.join();
+      target.before = {};
+      EXPECT_TRUE(has_begun);
+      PathClient reader = client();
+      EXPECT_EQ(read_all(reader, second).value_or("?"), "new");
+      EXPECT_EQ(read_all(reader, file.name).value_or("?"), "new");
+    });
 }
 
 /// A copy migrates its destination away from the hashed subvolume, and no rebalance follows it.
