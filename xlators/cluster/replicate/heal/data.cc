@@ -141,14 +141,11 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
     plan.healed &= succeeded(group_.wind_all(plan.healed, call, sync));
   }
   if (!plan.stays_locked && !lock_all(lock, plan.present, false)) return Healed::incomplete;
-  // Clients can do without the source if it has peers, and its attributes are then stale.
-  if (!plan.peers.empty() && !still_good(call, fd, plan).contains(plan.source)) {
-    unlock_all(lock, plan.present);
-    return Healed::incomplete;
-  }
-  // Clients may have read from the peers during the heal.
-  if (!plan.peers.empty() && !renew_ctime(group_, call, inode, plan.source, plan.present)) {
-    unlock_all(lock, plan.present);
+  // Clients can do without the source if it has peers, and its attributes are then stale. They may
+  // also have read from the peers during the heal, so the ctime advances again.
+  if (!plan.peers.empty() && !(still_good(call, fd, plan).contains(plan.source) &&
+                               renew_ctime(group_, call, inode, plan.source, plan.present))) {
+    if (!plan.stays_locked) unlock_all(lock, plan.present);
     return Healed::incomplete;
   }
   plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
@@ -242,14 +239,13 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 /// Records `winner` as the only source on the bricks, before anything is copied.
 /// cost  4 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
-  // The choice turns good replicas into sinks. A write that a client made then would depend on the
-  // source's disk alone, so clients wait for the heal of a small file. For a larger file, the good
-  // replicas become peers, unless they lack more than heal can copy under the lock.
+  // If the choice turned good replicas into sinks, the file would depend on the source's disk alone.
+  // They become peers instead, unless they lack more than heal can copy under the lock.
   const std::uint64_t size = plan.size_of(winner);
   plan.stays_locked = !plan.sources.empty() && size <= locked_bytes_max;
   const ChildSet good =
       plan.sources - accused(plan.before, ChangeType::data) - with_loss(plan.seen);
-  if (!plan.stays_locked && good.contains(winner))
+  if (good.contains(winner))
     for (const std::size_t child : good - ChildSet::of(winner))
       if (group_.arbiters().contains(child) || plan.size_of(child) + locked_bytes_max >= size)
         plan.peers.add(child);
@@ -316,13 +312,14 @@ Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan)
 }
 
 /// Appends what the shorter peers lack. The parts are written in order, so that an interruption
-/// leaves no zeros in place of data. The caller has locked the whole file.
+/// leaves no zeros in place of data. The first begins at a multiple of 128 KiB, so that a small file
+/// changes in one step. The caller has locked the whole file.
 /// cost  2 round trips for each 128 KiB. Suspends.
 /// errors  the source's
 Result<Void> Healer::extend_peers(Call& call, const FdPtr& fd, DataPlan& plan) {
   std::uint64_t offset = plan.size;
   for (const std::size_t peer : plan.peers - group_.arbiters())
-    offset = std::min(offset, plan.size_of(peer));
+    if (plan.size_of(peer) < plan.size) offset = std::min(offset, plan.size_of(peer) / unit * unit);
   for (; offset < plan.size; offset += unit) {
     const auto size = static_cast<std::uint32_t>(std::min(unit, plan.size - offset));
     TRY_VOID(copy_part(call, fd, plan, {.offset = offset, .size = size}));

@@ -736,9 +736,9 @@ TEST_F(IncompleteReplicaTest, NoWriteDependsOnTheOneSourceThatHealHasChosen) {
     const auto daemon = start_daemon(*group);
     Nursery writer;
     bool has_begun = false;
-    // Heal has chosen its source when it truncates a sink. The write arrives at that moment.
+    // Heal has chosen its source when it compares the replicas. The write arrives at that moment.
     SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
-      if (fop == Ftruncate::name && !std::exchange(has_begun, true))
+      if (fop == Rchecksum::name && !std::exchange(has_begun, true))
         writer.spawn([&] {
           EXPECT_TRUE(client.write(fd, 0, "new"));
           EXPECT_EQ(xattrs_of(group->path(2) + "/f").find("trusted.afr.vol"), std::string::npos);
@@ -1206,37 +1206,37 @@ TEST_F(IncompleteReplicaTest, AFinishedChangeOfAttributesNeedsNoHealAfterARestar
 }
 
 /// The last write or append is in doubt. Heal's source, brick 2, fails during the comparison.
-TEST_F(IncompleteReplicaTest, ALargeDirtyFileOutlivesTheSourceThatHealHasChosen) {
-  constexpr std::size_t file_bytes = 5 << 20;
-  for (const std::size_t offset : {file_bytes - 3, file_bytes})
-    with({}, [&](GroupClient& client) {
-      make_file(client, "f", "old");
-      const FdPtr fd = open_file(client, "f");
-      ASSERT_TRUE(client.write(fd, file_bytes - 3, "end"));
-      settle();
-      for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, Write::name);
-      EXPECT_FALSE(client.write(fd, offset, "odd"));
-      for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, {});
-      settle();
-      const auto daemon = start_daemon(*group);
-      bool is_stopped = false;
-      SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
-        if (fop == Rchecksum::name && !std::exchange(is_stopped, true)) group->stop(2);
-        return Errno::ok;
-      };
-      this_fiber::sleep_for(std::chrono::seconds(30));
-      daemon->stop();
-      ASSERT_TRUE(is_stopped);
-      EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "old");
-      const std::string tail = client.read(fd, file_bytes - 3).value_or("?");
-      EXPECT_EQ(tail, offset == file_bytes ? "endodd" : "end");
-      EXPECT_TRUE(client.write(fd, 0, "new"));
-      group->start(2);
-      run_daemon();
-      EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "new");
-      for (const std::size_t brick : {1U, 2U})
-        EXPECT_TRUE(content_on(group->path(brick) + "/f") == content_on(group->path(0) + "/f"));
-    });
+TEST_F(IncompleteReplicaTest, ADirtyFileOutlivesTheSourceThatHealHasChosen) {
+  for (const std::size_t file_bytes : {1000U, 5U << 20})
+    for (const std::size_t offset : {file_bytes - 3, file_bytes})
+      with({}, [&](GroupClient& client) {
+        make_file(client, "f", "old");
+        const FdPtr fd = open_file(client, "f");
+        ASSERT_TRUE(client.write(fd, file_bytes - 3, "end"));
+        settle();
+        for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, Write::name);
+        EXPECT_FALSE(client.write(fd, offset, "odd"));
+        for (const std::size_t brick : {0U, 1U}) fail_on(client, brick, {});
+        settle();
+        const auto daemon = start_daemon(*group);
+        bool is_stopped = false;
+        SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
+          if (fop == Rchecksum::name && !std::exchange(is_stopped, true)) group->stop(2);
+          return Errno::ok;
+        };
+        this_fiber::sleep_for(std::chrono::seconds(30));
+        daemon->stop();
+        ASSERT_TRUE(is_stopped);
+        EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "old");
+        const std::string tail = client.read(fd, file_bytes - 3).value_or("?");
+        EXPECT_EQ(tail, offset == file_bytes ? "endodd" : "end");
+        EXPECT_TRUE(client.write(fd, 0, "new"));
+        group->start(2);
+        run_daemon();
+        EXPECT_EQ(client.read(fd, 0, 3).value_or("?"), "new");
+        for (const std::size_t brick : {1U, 2U})
+          EXPECT_TRUE(content_on(group->path(brick) + "/f") == content_on(group->path(0) + "/f"));
+      });
 }
 
 TEST_F(IncompleteReplicaTest, HealMakesTheReplicasOfALargeDirtyFileEqual) {
