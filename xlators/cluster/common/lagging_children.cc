@@ -93,6 +93,7 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
   const auto no_quorum = [&] {
     return group_.raise(Errno::again, "the working bricks of its set have no quorum");
   };
+  if (hooks_.refresh) hooks_.refresh();
   if (!can_work_with(witnesses_among(group_.all()))) return no_quorum();
   // Other clients may still reach a silent brick, and make changes that only it has.
   if (!(lagging & silent_).empty() && !(hooks_.has_tie_breaker && hooks_.has_tie_breaker()) &&

@@ -16,7 +16,7 @@ namespace ashlar::cluster {
 /// or in its network. After the connection has been closed, the brick is down like any other.
 class LaggingChildren {
  public:
-  /// The translator's part. None of these functions may suspend.
+  /// The translator's part. Only `refresh` may suspend.
   struct Hooks {
     /// Whether these children can acknowledge a change.
     std::function<bool(ChildSet children)> is_quorum;
@@ -26,6 +26,8 @@ class LaggingChildren {
     std::function<bool(const Answers<Lookup>& answers, ChildSet lagging)> needs_lagging;
     /// True if a third party lets only one side of a partition acknowledge changes. May be empty.
     std::function<bool()> has_tie_breaker = {};
+    /// Asks that third party for what is_quorum() needs to know. May be empty.
+    std::function<void()> refresh = {};
   };
 
   LaggingChildren(ChildGroup& group, Nursery& nursery, Hooks hooks);

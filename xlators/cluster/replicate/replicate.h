@@ -268,7 +268,11 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
       {.is_quorum = [this](ChildSet children) { return group_.may_get_quorum(children); },
        .request = [this](Dict& xdata) { replicas_.request(xdata); },
        .needs_lagging = std::bind_front(&Replicate::needs_lagging, this),
-       .has_tie_breaker = [this] { return group_.quorum().is_arbitrated(); }}};
+       .has_tie_breaker = [this] { return group_.quorum().is_arbitrated(); },
+       .refresh =
+           [this] {
+             if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->inquire();
+           }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;
   ChildSet pending_heal_;     ///< The children that are known to have pending heals.

@@ -1,10 +1,13 @@
 // A replica set with a thin arbiter continues when a brick fails in the middle of a request.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
+#include "protocol/cluster/lag.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 
 namespace ashlar {
@@ -149,6 +152,37 @@ TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
       EXPECT_TRUE(holder.write(fd, 0, "new"));
       graph->stop();
     }));
+}
+
+/// The client has last read the record while it named the first brick, which has been healed since.
+void lag_after_record_is_cleared(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  group.stop(0);
+  make_file(client, "missed", "");
+  SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+    return fop == Xattrop::name ? Errno::io : Errno::ok;
+  };
+  GroupTest::settle();
+  SimGroup::gate(*graph, 2).before = {};
+  group.start(0);
+  const auto daemon = GroupTest::start_daemon(group);
+  this_fiber::sleep_for(std::chrono::seconds(30));
+  daemon->stop();
+  Gate& lagging = SimGroup::gate(*graph, 1);
+  lagging.seen.clear();
+  CacheInvalidation report;
+  report.xdata.set_int(lag::state, static_cast<std::int64_t>(lag::State::stalled));
+  report.xdata.set_int(lag::timeout, lag::default_timeout_s);
+  lagging.notify(*lagging.children().front(), report);
+  this_fiber::sleep_for(std::chrono::seconds(1));
+  EXPECT_TRUE(std::ranges::count(lagging.seen, Ipc::name) > 0) << "the client keeps waiting";
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AnOutdatedRecordDoesNotKeepAClientWaitingForALaggingBrick) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lag_after_record_is_cleared));
 }
 
 }  // namespace
