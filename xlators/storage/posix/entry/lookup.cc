@@ -89,6 +89,18 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
   return Void{};
 }
 
+/// Heal has recreated a file under another name, because a crash had left it without a handle. The
+/// earlier copy gives up the gfid, so that heal can treat it like any object without one.
+Result<Void> give_up_gfid(const NamedLookup& lookup, int dirfd, Found& found) {
+  const Errno removed = Node::of_name(dirfd, lookup.name()).remove_xattr(names::gfid);
+  if (removed != Errno::ok && removed != Errno::nodata) return fail(removed);
+  lookup.log.warning("{} loses gfid {}, which another file on this brick has too",
+                     describe(lookup.op.loc), found.gfid.text());
+  ++lookup.brick.repairs();
+  found = {.st = found.st};
+  return Void{};
+}
+
 /// An earlier release could create a second shard directory through a subdirectory mount, which
 /// hid the shards of the first. Moves the entries of the one that was looked up into `current`, to
 /// which the handle leads. Both have one gfid, so the entries keep their parent. The emptied
@@ -207,7 +219,7 @@ Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
   return reply;
 }
 
-Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
+Result<Lookup::Reply> Posix::lookup_named(Call& call, Lookup& op) {
   TRY_VOID(check_entry(op.loc));
   Target parent(*this, op.loc.parent);
   const NamedLookup lookup{*brick_, *settings_, log_, op, lane().wall_time()};
@@ -246,7 +258,11 @@ Result<Lookup::Reply> Posix::lookup_named(Call&, Lookup& op) {
       const InodePtr inode = inodes().find(found.gfid);
       if (!inode || !object_of(*inode).is_dying)
         identified = offload_brief([&] { return heal_file_handle(lookup, parent.fd(), found); });
-      if (lacks_handle(found.st)) ++found.st.st_nlink;
+      if (!identified && identified.error() == Errno::exist && call.pid == pids::self_heal &&
+          op.xdata.contains(keys::gfidless_lookup))
+        identified = offload_brief([&] { return give_up_gfid(lookup, parent.fd(), found); });
+      else if (lacks_handle(found.st))
+        ++found.st.st_nlink;
     }
     if (!identified) {
       Error error = std::move(identified).error();

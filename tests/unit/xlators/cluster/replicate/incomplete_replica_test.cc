@@ -1262,6 +1262,39 @@ TEST_F(IncompleteReplicaTest, HealMakesTheReplicasOfALargeDirtyFileEqual) {
       });
 }
 
+/// A crash has left the file without a handle on one brick, and the file has been renamed since.
+/// Heal creates the new name first, so that the brick has two files with one gfid.
+TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHadLostItsHandle) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    with(plan, [&](GroupClient& client) {
+      make_file(client, "old", "text");
+      const std::string id = open_file(client, "old")->gfid().text();
+      settle();
+      group->stop(2);
+      settle();
+      EXPECT_TRUE(client.send(
+          Rename{.from = Loc::of(client.root(), "old"), .to = Loc::of(client.root(), "new")}));
+      settle();
+      const std::string brick = group->path(2), aside = brick + "/.glusterfs/aside";
+      std::filesystem::remove(
+          fmt::format("{}/.glusterfs/{}/{}/{}", brick, id.substr(0, 2), id.substr(2, 2), id));
+      std::filesystem::rename(brick + "/old", aside);
+      group->start(2);
+      settle();
+      const Loc name = Loc::of(client.root(), "new");
+      Call call{.pid = pids::self_heal};
+      Mknod again{.loc = name, .mode = S_IFREG | 0644};
+      again.xdata.set_gfid(keys::gfid_req, Gfid::parse(id).value());
+      EXPECT_TRUE(SimGroup::gate(*graph, 2).fop(call, again));
+      std::filesystem::rename(aside, brick + "/old");
+      run_daemon();
+      EXPECT_FALSE(std::filesystem::exists(brick + "/old"));
+      const auto found = client.send(Lookup{.loc = Loc::of(client.root(), "old")});
+      EXPECT_TRUE(!found && found.error() == Errno::noent);
+      EXPECT_EQ(client.read(open_file(client, "new")).value_or("?"), "text");
+    });
+}
+
 TEST_F(IncompleteReplicaTest, AQuorumsRefusalStandsIfAnotherBrickDoesNotAnswer) {
   for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
     with(plan, [&](GroupClient& client) {
