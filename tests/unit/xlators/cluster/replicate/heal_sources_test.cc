@@ -185,6 +185,9 @@ TEST_F(HealTest, ModeAndSizeMayComeFromDifferentBricks) {
   }));
 }
 
+/// Heal blames a replica that lacks this much, because it cannot complete it under the lock.
+constexpr std::size_t long_gap_bytes = 5 << 20;
+
 /// Else clients that do not reach the source take the cut copy for a good one, should heal die.
 TEST_F(HealTest, BeforeACopyIsCutAllBlameIt) {
   REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
@@ -208,7 +211,7 @@ TEST_F(HealTest, BeforeACopyIsCutAllBlameIt) {
           group.network.cut(SimGroup::host(other));
         return Errno::notconn;
       };
-    EXPECT_FALSE(client.write(fd, 0, "longer content"));
+    EXPECT_FALSE(client.write(fd, long_gap_bytes, "longer content"));
     graph->stop();
     refuse_all(false);
 
@@ -293,6 +296,7 @@ class HealOfTwoTest : public HealTest {
     this_fiber::sleep_for(3s);
     EXPECT_FALSE(group.is_up(source));
     SimGroup::gate(graph, source).before = {};
+    std::filesystem::resize_file(group.path(source) + "/f", long_gap_bytes);
     group.start(source);
     settle();
   }
@@ -334,7 +338,6 @@ TEST_F(HealOfTwoTest, WhatTheFirstAnswersAloneIsNotLostToTheSourceOfAHeal) {
 
 /// It is longer for a moment than what has been copied to it.
 TEST_F(HealOfTwoTest, WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost) {
-  const std::string longer(200 << 10, 'x');  // too long for one piece
   for (const std::string type : {"auto", "none"})
     REQUIRE_BRICKS(
         simulate(1, {.bricks = 2, .options = {{"quorum-type", type}}}, [&](SimGroup& group) {
@@ -347,7 +350,7 @@ TEST_F(HealOfTwoTest, WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost) {
           SimGroup::gate(*graph, sink).before = [&](std::string_view fop) {
             return fop == "write" ? Errno::notconn : Errno::ok;
           };
-          (void)client.write(open_file(client, "f"), 0, longer);
+          (void)client.write(open_file(client, "f"), long_gap_bytes, "end");
           SimGroup::gate(*graph, sink).before = {};
           this_fiber::sleep_for(3s);
           auto daemon = group.start_client(
@@ -363,7 +366,7 @@ TEST_F(HealOfTwoTest, WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost) {
           group.start(source);
           settle();
           heal_all(group);
-          EXPECT_EQ(client.content("f").value_or("?"), longer);
+          EXPECT_EQ(client.read(open_file(client, "f"), long_gap_bytes).value_or("?"), "end");
           graph->stop();
           expect_equal_and_clean(group);
         }));

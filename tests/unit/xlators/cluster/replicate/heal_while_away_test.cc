@@ -381,7 +381,7 @@ TEST_F(HealWhileAwayTest, ACopyThatIsNotWholeBlamesItself) {
       return Errno::notconn;
     };
     group.stop(away);
-    EXPECT_FALSE(client.write(fd, 0, "longer content"));
+    EXPECT_FALSE(client.write(fd, 5 << 20, "more than heal appends under its lock"));
     graph->stop();
     for (std::size_t brick = 0; brick < group.size(); ++brick)
       group.network.refuse(SimGroup::host(brick), false);
