@@ -49,6 +49,8 @@ SLOW_CASES = [
         "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt", "ReadersSeeNoHoleWhileTheFileGrows", "RenameOverIt",
         "Truncate", "Unlink")),
     "Sets/ReplaceTest.AFileThatIsCreatedDuringTheRenameIsNeverReplaced/*",
+    # These heal a file of 5 MiB.
+    "HealOfTwoTest.WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost", "HealWhileAwayTest.ACopyThatIsNotWholeBlamesItself",
     # These wait for seconds of real time, or create many files.
     "PosixCrashTest.AKilledBrickIsServedAgain",
     "IndexTest.StoreSaysThatABaseFileIsFull",
