@@ -1,7 +1,8 @@
 """What is measured against what: mounts of volumes of one form, all bricks on one file system.
 
 A contender has a `name`, a mounted directory `path`, the pids of its processes by role (client, brick),
-and can mount anew, so that its client has cached nothing.
+and can mount anew, so that its client has cached nothing. All but the pass-through also have the nodes
+`server` and `client`, and the methods `new_mount`, `with_shards` and `kill_one_brick`.
 """
 
 import functools
@@ -58,23 +59,25 @@ class Managed:
 
     def __init__(self, box, name, which, store, form, options=(), equip=lambda node: None, round_trip_us=None):
         self.name = name
-        self._node = box.node(which)
-        equip(self._node)
-        home = store / f"node{self._node.index}"
+        self._similar = lambda more: Managed(box, name, which, store, form, [*options, *more], equip)
+        self._first_live_brick = 0
+        self.server = box.node(which)
+        equip(self.server)
+        home = store / f"node{self.server.index}"
         home.mkdir()
         words, bricks = FORMS[form]
         self.has_copies = "replica" in words
         self.has_fragments = "disperse" in words
-        options = dict(options)
-        has_bitrot = options.pop("features.bitrot", "off") == "on"  # `volume set` does not accept this key
-        self.volume = Volume.create(self._node, "bench", home, options=options.items(), form=words, bricks=bricks)
+        settings = dict(options)
+        has_bitrot = settings.pop("features.bitrot", "off") == "on"  # `volume set` does not accept this key
+        self.volume = Volume.create(self.server, "bench", home, options=settings.items(), form=words, bricks=bricks)
         if has_bitrot:
-            self._node.gluster("volume", "bitrot", self.volume.name, "enable")
+            self.server.gluster("volume", "bitrot", self.volume.name, "enable")
         self._mount = None
         self.move_client(round_trip_us)
 
     def pids(self):
-        bricks = [self.volume.brick_pid(index) for index in range(len(self.volume.bricks))]
+        bricks = [self.volume.brick_pid(index) for index in range(self._first_live_brick, len(self.volume.bricks))]
         return {"client": [self._mount.client_pid()], "brick": bricks}
 
     def remount(self):
@@ -82,12 +85,26 @@ class Managed:
 
     def move_client(self, round_trip_us):
         """Mounts anew, on a host at this distance."""
-        self._mount_on(client_node(self._node.sandbox, self._node.product, round_trip_us) or self._node)
+        self._mount_on(client_node(self.server.sandbox, self.server.product, round_trip_us) or self.server)
+
+    def new_mount(self, node):
+        """A further mount, which is connected to all bricks that run."""
+        mount = node.mount(self.server, self.volume.name)
+        self.volume.wait_for_bricks(mount, len(self.volume.bricks) - self._first_live_brick)
+        return mount
+
+    def with_shards(self, shard_mib):
+        """A contender like this one, with a sharded volume of its own."""
+        return self._similar([("features.shard", "on"), ("features.shard-block-size", f"{shard_mib}MB")])
+
+    def kill_one_brick(self):
+        self.volume.kill_brick(index=0)
+        self._first_live_brick = 1
 
     def _mount_on(self, node):
         if self._mount:
             self._mount.unmount()
-        self._mount = node.mount(self._node, self.volume.name)
+        self._mount = node.mount(self.server, self.volume.name)
         self.path, self.client = self._mount.path, node
 
 

@@ -8,6 +8,7 @@ that Ceph runs without authentication and without a manager daemon.
 import os
 import subprocess
 import uuid
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,21 @@ from lib.shell import run, wait_for
 
 _COPIES = 3
 _START_S = 180
+
+
+@dataclass
+class PeerMount:
+    """A peer's client, with the methods of lib.mount.Mount that the benchmark uses."""
+
+    path: Path
+    process: "subprocess.Popen[bytes]"
+
+    def client_pid(self) -> int:
+        return self.process.pid
+
+    def unmount(self) -> None:
+        wait_for(f"the unmount of {self.path}", lambda: run(["umount", self.path], check=False).returncode == 0)
+        self.process.wait(60)
 
 
 class Peer:
@@ -25,31 +41,45 @@ class Peer:
     has_copies = has_fragments = None  # the rows about heal and rebalance do not apply
 
     def __init__(self, box: Any, store: Path, client: Any) -> None:
-        self._server = box.node(box.theirs, glusterd=False)
-        self.client = client or self._server
+        self.server = box.node(box.theirs, glusterd=False)
+        self.client = client or self.server
         self._data = store / self.name
         self._data.mkdir()
-        self._log: Path = self._server.logs / f"{self.name}.log"
+        self._log: Path = self.server.logs / f"{self.name}.log"
         self._daemons: list[subprocess.Popen[bytes]] = []
-        self.path: Path = box.new_mount_point()
         try:
             self._start()
         except (AssertionError, subprocess.TimeoutExpired) as error:
             raise AssertionError(f"{self.name} did not start; its log ends:\n{self._log_tail()}") from error
 
     def pids(self) -> dict[str, list[int]]:
-        return {"client": [self._mounter.pid], "brick": [daemon.pid for daemon in self._daemons]}
+        return {"client": [self._main_mount.client_pid()], "brick": [daemon.pid for daemon in self._daemons]}
 
     def remount(self) -> None:
-        wait_for(f"the unmount of {self.name}", lambda: run(["umount", self.path], check=False).returncode == 0)
-        self._mounter.wait(60)
+        self._main_mount.unmount()
         self._mount()
+
+    def new_mount(self, node: Any) -> PeerMount:
+        path = node.sandbox.new_mount_point()
+        process = self._spawn(node, self._mount_command(path))
+        wait_for(f"the mount of {self.name}", lambda: os.path.ismount(path), timeout_s=_START_S)
+        return PeerMount(path, process)
+
+    def with_shards(self, shard_mib: int) -> "Peer":
+        """Both peers always divide large files."""
+        return self
+
+    def kill_one_brick(self) -> None:
+        """Kills the first daemon that stores data. It is the second that was started."""
+        daemon = self._daemons.pop(1)
+        daemon.kill()
+        daemon.wait()
 
     def _start(self) -> None:
         """Starts the servers and mounts."""
         raise NotImplementedError
 
-    def _mount_command(self) -> list[object]:
+    def _mount_command(self, path: Path) -> list[object]:
         """The client, in the foreground."""
         raise NotImplementedError
 
@@ -59,15 +89,15 @@ class Peer:
         return process
 
     def _serve(self, *argv: object) -> None:
-        self._daemons.append(self._spawn(self._server, list(argv)))
+        self._daemons.append(self._spawn(self.server, list(argv)))
 
     def _wait_for_port(self, port: int) -> None:
         listening = ["ss", "-Hltn", f"sport = :{port}"]
-        wait_for(f"port {port}", lambda: self._server.run(listening).stdout, timeout_s=_START_S, poll_s=0.2)
+        wait_for(f"port {port}", lambda: self.server.run(listening).stdout, timeout_s=_START_S, poll_s=0.2)
 
     def _mount(self) -> None:
-        self._mounter = self._spawn(self.client, self._mount_command())
-        wait_for(f"the mount of {self.name}", lambda: os.path.ismount(self.path), timeout_s=_START_S)
+        self._main_mount = self.new_mount(self.client)
+        self.path = self._main_mount.path
 
     def _log_tail(self) -> str:
         return self._log.read_text(errors="replace")[-2000:] if self._log.exists() else ""
@@ -80,7 +110,7 @@ class MooseFs(Peer):
     programs = ("mfsmaster", "mfschunkserver", "mfsmount")
 
     def _start(self) -> None:
-        address = self._server.address
+        address = self.server.address
         (self._data / "exports").write_text("* / rw,alldirs,admin,maproot=0:0\n")
         master = self._configure("master", EXPORTS_FILENAME=self._data / "exports", TOPOLOGY_FILENAME="/dev/null")
         (master.parent / "metadata.mfs").write_text("MFSM NEW")
@@ -110,8 +140,8 @@ class MooseFs(Peer):
         probe.unlink()
         return report.count("status:VALID") == _COPIES
 
-    def _mount_command(self) -> list[object]:
-        return ["mfsmount", "-f", "-H", self._server.address, self.path]
+    def _mount_command(self, path: Path) -> list[object]:
+        return ["mfsmount", "-f", "-H", self.server.address, path]
 
 
 class CephFs(Peer):
@@ -124,8 +154,8 @@ class CephFs(Peer):
         self._conf = self._data / "ceph.conf"
         settings = {
             "fsid": uuid.uuid4(),
-            "mon_host": self._server.address,
-            "public_addr": self._server.address,
+            "mon_host": self.server.address,
+            "public_addr": self.server.address,
             **{f"auth_{side}_required": "none" for side in ("cluster", "service", "client")},
             **{f"{daemon}_data": self._data / "$name" for daemon in ("mon", "osd", "mds")},
             "run_dir": self._data,
@@ -158,12 +188,20 @@ class CephFs(Peer):
         run(["dd", "if=/dev/zero", f"of={self.path}/probe", "count=1", "conv=fsync"], timeout_s=_START_S)
         (self.path / "probe").unlink()
 
+    def kill_one_brick(self) -> None:
+        """From now on a write needs two OSDs, which is Ceph's default."""
+        for pool in ("metadata", "data"):
+            self._run("ceph", "osd", "pool", "set", pool, "min_size", _COPIES - 1)
+        super().kill_one_brick()
+        wait_for("the monitor to miss the OSD", lambda: f"{_COPIES - 1} up" in self._run("ceph", "osd", "stat"),
+                 timeout_s=_START_S, poll_s=1)
+
     def _run(self, program: str, *words: object) -> str:
-        output: str = self._server.run([program, "-c", self._conf, *words], timeout_s=_START_S).stdout
+        output: str = self.server.run([program, "-c", self._conf, *words], timeout_s=_START_S).stdout
         return output
 
-    def _mount_command(self) -> list[object]:
-        return ["ceph-fuse", "-c", self._conf, "-f", self.path]
+    def _mount_command(self, path: Path) -> list[object]:
+        return ["ceph-fuse", "-c", self._conf, "-f", path]
 
 
 PEERS = {peer.name: peer for peer in (MooseFs, CephFs)}

@@ -8,9 +8,10 @@ import statistics
 import time
 from pathlib import Path
 
+from application_rows import RATES, ROUND_TRIPS
 from groups import COSTS, GROUPS, SCALE, TREE
 
-_NOT_SPEED = ("per op", "share", "x", "%")  # units of rows that the geometric mean leaves out
+_NOT_SPEED = ("per op", "RT/op", "share", "x", "%")  # units of rows that the geometric mean leaves out
 
 
 class Results:
@@ -93,7 +94,18 @@ def table(results):
             _times(ratio) + (" <" if ratio and ratio < 1 else ""),
             _times(results.ratio(row, "ashlar", "fuse")), f"{100 * spread:.0f}", *cpu,
         ])  # fmt: skip
-    return "\n".join(_aligned(lines) + [_summary(results), *_tree_summaries(results, names)])
+    return "\n".join([*_aligned(lines), _summary(results), *_group_summaries(results, names, TREE, "on the tree"),
+                      *_group_summaries(results, names, RATES, "in applications")])
+
+
+def target_table(results, options):
+    """The round trips of applications that have a target, as text. "!" marks a count above it."""
+    lines = [["row", "contender", "measured", "target", ""]]
+    for name in options.contenders:
+        for row, target in ROUND_TRIPS.targets(name, options).items():
+            if (value := results.median(row, name)) is not None:
+                lines.append([row.name, name, _number(value), f"{target:g}", "!" if value > target else ""])
+    return "\n".join(_aligned(lines)) if lines[1:] else ""
 
 
 def _aligned(lines):
@@ -134,16 +146,16 @@ def _summary(results):
     return text + _doubt()
 
 
-def _tree_summaries(results, names):
-    """For each of Ashlar's contenders, a line about the commands on a tree."""
+def _group_summaries(results, names, group, title):
+    """For each of Ashlar's contenders, a line about the rows of the group."""
     rivals = [name for name in names if not name.startswith(("ashlar", "baseline", "fuse"))]
     for ours in (name for name in names if name.startswith(("ashlar", "baseline"))):
-        ratios = [ratio for row in TREE.rows if (ratio := results.ratio(row, ours, "gluster"))]
+        ratios = [ratio for row in group.rows if (ratio := results.ratio(row, ours, "gluster"))]
         if not ratios:
             continue
-        lost = [f"{row.name} ({rival})" for row in TREE.rows for rival in rivals
+        lost = [f"{row.name} ({rival})" for row in group.rows for rival in rivals
                 if (results.ratio(row, ours, rival) or 1) < 1]  # fmt: skip
-        yield (f"on the tree, {ours} is {_geometric_mean(ratios):.2f} times as fast as gluster (geometric mean of "
+        yield (f"{title}, {ours} is {_geometric_mean(ratios):.2f} times as fast as gluster (geometric mean of "
                f"{len(ratios)} rows); it loses in {'; '.join(lost) or 'none'}")  # fmt: skip
 
 
@@ -175,6 +187,7 @@ def write_json(path, results, options):
                  if line.startswith("model name")],
         "scratch": options.scratch,
         "volume": options.volume,
+        "brick_down": options.brick_down,
         "round_trip_us": options.round_trip_us,
         "sizes": vars(options.sizes),
     }  # fmt: skip

@@ -22,6 +22,8 @@ class Sizes:
     moved_files        files of the volume that grows and shrinks
     growth_files       files of /usr/share whose names are on the volumes of the growth rows
     tree_entries       files, directories and links of the source tree
+    application_scale  factor for the sizes in applications.py; the targets for round trips hold for 1
+    shard_mib          size of a shard of the disk images
     """
 
     rounds: int
@@ -35,6 +37,8 @@ class Sizes:
     moved_files: int
     growth_files: int
     tree_entries: int
+    application_scale: float = 1
+    shard_mib: int = 64
 
 
 SIZES = {
@@ -43,7 +47,8 @@ SIZES = {
     "quick": Sizes(rounds=3, small_1=800, small_8=1600, large_mib=256, fio_s=1, memory_files=5_000,
                    heal_files=1_000, heal_mib=256, moved_files=3_000, growth_files=20_000, tree_entries=700),
     "smoke": Sizes(rounds=1, small_1=40, small_8=80, large_mib=8, fio_s=1, memory_files=200,
-                   heal_files=20, heal_mib=4, moved_files=60, growth_files=100, tree_entries=20),
+                   heal_files=20, heal_mib=4, moved_files=60, growth_files=100, tree_entries=20,
+                   application_scale=0.08, shard_mib=4),
 }
 
 FILE_BYTES = 4096

@@ -41,9 +41,9 @@ class CountingClient:
 
     def __init__(self, box, product=None):
         self.node = _other_host(box, product)
-        self._counter = box.scratch / self.node.name / "round-trips"
-        self._counter.write_bytes(bytes(8))
-        _slow_down(self.node, "count", self._counter)
+        self.counter = box.scratch / self.node.name / "round-trips"
+        self.counter.write_bytes(bytes(8))
+        _slow_down(self.node, "count", self.counter)
         script = [f"echo {value} > /proc/sys/net/ipv4/{key}" for key, value in _WIDE_OPEN_TCP.items()]
         script.append(f"ip route change 10.98.0.0/24 dev eth0 {_WIDE_OPEN_ROUTE}")
         for node in box.nodes:
@@ -61,7 +61,7 @@ class CountingClient:
         return self._count() - before
 
     def _count(self):
-        return int.from_bytes(self._counter.read_bytes(), sys.byteorder)
+        return int.from_bytes(self.counter.read_bytes(), sys.byteorder)
 
 
 def _other_host(box, product):
