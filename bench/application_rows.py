@@ -170,7 +170,7 @@ class RoundTrips:
     rows = list(row_of.values())
 
     def run(self, contender: Any, options: Namespace, wanted: set[Row]) -> Samples:
-        if not hasattr(contender, "volume"):
+        if not hasattr(contender, "volume") or options.size == "smoke" and contender.name.startswith("gluster"):
             return
         installation = _installation(contender, options, wanted)
         link = CountingClient(contender.server.sandbox, contender.server.product)

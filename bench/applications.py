@@ -162,24 +162,10 @@ class SharedRecords(Workload):
 # -- trees ----------------------------------------------------------------------------------------
 
 
-def _git(top: Path, *words: object) -> str:
-    """The user's own settings must not change the work."""
-    isolated = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
-    argv = ["git", "-c", "user.name=bench", "-c", "user.email=bench@localhost", *words]
-    output: str = run(argv, cwd=top, env=isolated, timeout_s=_LIMIT_S).stdout
-    return output
-
-
-def _commit_all(top: Path) -> None:
-    _git(top, "add", ".")
-    _git(top, "commit", "-m", "all")
-    _git(top, "gc")
-
-
-class _NewTree(Workload):
+class Rsync(Workload):
     """Copies a local tree, which is shaped like that of the rows `tree:`, to the volume."""
 
-    unit = "entries/s"
+    name, unit, directory = "rsync -a of new files", "entries/s", "rsync"
 
     def create(self) -> None:
         tree_workloads.Tree(self.original, self.scaled(200))
@@ -187,42 +173,21 @@ class _NewTree(Workload):
     def install(self, top: Path) -> None:
         top.mkdir()
 
-    def copy(self, top: Path) -> None:
-        raise NotImplementedError
-
-    def check(self, tree: Path) -> None:
-        _assert_same_files(self.original / "tree", tree)
-
     def run(self, trial: Trial) -> None:
+        tree = self.original / "tree"
         with trial.client() as top:
-            trial.measure(self.scaled(200), lambda: self.copy(top))
+            trial.measure(self.scaled(200), lambda: _shell(top, 'rsync -a "$1/" tree; sync .', tree))
         with trial.witness() as top:
-            self.check(top / "tree")
-            _shell(top, "rm -rf tree")
+            _assert_same_files(tree, top / "tree")
+            _shell(top, "rm -r tree")
 
 
-class Rsync(_NewTree):
-    name, directory = "rsync -a of new files", "rsync"
-
-    def copy(self, top: Path) -> None:
-        _shell(top, 'rsync -a "$1/" tree; sync .', self.original / "tree")
-
-
-class GitClone(_NewTree):
-    name, directory = "git clone", "clone"
-
-    def create(self) -> None:
-        super().create()
-        _git(self.original / "tree", "init", "-b", "main")
-        _commit_all(self.original / "tree")
-
-    def copy(self, top: Path) -> None:
-        _git(top, "clone", f"file://{self.original}/tree")
-        run(["sync", top])
-
-    def check(self, tree: Path) -> None:
-        super().check(tree)
-        _git(tree, "fsck")
+def _git(top: Path, *words: object) -> str:
+    """The user's own settings must not change the work."""
+    isolated = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+    argv = ["git", "-c", "user.name=bench", "-c", "user.email=bench@localhost", *words]
+    output: str = run(argv, cwd=top, env=isolated, timeout_s=_LIMIT_S).stdout
+    return output
 
 
 class _Repository(Workload):
@@ -242,7 +207,9 @@ class _Repository(Workload):
             for name, content in self.contents(branch).items():
                 (self.original / name).parent.mkdir(exist_ok=True)
                 (self.original / name).write_text(content)
-            _commit_all(self.original)
+            _git(self.original, "add", ".")
+            _git(self.original, "commit", "-m", branch)
+        _git(self.original, "gc")
 
     def install(self, top: Path) -> None:
         super().install(top)
@@ -253,6 +220,27 @@ class _Repository(Workload):
         time.sleep(1.1)  # git reads a file again if it was changed in the same second as the index
         changes = _git(top, "status", "--porcelain")
         assert not changes, f"git sees changes: {changes[:300]}"
+
+
+class GitClone(_Repository):
+    """The origin is on the local disk."""
+
+    name, directory = "git clone", "clone"
+
+    def install(self, top: Path) -> None:
+        top.mkdir()
+
+    def run(self, trial: Trial) -> None:
+        with trial.client() as top:
+            def clone() -> None:
+                _git(top, "clone", f"file://{self.original}", "copy")
+                run(["sync", top])
+
+            trial.measure(self.scaled(76), clone)
+        with trial.witness() as top:
+            _assert_same_files(self.original, top / "copy")
+            _git(top / "copy", "fsck")
+            _shell(top, "rm -rf copy")
 
 
 class GitStatus(_Repository):
