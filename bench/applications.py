@@ -398,6 +398,7 @@ class Pgbench(Workload):
 
         with trial.client() as top:
             server.start(top / "data")
+            server.query("SELECT 1")  # the first connection rebuilds the server's cache of the catalogs
             trial.measure(transactions, pgbench)
             server.stop()
         self._committed += transactions

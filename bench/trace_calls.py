@@ -22,6 +22,8 @@ _FOP_PROGRAM = 1298437
 _DEFINITIONS = (Path(__file__).resolve().parent.parent / "core" / "fops.h").read_text()
 _FOPS = {41: "release", 42: "releasedir"} | {
     int(number): name for number, name in re.findall(r'ASHLAR_FOP\((\d+), "(\w+)"\)', _DEFINITIONS)}
+# In other fops, bytes that look like a name are data or a gfid.
+_HAS_NAMES = re.compile("lookup|create|put|mk.*|rmdir|.*link|rename|.*(inode|entry)lk|.*xattr")
 # A short XDR string. Names of files have no NUL at their end, and keys of xdata have one.
 _STRING = re.compile(rb"\0\0\0([\x01-\x7f])(?=([!-~]+))")
 
@@ -31,13 +33,14 @@ def _describe(call: bytes) -> str:
     program, _, procedure, _, credential_bytes = struct.unpack_from("!5I", call, 12)
     if program != _FOP_PROGRAM:
         return f"program {program} procedure {procedure}"
+    fop = _FOPS.get(procedure, str(procedure))
     words = []
     for length, text in _STRING.findall(call, 32 + credential_bytes):
         if len(text) == length[0] - 1 and text.startswith(b"ashlar."):
-            words.append("+" + text.decode().removeprefix("ashlar."))
-        elif len(text) >= length[0] > 1:
+            words.append("+" + text.decode().removeprefix("ashlar.").split(".trusted.")[0])
+        elif len(text) >= length[0] > 1 and _HAS_NAMES.fullmatch(fop):
             words.append(text[:length[0]].decode())
-    return " ".join([_FOPS.get(procedure, str(procedure)).upper(), *dict.fromkeys(words)])
+    return " ".join([fop.upper(), *dict.fromkeys(words)])
 
 
 def main() -> None:
