@@ -95,14 +95,16 @@ class _CountedTrial(_Trial):
 
 
 class _Installation:
-    """A contender's volumes with the files of all wanted workloads. With --brick-down, a brick is killed afterwards."""
+    """The files of all wanted workloads. With --brick-down, a brick is killed after they have been written.
+
+    They stay for all rounds. They are on new volumes, so that the rows about rebalance and memory do not see them.
+    """
 
     def __init__(self, contender: Any, options: Namespace, wanted: set[Row]) -> None:
         kinds = [kind for kind in apps.WORKLOADS if wanted & {RATES.row_of[kind], ROUND_TRIPS.row_of[kind]}]
         self.workloads = [kind(contender.server.sandbox, options.sizes.application_scale) for kind in kinds]
-        self._contenders = {False: contender}
-        if any(kind.needs_shards for kind in kinds):
-            self._contenders[True] = contender.with_shards(options.sizes.shard_mib)
+        self._contenders = {is_sharded: contender.with_new_volume(options.sizes.shard_mib if is_sharded else None)
+                            for is_sharded in {kind.needs_shards for kind in kinds}}
         for workload in {workload.directory: workload for workload in self.workloads}.values():
             owner = self.contender_of(workload)
             with _mounted(owner, owner.server) as mount:

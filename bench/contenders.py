@@ -2,7 +2,7 @@
 
 A contender has a `name`, a mounted directory `path`, the pids of its processes by role (client, brick),
 and can mount anew, so that its client has cached nothing. All but the pass-through also have the nodes
-`server` and `client`, and the methods `new_mount`, `with_shards` and `kill_one_brick`.
+`server` and `client`, and the methods `new_mount`, `with_new_volume` and `kill_one_brick`.
 """
 
 import functools
@@ -93,9 +93,10 @@ class Managed:
         self.volume.wait_for_bricks(mount, len(self.volume.bricks) - self._first_live_brick)
         return mount
 
-    def with_shards(self, shard_mib):
-        """A contender like this one, with a sharded volume of its own."""
-        return self._similar([("features.shard", "on"), ("features.shard-block-size", f"{shard_mib}MB")])
+    def with_new_volume(self, shard_mib):
+        """A contender like this one, with a volume of its own. It is sharded unless `shard_mib` is None."""
+        sharding = [("features.shard", "on"), ("features.shard-block-size", f"{shard_mib}MB")]
+        return self._similar(sharding if shard_mib else [])
 
     def kill_one_brick(self):
         self.volume.kill_brick(index=0)

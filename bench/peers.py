@@ -65,8 +65,8 @@ class Peer:
         wait_for(f"the mount of {self.name}", lambda: os.path.ismount(path), timeout_s=_START_S)
         return PeerMount(path, process)
 
-    def with_shards(self, shard_mib: int) -> "Peer":
-        """Both peers always divide large files."""
+    def with_new_volume(self, shard_mib: int | None) -> "Peer":
+        """A peer has only one file system, and always divides large files."""
         return self
 
     def kill_one_brick(self) -> None:
