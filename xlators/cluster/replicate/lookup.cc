@@ -1,6 +1,7 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
 #include "core/reached.h"
+#include "protocol/cluster/before_setxattr.h"
 #include "protocol/cluster/uncacheable.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "xlators/cluster/common/gfid2path.h"
@@ -131,6 +132,7 @@ Lookup Replicate::request_of(const Lookup& op) const {
   request.xdata.erase(lookup_keys::for_certain);
   request.xdata.erase(lookup_keys::fewest_links);
   request.xdata.erase(cluster::settle_name_key);
+  request.xdata.erase(cluster::before_setxattr_key);
   replicas_.request(request.xdata);
   request.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   return request;
@@ -152,9 +154,14 @@ Answers<Lookup> Replicate::send_lookup(Call& call, const Lookup& op) {
     if (avoided.contains(child)) own.xdata.erase(keys::content);
     return hedges_.look_up(child, call, std::move(own), replicas);
   };
+  Nursery ahead;
+  if (const std::optional<Gfid> changed = op.xdata.get_gfid(cluster::before_setxattr_key))
+    if (const InodePtr file = inodes().find(*changed))
+      ahead.spawn([this, file, own = call] { locks_.lock_attributes_ahead(file, own); });
   Answers<Lookup> answers = removed.is_null() ? group_.ask_all<Lookup>(group_.up(), ask)
                                               : send_before_rmdir(call, request, removed);
   record_index_state(answers, sessions, asked_at);
+  ahead.join();
   return answers;
 }
 

@@ -177,6 +177,21 @@ void EagerLocks::lock_ahead(const InodePtr& directory, const Call& caller) {
   (void)begin_eager(lock_state, whole, caller);  // after a failure, the first change locks
 }
 
+void EagerLocks::lock_attributes_ahead(const InodePtr& file, const Call& caller) {
+  constexpr ChangeType type = ChangeType::metadata;
+  const Shield shield;
+  LockState& lock_state = file->slots().get_or_make<InodeState>(group_.index()).lock_state(type);
+  if (group_.up() != group_.all() || is_locked(*file, type) || !may_lock_eagerly(lock_state, type))
+    return;
+  const Lockee whole{.inode = file, .fd = {}, .extent = Extent::whole(type)};
+  const auto held = std::make_shared<HeldLock>(group_, replicas_, make_lock(whole, caller, true),
+                                               HeldLock::Plan{.is_eager = true, .gives_up = true});
+  reserve(lock_state, held, false);
+  if (!held->begin()) return clear(lock_state);  // the change locks, and reports any error
+  reached("replicate: a lookup takes the lock of the attributes");
+  keep(lock_state, held);
+}
+
 Answers<Lookup> EagerLocks::lock_with_lookup(const InodePtr& directory, Call call, Lookup op) {
   auto& state = directory->slots().get_or_make<InodeState>(group_.index());
   LockState& lock_state = state.lock_state(ChangeType::entry);

@@ -78,6 +78,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// Locks the directory eagerly, unless another owner has a lock on it.
   /// cost  0 or 1 round trip; 2 with contention. Suspends.
   void lock_ahead(const InodePtr& directory, const Call& caller);
+  /// The same for the attributes of a file, while all children are up.
+  void lock_attributes_ahead(const InodePtr& file, const Call& caller);
   /// Sends a lookup that has compound_keys::before_rmdir to the children that are up. It also locks
   /// that directory, unless another owner has a lock on it.
   /// cost  1 round trip; 2 with contention. Suspends.
