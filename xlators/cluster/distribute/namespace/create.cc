@@ -27,6 +27,7 @@
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
@@ -164,6 +165,30 @@ Result<typename F::Reply> CreateFops::make_at(Call& call, F& op, Child hashed,
   }
 }
 
+/// Locks a name that is to be created. In the common case no other client holds a lock, and no
+/// subvolume has anything under the name. The locks then share one round trip, and so do the
+/// lookups of the name and of its layout.
+/// errors  exist · those of NameLocks::lock_names. Suspends; cost 2 round trips, otherwise 3 more
+Result<NamespaceLock> CreateFops::lock_free_name(Call& call, const Loc& loc) {
+  const std::vector names = {Loc::of(loc.parent, loc.name)};
+  const bool are_all_up = std::ranges::count(is_up_, false) == 0;
+  if (auto lock = are_all_up ? name_locks_.try_lock(call, names, {}) : raise(Errno::notconn)) {
+    bool is_current = false;
+    Nursery nursery;
+    nursery.spawn([&] { is_current = name_locks_.has_current_ranges(*lock, names); });
+    const bool is_free = evaluator_.is_nowhere(ask_all(lock->call, names[0], with_own_keys({})));
+    nursery.join();
+    if (is_current && is_free && check_locks(lock->call)) {
+      reached("distribute: a new name takes all its locks at once");
+      return lock;
+    }
+  }
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, names));
+  TRY(const Place place, linkto_.repair_locked(lock.call, loc, lock.hashed[0], {}));
+  if (place.exists()) return raise(Errno::exist);
+  return lock;
+}
+
 template <class F>
 Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child target) {
   const Iatt file{.gfid = op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()),
@@ -172,9 +197,7 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
                   .mode = S_IFREG};
   if (file.gfid.is_null())
     return raise(Errno::inval, "the request to create a file has no gfid-req");
-  TRY(NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
-  TRY(const Place place, linkto_.repair_locked(lock.call, op.loc, lock.hashed[0], {}));
-  if (place.exists()) return raise(Errno::exist);
+  TRY(NamespaceLock lock, lock_free_name(call, op.loc));
   if (target == lock.hashed[0]) return at(target, call, op);
   TRY_VOID(linkto_.make_linkto(lock.call, op.loc, lock.hashed[0], target, file));
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.

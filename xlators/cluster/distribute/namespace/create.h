@@ -17,7 +17,7 @@ class CreateFops : NameComponent {
       : NameComponent(parts), placement_(placement), migration_(migration) {}
 
   /// Create, mknod, symlink or an atomic put.
-  /// cost  1 round trip; 8 if the hashed subvolume is full, in which case a put is refused
+  /// cost  1 round trip; 7 if the hashed subvolume is full, in which case a put is refused
   /// chosen  the subvolume for the file, if the caller has decided that
   template <class F>
   Result<typename F::Reply> make(Call& call, F& op, std::optional<Child> chosen = {});
@@ -27,7 +27,7 @@ class CreateFops : NameComponent {
   /// cost  4 round trips
   Result<Mkdir::Reply> fop(Call& call, Mkdir& op);
   /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
-  /// elsewhere 6
+  /// elsewhere 4
   Result<Link::Reply> fop(Call& call, Link& op);
   /// A rename with recycle::keep_key. cost  1 round trip
   /// errors  busy: one subvolume cannot do it, so the caller must link and unlink · the subvolume's
@@ -47,6 +47,7 @@ class CreateFops : NameComponent {
   void place_anew(Call& call, const Loc& loc);
   template <class F>
   Result<typename F::Reply> make_at(Call& call, F& op, Child hashed, const Layout& layout);
+  Result<NamespaceLock> lock_free_name(Call& call, const Loc& loc);
   template <class F>
   Result<typename F::Reply> make_elsewhere(Call& call, F& op, Child target);
   bool assign_new_ranges(Layout& layout, Inode& parent, const Gfid& gfid, std::uint32_t commit);

@@ -78,11 +78,14 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
 Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cached) {
   Call root = as_root(call);
   Stat ask{.loc = Loc::of(op.from.inode)};
-  TRY(const Stat::Reply file, at(cached, root, ask));
+  Result<Stat::Reply> found = raise(Errno::canceled);
+  Nursery beside;
+  beside.spawn([&] { found = at(cached, root, ask); });
   const Loc to = Loc::of(op.to.parent, op.to.name);
-  TRY(NamespaceLock lock, name_locks_.lock_names(call, {to}));
-  TRY(const Place place, linkto_.repair_locked(lock.call, to, lock.hashed[0], {}));
-  if (place.exists()) return raise(Errno::exist);
+  Result<NamespaceLock> locked = lock_free_name(call, to);
+  beside.join();
+  TRY(const Stat::Reply file, std::move(found));
+  TRY(NamespaceLock lock, std::move(locked));
   const Child hashed = lock.hashed[0];
   if (hashed != cached) TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
   Result<Link::Reply> linked = at(cached, call, op);

@@ -31,6 +31,8 @@
 #include <algorithm>
 #include <array>
 
+#include "protocol/cluster/before_setxattr.h"
+#include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/s3/keys.h"
@@ -107,10 +109,12 @@ bool has_changed(const Place& seen, const Place& now) {
          (now.exists() && (now.stat.gfid != seen.stat.gfid || now.cached != seen.cached));
 }
 
-/// Evaluates the condition of a rename, if it has one. rename_file() restarts the rename unless it
+/// Evaluates the conditions of a rename, if it has any. rename_file() restarts the rename unless it
 /// finds the same files under its locks.
 Result<Void> check_condition(const Rename& op, const Place& from, const Place& to,
                              std::string_view origin) {
+  if (op.xdata.get_gfid(delegation::expected_key).value_or(from.stat.gfid) != from.stat.gfid)
+    return fail(Errno::stale, origin, "the name leads to another file");
   const std::optional<Gfid> expected = replace_condition::expected_in(op.xdata);
   if (!expected) return Void{};
   if (from.is_dir()) return fail(Errno::isdir, origin);
@@ -168,8 +172,18 @@ std::optional<Result<Rename::Reply>> RenameFops::rename_if_as_seen(Call& call, c
   bool is_current = false;
   Nursery nursery;
   nursery.spawn([&] { is_current = name_locks_.has_current_ranges(*lock, names); });
-  const auto answers =
-      parallel(names, [&](const Loc& loc) { return ask_all(lock->call, loc, with_own_keys({})); });
+  // Across subvolumes, the first change stores the record and the flags.
+  const Child source = files.front().first;
+  const std::array is_flagged = {source != lock->hashed[1] || source != files.back().first,
+                                 source != files.back().first};
+  const auto answers = parallel(std::array<std::size_t, 2>{0, 1}, [&](std::size_t i) {
+    return at_some<Lookup>(all_, lock->call, [&](Child child) {
+      Lookup look{.loc = names[i], .xdata = with_own_keys({})};
+      if (is_flagged[i] && child == files[i].first)
+        look.xdata.set_gfid(cluster::before_setxattr_key, seen[i]);
+      return look;
+    });
+  });
   nursery.join();
   if (!is_current) return {};
   const std::optional<Place> from = place_if_plain(names[0], lock->hashed[0], answers[0]);
