@@ -38,6 +38,7 @@ PROGRAMS = {
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
+    "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),
     "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
                            "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",

@@ -112,6 +112,14 @@ void Cache::remove_name(Directory& directory, const std::string& name) {
   erase_name(directory, name);
 }
 
+void Cache::move_name(Directory& directory, const std::string& from, const std::string& to) {
+  const Gfid gfid = directory.names.at(from);
+  const std::uint32_t type = cover(gfid, 0).type;
+  remove_name(directory, from);
+  add_name(directory, to, {.gfid = gfid, .mode = type});
+  uncover(gfid);
+}
+
 Gfid Cache::find_name(const Loc& loc) {
   const Directory* parent = directory(loc.pargfid());
   if (!parent) return {};

@@ -136,9 +136,11 @@ class Cache {
   void set_entries(Directory& directory, const std::vector<DirEntry>& entries, Tick sent);
   /// Follows the first set_entries() after the grant. See Object::inspected_since.
   void set_inspected(const Directory& directory);
-  /// These two record a change by this client.
+  /// These three record a change by this client.
   Object& add_name(Directory& directory, const std::string& name, const Iatt& object);
   void remove_name(Directory& directory, const std::string& name);
+  /// The file keeps all that is cached of it. `from` must exist.
+  void move_name(Directory& directory, const std::string& from, const std::string& to);
   /// The gfid to which the name leads; null if it is absent or the directory is not cached.
   Gfid find_name(const Loc& loc);
 

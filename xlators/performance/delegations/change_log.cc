@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "core/reached.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -18,9 +20,28 @@ constexpr int io_retries_max = 10;
 
 }  // namespace
 
+/// Whether the records have an object or a name in common.
+bool ChangeLog::overlap(const Entry& a, const Entry& b) {
+  const auto is_object = [&](Key key) {
+    return key != 0 && (key == b.object || key == b.replaced);
+  };
+  const auto is_name = [&](Key key) { return key != 0 && (key == b.name || key == b.new_name); };
+  return is_object(a.object) || is_object(a.replaced) || is_name(a.name) || is_name(a.new_name);
+}
+
 bool ChangeLog::conflict(const Entry& a, const Entry& b) {
-  return a.object == b.object || a.object == b.parent || a.parent == b.object ||
-         (a.name != 0 && a.name == b.name);
+  return overlap(a, b) || a.object == b.parent || a.parent == b.object;
+}
+
+/// A file that lacks its data must not replace another. A file that was to be renamed must not be
+/// replaced or removed under its old name. Other records fail by themselves if they need the failed
+/// one, because they name their objects by gfid.
+bool ChangeLog::depends_on(const Entry& later, const Entry& failed) {
+  const auto is_rename = [](const Entry& one) {
+    return std::holds_alternative<Rename>(one.record.op);
+  };
+  return (is_rename(later) || is_rename(failed) || failed.canceled_by != Errno::ok) &&
+         overlap(later, failed);
 }
 
 void ChangeLog::wait_for_room() {
@@ -37,12 +58,22 @@ void ChangeLog::append(Record record) {
     entry.touched.add(entry.parent = object_key(loc.pargfid()));
     entry.touched.add(entry.name = name_key(loc.pargfid(), loc.name));
   }
+  const Gfid& replaced = entry.record.replaced;
+  if (!replaced.is_null()) entry.touched.add(entry.replaced = object_key(replaced));
+  if (const auto* rename = std::get_if<Rename>(&entry.record.op)) {
+    entry.touched.add(entry.new_name = name_key(loc.pargfid(), rename->to.name));
+    newest_.is_renamed |= entry.record.object == newest_.gfid;
+  }
+  close_record(entry.record.object);
+  close_record(replaced);
   for (const Entry& earlier : entries_) entry.blockers += conflict(earlier, entry) ? 1 : 0;
   activity_.begin(entry.touched, Activity::Kind::logged);
   Entry& added = entries_.emplace_back(std::move(entry));
   if (std::holds_alternative<Create>(added.record.op)) {
     added.closes_at = self_.lane().now() + open_time;
     open_[added.record.object] = &added;
+    if (newest_.is_closed) close_record(newest_.gfid);
+    newest_ = {.gfid = added.record.object, .expects_rename = newest_.is_renamed};
   }
   if (!std::exchange(has_timer_, true)) nursery_.spawn([this] { tick(); });
   start_ready();
@@ -51,6 +82,40 @@ void ChangeLog::append(Record record) {
 Record* ChangeLog::open_record(const Gfid& file) {
   const auto found = open_.find(file);
   return found == open_.end() ? nullptr : &found->second->record;
+}
+
+void ChangeLog::file_closed(const Gfid& file) {
+  newest_.is_closed |= file == newest_.gfid;
+  if (file != newest_.gfid || !newest_.expects_rename || newest_.is_renamed) close_record(file);
+}
+
+/// The record keeps its place, so no later record may have to precede the rename. It is still
+/// ordered with the records of the old name, so that a crash leaves no other state than otherwise.
+bool ChangeLog::rename_new_file(const Iatt& stat, const Loc& name, FileTime time) {
+  const auto found = open_.find(stat.gfid);
+  if (found == open_.end() || found->second->new_name != 0) return false;
+  Entry& entry = *found->second;
+  const Entry renamed{.object = entry.object,
+                      .parent = entry.parent,
+                      .name = entry.name,
+                      .new_name = name_key(name.pargfid(), name.name)};
+  std::size_t blockers = 0;
+  for (const Entry& other : entries_) {
+    if (&other == &entry || !conflict(other, renamed)) continue;
+    if (other.position > entry.position) return false;
+    ++blockers;
+  }
+  activity_.end(entry.touched, Activity::Kind::logged);
+  entry.touched.add(entry.new_name = renamed.new_name);
+  activity_.begin(entry.touched, Activity::Kind::logged);
+  entry.blockers = blockers;
+  entry.record.rename_new_file(stat, name.name, time);
+  if (stat.gfid == newest_.gfid) {
+    newest_.is_renamed = true;
+    if (newest_.is_closed) close_record(stat.gfid);
+  }
+  reached("delegations: a new file is created under the name of its rename");
+  return true;
 }
 
 void ChangeLog::close_record(const Gfid& file) {
@@ -107,14 +172,23 @@ Result<Void> ChangeLog::replay_until_connected(const Record& record) {
 
 void ChangeLog::run(Entries::iterator entry) {
   Result<Void> outcome = Void{};
-  const auto send = [&] { outcome = replay_until_connected(entry->record); };
+  const auto send = [&] {
+    if (entry->canceled_by == Errno::ok) {
+      outcome = replay_until_connected(entry->record);
+      return;
+    }
+    reached("delegations: a logged change is dropped because an earlier one has failed");
+    outcome = fail(entry->canceled_by, self_.name(), "an earlier change that it needs has failed");
+  };
   if (entry->record.acquire)
     entry->record.acquire(std::get<Mkdir>(entry->record.op), send);
   else
     send();
   if (!outcome) report(entry->record, outcome.error());
-  for (auto later = std::next(entry); later != entries_.end(); ++later)
+  for (auto later = std::next(entry); later != entries_.end(); ++later) {
     later->blockers -= conflict(*entry, *later) ? 1 : 0;
+    if (!outcome && depends_on(*later, *entry)) later->canceled_by = outcome.error().code;
+  }
   activity_.end(entry->touched, Activity::Kind::logged);
   bytes_ -= entry->record.data.size();
   entries_.erase(entry);
@@ -144,7 +218,6 @@ Result<Void> ChangeLog::wait_for(const Touched& touched) {
 
 // --- Failures -----------------------------------------------------------------------------------
 
-/// The records that depend on this one fail by themselves, because they name their objects by gfid.
 void ChangeLog::report(const Record& record, const Error& error) {
   constexpr std::size_t errors_max = 65536;
   log_.error("{} of {} was acknowledged under a write delegation, but has failed: {}",

@@ -16,7 +16,8 @@ namespace ashlar::delegation {
 /// Records are replayed at once and in parallel. A record waits for the earlier ones that have the
 /// same object or the same name, and a change of a directory is ordered with the changes of its
 /// entries. The record of a new file stays *open* for data and attributes until the file is closed,
-/// for 100 ms at most.
+/// for 100 ms at most. If the previous new file was renamed, it stays open until the rename or the
+/// next new file instead.
 class ChangeLog {
  public:
   struct Hooks {
@@ -37,7 +38,12 @@ class ChangeLog {
   Record* open_record(const Gfid& file);
   /// The caller has added this much to an open record.
   void count_data(std::size_t bytes) { bytes_ += bytes; }
-  void close_record(const Gfid& file);
+  /// The fd that created the file is gone.
+  void file_closed(const Gfid& file);
+  /// Makes the file's open record create it under `name`, a free name in the same directory.
+  /// Returns false, and changes nothing, if the rename needs a record of its own.
+  /// stat  the file's attributes after the rename
+  bool rename_new_file(const Iatt& stat, const Loc& name, FileTime time);
 
   Position end() const { return last_; }
   /// Waits until all records up to this one have succeeded or failed. Suspends.
@@ -66,14 +72,25 @@ class ChangeLog {
     Record record;
     Position position = 0;
     Touched touched;
-    Key object = 0, parent = 0, name = 0;  ///< 0: it has none.
+    Key object = 0, replaced = 0, parent = 0, name = 0, new_name = 0;  ///< 0: it has none.
     std::size_t blockers = 0;
+    Errno canceled_by = Errno::ok;  ///< The error of a record without which it must not be sent.
     bool is_running = false;
     Nanos closes_at = Nanos::min();
   };
   using Entries = std::list<Entry>;
 
+  struct NewestFile {
+    Gfid gfid;
+    bool expects_rename = false;
+    bool is_renamed = false;
+    bool is_closed = false;
+  };
+
+  static bool overlap(const Entry& a, const Entry& b);
   static bool conflict(const Entry& a, const Entry& b);
+  static bool depends_on(const Entry& later, const Entry& failed);
+  void close_record(const Gfid& file);
   void start_ready();
   void run(Entries::iterator entry);
   Result<Void> replay_until_connected(const Record& record);
@@ -87,6 +104,7 @@ class ChangeLog {
   Hooks hooks_;
   Entries entries_;
   std::unordered_map<Gfid, Entry*, GfidHash> open_;
+  NewestFile newest_;
   Position last_ = 0;
   std::size_t running_ = 0, bytes_ = 0;
   bool has_timer_ = false;

@@ -16,7 +16,7 @@ namespace ashlar::delegation {
 
 DeferredFd::~DeferredFd() {
   owner.unlist(*this);
-  if (is_creator) owner.log_.close_record(fd.gfid());
+  if (is_creator) owner.log_.file_closed(fd.gfid());
 }
 
 void DeferredOpens::unlist(DeferredFd& deferred) {

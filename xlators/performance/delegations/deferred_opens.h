@@ -29,7 +29,7 @@ struct DeferredFd final : Slot {
   std::size_t next_entry = 0;
   /// Of a file: the directory whose delegation keeps other clients from removing it.
   Gfid parent;
-  bool is_creator = false;  ///< Of a logged file, whose record closes with this fd.
+  bool is_creator = false;  ///< Of a logged file, whose record waits for the end of this fd.
   Nanos opened_at{0};
   std::optional<std::list<DeferredFd*>::iterator> place;
 };

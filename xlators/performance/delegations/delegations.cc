@@ -31,7 +31,8 @@ concept Answerable = AnyOf<F, Lookup, Stat, Fstat, Access, Readlink, Getxattr, F
                            Opendir, Read, Readdirp>;
 
 template <class F>
-concept Loggable = AnyOf<F, Create, Mkdir, Symlink, Unlink, Rmdir, Setattr, Fsetattr, Write>;
+concept Loggable =
+    AnyOf<F, Create, Mkdir, Symlink, Unlink, Rmdir, Rename, Setattr, Fsetattr, Write>;
 
 /// Fops for which replicate would first assess the replicas of an object that was only listed.
 template <class F>

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/reached.h"
 #include "protocol/fops/slow_clock.h"
 #include "protocol/permissions.h"
 #include "protocol/quota/client_keys.h"
@@ -69,6 +70,16 @@ Directory* LocalChanges::parent_for(const Call& call, const Loc& loc) {
       !permits(call, *parent, acl::write | acl::execute))
     return nullptr;
   return cache_.directory(loc.pargfid());
+}
+
+Object* LocalChanges::removable_entry(const Call& call, const Loc& loc) {
+  const Gfid gfid = cache_.find_name(loc);
+  Object* object = cache_.stable_object(gfid);
+  if (!object || (loc.inode && loc.gfid() != gfid)) return nullptr;
+  const Iatt& parent = cache_.object(loc.pargfid())->stat;
+  const bool is_protected = (parent.mode & S_ISVTX) != 0 && call.uid != 0 &&
+                            call.uid != parent.uid && call.uid != object->stat.uid;
+  return is_protected ? nullptr : object;
 }
 
 ParentReply LocalChanges::change_parent(const Call& call, const Loc& loc, int subdirectories) {
@@ -156,14 +167,9 @@ LocalChanges::Answer<F> LocalChanges::remove_entry(const Call& call, F op) {
   if (!prepare(op.loc.pargfid(), op.loc.pargfid())) return {};
   Directory* directory = parent_for(call, op.loc);
   const Gfid gfid = cache_.find_name(op.loc);
-  const Object* object = cache_.stable_object(gfid);
-  if (!directory || !object || object->stat.is_dir() != is_dir) return {};
-  if (op.loc.inode && op.loc.gfid() != gfid) return {};
+  const Object* object = directory ? removable_entry(call, op.loc) : nullptr;
+  if (!object || object->stat.is_dir() != is_dir) return {};
   if (is_dir ? !is_writable(gfid) || !cache_.directory(gfid)->names.empty() : opens_.has_file(gfid))
-    return {};
-  const Iatt& parent = cache_.object(directory->gfid)->stat;
-  if ((parent.mode & S_ISVTX) != 0 && call.uid != 0 && call.uid != parent.uid &&
-      call.uid != object->stat.uid)
     return {};
   op.loc.inode = self_.inodes().intern(object->stat);
   log_.append({.call = call, .op = op, .object = gfid});
@@ -179,6 +185,43 @@ LocalChanges::Answer<Unlink> LocalChanges::apply(const Call& call, const Unlink&
 
 LocalChanges::Answer<Rmdir> LocalChanges::apply(const Call& call, const Rmdir& op) {
   return remove_entry(call, op);
+}
+
+/// The replay needs bricks that evaluate the conditions of a rename. All bricks that accept an
+/// attached ACQUIRE do.
+LocalChanges::Answer<Rename> LocalChanges::apply(const Call& call, const Rename& op) {
+  const Gfid parent = op.from.pargfid();
+  if (!op.xdata.empty() || !is_ordinary_name(op.from) || !is_ordinary_name(op.to) ||
+      op.to.pargfid() != parent || op.from.name == op.to.name || !prepare(parent, parent) ||
+      !directories_.leases().accept_attached())
+    return {};
+  Directory* directory = parent_for(call, op.from);
+  Object* file = directory ? removable_entry(call, op.from) : nullptr;
+  if (!file || file->stat.is_dir() || !file->has_stored_times ||
+      is_from_slow_clock(call.time, file->stat.ctime))
+    return {};
+  Rename move = op;
+  move.from.inode = self_.inodes().intern(file->stat);
+  const Gfid replaced = cache_.find_name(op.to);
+  if (!replaced.is_null() || op.to.inode) {
+    const Object* victim = removable_entry(call, op.to);
+    if (!victim || victim == file || victim->stat.is_dir() || opens_.has_file(replaced)) return {};
+    move.to.inode = self_.inodes().intern(victim->stat);
+  }
+  file->stat.ctime = std::max(file->stat.ctime, call.time);
+  if (file->xattr_listing) cache_.forget_xattrs(*file);
+  const Iatt stat = file->stat;
+  if (!replaced.is_null() || !log_.rename_new_file(stat, op.to, call.time)) {
+    reached("delegations: a rename is logged");
+    log_.append({.call = call, .op = move, .object = stat.gfid, .replaced = replaced});
+  }
+  cache_.move_name(*directory, op.from.name, op.to.name);
+  const ParentReply change = change_parent(call, op.from, 0);
+  return Rename::Reply{.stat = stat,
+                       .preoldparent = change.preparent,
+                       .postoldparent = change.postparent,
+                       .prenewparent = change.preparent,
+                       .postnewparent = change.postparent};
 }
 
 // --- Attributes and data ------------------------------------------------------------------------

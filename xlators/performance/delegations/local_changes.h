@@ -34,6 +34,8 @@ class LocalChanges {
   Answer<Symlink> apply(const Call& call, const Symlink& op);
   Answer<Unlink> apply(const Call& call, const Unlink& op);
   Answer<Rmdir> apply(const Call& call, const Rmdir& op);
+  /// Only of a file, and within one directory.
+  Answer<Rename> apply(const Call& call, const Rename& op);
   Answer<Setattr> apply(const Call& call, const Setattr& op);
   Answer<Fsetattr> apply(const Call& call, const Fsetattr& op) {
     return apply(call, Setattr{.loc = Loc::of(op.fd->inode()),
@@ -49,6 +51,9 @@ class LocalChanges {
   bool is_writable(const Gfid& directory);
   /// The directory in which the caller may add or remove this name, or null.
   Directory* parent_for(const Call& call, const Loc& loc);
+  /// The object that has the name, if the caller may take the name from it; otherwise null. The
+  /// caller has checked parent_for().
+  Object* removable_entry(const Call& call, const Loc& loc);
   template <class F>
   std::optional<EntryReply> add_entry(const Call& call, const F& op, Iatt stat);
   template <class F>

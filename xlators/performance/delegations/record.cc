@@ -3,19 +3,24 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/superseded.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/names/replace_condition.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::delegation {
 namespace {
 
 /// Whether the name leads to the record's object. Suspends.
-Result<bool> is_in_place(Xlator& self, const Record& record, std::uint32_t flags) {
+Result<bool> is_in_place(Xlator& self, const Record& record, const Loc& name,
+                         std::uint32_t flags = 0) {
   Call call = caller_flags::for_housekeeping({.time_flags = flags});
-  Lookup look{.loc = Loc::of(record.loc().parent, record.loc().name)};
+  Lookup look{.loc = Loc::of(name.parent, name.name)};
   const Result<Lookup::Reply> found = self.next(call, look);
   if (found) return found->stat.gfid == record.object;
   if (found.error() == Errno::noent) return false;
@@ -59,12 +64,37 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
   return Void{};
 }
 
+/// An interrupted rename can leave both names in a replica or disperse set.
+Result<Void> finish_rename(Xlator& self, const Record& record, const Loc& old_name) {
+  TRY(const bool has_both, is_in_place(self, record, old_name));
+  if (!has_both) return Void{};
+  reached("delegations: an interrupted logged rename has left both names");
+  Unlink unlink{.loc = old_name};
+  unlink.xdata.set_gfid(expected_key, record.object);
+  unlink.xdata.set_int(recycle::bypass_key, 1);
+  Call call = record.call;
+  TRY_VOID(self.next(call, unlink));
+  return Void{};
+}
+
+Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_repeated) {
+  if (is_repeated) {
+    TRY(const bool has_new_name, is_in_place(self, record, op.to));
+    if (has_new_name) return finish_rename(self, record, op.from);
+  }
+  op.xdata.set_gfid(expected_key, record.object);
+  op.xdata.set_gfid(replace_condition::key, record.replaced);
+  Call call = record.call;
+  TRY_VOID(self.next(call, op));
+  return Void{};
+}
+
 template <class F>
 Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
   const std::uint32_t flags = is_repeated && NewEntry<F> ? generation::repeats_creation_flag : 0;
   bool is_done = false;
   if (is_repeated && !std::same_as<F, Setattr>) {
-    TRY(const bool exists, is_in_place(self, record, flags));
+    TRY(const bool exists, is_in_place(self, record, op.loc, flags));
     is_done = exists == NewEntry<F>;
   }
   Call call = record.call;
@@ -91,6 +121,15 @@ Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeat
 }
 
 }  // namespace
+
+/// The stamp of the creation sets the directory's times, so the file's own times become explicit.
+void Record::rename_new_file(const Iatt& stat, const std::string& name, FileTime time) {
+  std::get<Create>(op).loc.name = name;
+  call.time = std::max(call.time, time);
+  written_at = std::max(written_at, time);
+  attributes = stat;
+  valid |= setattr_valid::atime | setattr_valid::mtime;
+}
 
 Result<Void> replay(Xlator& self, const Record& record, bool is_repeated) {
   return std::visit([&](const auto& op) { return replay_fop(self, record, op, is_repeated); },

@@ -1,6 +1,7 @@
 // A change that the client has acknowledged, and how it is sent to the bricks later.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -14,8 +15,9 @@ namespace ashlar::delegation {
 struct Record {
   /// The caller, with the time stamp that the cache already shows.
   Call call;
-  std::variant<Create, Mkdir, Symlink, Unlink, Rmdir, Setattr> op;
+  std::variant<Create, Mkdir, Symlink, Unlink, Rmdir, Rename, Setattr> op;
   Gfid object;
+  Gfid replaced;  ///< Of a rename: the file that loses the new name, or null.
 
   // What a new file has received while its record was open.
   std::string data;
@@ -26,8 +28,18 @@ struct Record {
   /// Of a mkdir: acquires the new directory while it runs `send`, which replays the record.
   std::function<void(Mkdir& op, const std::function<void()>& send)> acquire;
 
+  /// Makes the record of a new file give the result of its rename within the directory at `time`.
+  /// stat  the file's attributes after the rename
+  void rename_new_file(const Iatt& stat, const std::string& name, FileTime time);
+  /// Of a rename, the old name.
   const Loc& loc() const {
-    return std::visit([](const auto& one) -> const Loc& { return one.loc; }, op);
+    const auto loc_of = []<class F>(const F& one) -> const Loc& {
+      if constexpr (std::same_as<F, Rename>)
+        return one.from;
+      else
+        return one.loc;
+    };
+    return std::visit(loc_of, op);
   }
   std::string_view fop_name() const {
     return std::visit([](const auto& one) { return one.name; }, op);

@@ -9,3 +9,6 @@ test('delegation_requests', executable('delegation_requests_test',
   'degraded_test.cc', 'sharded_test.cc', 'durable_writes_test.cc', 'known_answers_test.cc',
   override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)
+test('renames', executable('renames_test', 'logged_rename_test.cc', 'name_locks_test.cc',
+  override_options: jumbo,
+  dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)

@@ -1,0 +1,257 @@
+// Renames under write delegations: their cost, their order, and what a failure leaves.
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "saved_files.h"
+#include "tapped_volume.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+class LoggedRenameTest : public TappedVolumeTest {
+ public:
+  using Body = std::function<void(App& writer, App& other)>;
+
+  /// `writer` has a write delegation of the directory d. Its files a and b contain their names.
+  void share(const std::string& layout, const Body& body) {
+    run(layout, [&] {
+      App other = mount("other", "off"), writer = mount("writer", "write");
+      other.chmod(other.mkdir(other.name("d")), 01777);
+      this_fiber::sleep_for(5s);  // until its locks are released
+      directory_ = writer.at("d").inode;
+      for (const char* name : {"a", "b"}) writer.create(in_d(name), name);
+      settle(writer);
+      body(writer, other);
+      directory_ = {};
+    });
+  }
+  /// An idle client reads the directory's size from the bricks again, and renews its lease.
+  void settle(App& writer) {
+    EXPECT_EQ(sync(writer), Errno::ok);
+    this_fiber::sleep_for(3s);
+    for (int i = 0; i < 2; ++i) writer.send(Stat{.loc = Loc::of(directory_)});
+    this_fiber::sleep_for(2 * round_trip);
+  }
+  Loc in_d(const std::string& name) const { return Loc::of(directory_, name); }
+  void log_rename(App& writer, const std::string& from, const std::string& to) {
+    EXPECT_LT(time_of([&] { writer.send(Rename{.from = in_d(from), .to = in_d(to)}); }),
+              round_trip);
+  }
+  static Errno sync(App& app) {
+    const FdPtr root = app.send(Opendir{.loc = Loc::of(app.root())}).fd;
+    const Result<Fsyncdir::Reply> synced = app.attempt(Fsyncdir{.fd = root});
+    return synced ? Errno::ok : synced.error().code;
+  }
+
+  void expect_cheap_saves(App& writer, App& other) {
+    constexpr std::size_t files = 100;
+    for (const char* text : {"new", "replaced"}) {
+      const auto save_all = [&] {
+        for (std::size_t i = 0; i < files; ++i) save(writer, in_d("f" + std::to_string(i)), text);
+        EXPECT_EQ(sync(writer), Errno::ok);
+        return files;
+      };
+      EXPECT_LE(round_trips_per_entry(save_all), 0.3) << text;
+    }
+    EXPECT_EQ(other.names("d").size(), files + 2);
+    EXPECT_EQ(other.read("d/f99"), "replaced");
+  }
+  /// The writer renames one file while its record is open, and one later to another subvolume.
+  void expect_predicted_attributes(App& writer, App& other) {
+    writer.uid = 1000;
+    FdPtr fd = writer.send(Create{.loc = in_d("new"), .flags = O_RDWR, .mode = 0644}).fd;
+    this_fiber::sleep_for(1ms);
+    writer.write(fd, "data");
+    writer.uid = 0;
+    for (const auto& [from, to] : {std::pair("a", "c"), {"c", "e"}, {"e", "f"}, {"new", "g"}}) {
+      this_fiber::sleep_for(1ms);
+      log_rename(writer, from, to);
+    }
+    fd = {};
+    const Iatt moved = writer.stat("d/f"), created = writer.stat("d/g"), parent = writer.stat("d");
+    const auto expect_same = [&](const Iatt& seen, const std::string& path) {
+      Iatt stored = other.stat(path);
+      stored.dev = seen.dev;
+      stored.blocks = seen.blocks;
+      EXPECT_EQ(stored, seen) << path;
+    };
+    expect_same(moved, "d/f");
+    expect_same(created, "d/g");
+    expect_same(parent, "d");
+    EXPECT_EQ(other.names("d"), (Names{"b", "f", "g"}));
+    EXPECT_EQ(other.read("d/g"), "data");
+  }
+  /// The writer's renames reach the bricks after another client has reused one name of each.
+  void expect_late_renames_to_fail(App& writer, App& other) {
+    writer.create(in_d("c"), "c");
+    writer.create(in_d("e"), "e");
+    settle(writer);
+    cut_off("writer");
+    log_rename(writer, "a", "free");
+    log_rename(writer, "b", "taken");
+    log_rename(writer, "c", "e");
+    for (const char* path : {"d/a", "d/e"}) other.send(Unlink{.loc = other.name(path)});
+    for (const char* path : {"d/a", "d/e", "d/taken"}) other.create(other.name(path), "other");
+    for (const Brick& brick : volume.bricks) {
+      network.refuse(brick.host + "@writer", false);
+      network.cut(brick.host + "@writer");
+    }
+    this_fiber::sleep_for(10s);
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.names("d"), (Names{"a", "b", "c", "e", "taken"}));
+    for (const char* path : {"d/a", "d/e", "d/taken"}) EXPECT_EQ(other.read(path), "other") << path;
+  }
+
+ private:
+  InodePtr directory_;
+};
+
+TEST_F(LoggedRenameTest, FilesAreSavedToReplicasInFewRoundTrips) {
+  share("replica3", [&](App& writer, App& other) { expect_cheap_saves(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, FilesAreSavedToSeveralSubvolumesInFewRoundTrips) {
+  share("2x3", [&](App& writer, App& other) { expect_cheap_saves(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, FilesAreSavedToFragmentsInFewRoundTrips) {
+  share("4+2", [&](App& writer, App& other) { expect_cheap_saves(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, ASeriesOfNewFilesIsPutUnderItsFinalNames) {
+  share("replica3", [&](App& writer, App& other) {
+    const Requests requests = requests_of(writer, [&] {
+      for (int i = 0; i < 10; ++i) save(writer, in_d("f" + std::to_string(i)), "new");
+    });
+    EXPECT_EQ(requests.of(Put::name), 3 * 10U);
+    EXPECT_EQ(requests.of(Rename::name), 3U) << "only the first file is sent when it is closed";
+    EXPECT_EQ(other.stat("d/f9").mtime.sec, 1000);
+  });
+}
+
+TEST_F(LoggedRenameTest, TheBricksArriveAtTheCachedAttributes) {
+  share("2x3", [&](App& writer, App& other) { expect_predicted_attributes(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, ANewFileDoesNotOvertakeTheRemovalOfItsFinalName) {
+  share("replica3", [&](App& writer, App& other) {
+    const InodePtr a = writer.inode(writer.send(Lookup{.loc = in_d("a")}).stat);
+    const InodePtr b = writer.inode(writer.send(Lookup{.loc = in_d("b")}).stat);
+    writer.chmod(a, 0600);  // delays the unlink
+    writer.send(Unlink{.loc = in_d("a")});
+    const FdPtr first = writer.send(Create{.loc = in_d("1"), .flags = O_RDWR, .mode = 0644}).fd;
+    const FdPtr second = writer.send(Create{.loc = in_d("2"), .flags = O_RDWR, .mode = 0644}).fd;
+    writer.write(first, "1");
+    writer.write(second, "2");
+    writer.chmod(b, 0600);
+    writer.send(Unlink{.loc = in_d("b")});
+    log_rename(writer, "1", "a");
+    log_rename(writer, "2", "b");
+    EXPECT_EQ(sync(writer), Errno::ok);
+    EXPECT_EQ(other.read("d/a"), "1");
+    EXPECT_EQ(other.read("d/b"), "2");
+  });
+}
+
+TEST_F(LoggedRenameTest, AFileIsReplacedOnlyAfterTheBricksHaveTheNewData) {
+  share("1", [&](App& writer, App&) {
+    std::size_t renames = 0;
+    const std::string temporary = volume.bricks[0].path + "/d/.a.Ab12Cd";
+    tap(writer, 0).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rename::name) return;
+      struct stat stored{};
+      EXPECT_EQ(::stat(temporary.c_str(), &stored), 0);
+      EXPECT_EQ(stored.st_size, 3);
+      ++renames;
+    };
+    EXPECT_LT(time_of([&] { save(writer, in_d("a"), "new"); }), round_trip);
+    EXPECT_EQ(sync(writer), Errno::ok);
+    tap(writer, 0).on_request = {};
+    EXPECT_EQ(renames, 1U);
+  });
+}
+
+TEST_F(LoggedRenameTest, AFileWhoseDataIsRefusedReplacesNothing) {
+  share("1", [&](App& writer, App& other) {
+    tap(writer, 0).failing_fop = Put::name;  // the next attempts create the file in steps
+    save(writer, in_d("a"), "new");
+    this_fiber::sleep_for(round_trip);
+    tap(writer, 0).failing_fop = Write::name;
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.stat("d/.a.Ab12Cd").size, 0U);
+    EXPECT_EQ(other.read("d/a"), "a");
+  });
+}
+
+TEST_F(LoggedRenameTest, AFileThatCannotBeRenamedIsNotRemovedUnderItsOldName) {
+  share("1", [&](App& writer, App& other) {
+    tap(writer, 0).failing_fop = Rename::name;
+    log_rename(writer, "a", "backup");
+    writer.send(Symlink{.loc = in_d("a"), .linkname = "backup"});
+    writer.send(Unlink{.loc = in_d("a")});
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.read("d/a"), "a");
+  });
+}
+
+TEST_F(LoggedRenameTest, LateRenamesSpareAnotherClientsFiles) {
+  share("1", [&](App& writer, App& other) { expect_late_renames_to_fail(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, LateRenamesSpareAnotherClientsFilesOnSeveralSubvolumes) {
+  share("2x3", [&](App& writer, App& other) { expect_late_renames_to_fail(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, RenamesSurviveLostConnections) {
+  share("replica3", [&](App& writer, App& other) {
+    for (int i = 0; i < 20; ++i) {
+      writer.create(in_d("new"), "data");
+      writer.send(Rename{.from = in_d("new"), .to = in_d("f" + std::to_string(i))});
+      save(writer, in_d("g" + std::to_string(i)), "old");
+      save(writer, in_d("g" + std::to_string(i)), "data");
+      this_fiber::sleep_for(round_trip / 4);
+    }
+    for (const Brick& brick : volume.bricks) network.cut(brick.host + "@writer");
+    this_fiber::sleep_for(10s);
+    EXPECT_EQ(sync(writer), Errno::ok);
+    EXPECT_EQ(other.names("d").size(), 42U);
+    for (int i = 0; i < 20; ++i)
+      for (const char* stem : {"d/f", "d/g"})
+        EXPECT_EQ(other.read(stem + std::to_string(i)), "data");
+  });
+}
+
+TEST_F(LoggedRenameTest, AnOpenFileOutlivesItsReplacement) {
+  share("replica3", [&](App& writer, App&) {
+    const FdPtr fd = writer.send(Open{.loc = writer.at("d/b"), .flags = O_RDONLY}).fd;
+    writer.send(Rename{.from = in_d("a"), .to = in_d("b")});
+    EXPECT_EQ(writer.read(fd), "b");
+    EXPECT_EQ(writer.read("d/b"), "a");
+  });
+}
+
+TEST_F(LoggedRenameTest, TheBricksRefuseWhatRenameForbids) {
+  share("replica3", [&](App& writer, App&) {
+    const auto error_of = [&](const char* from, const char* to) {
+      const auto reply = writer.attempt(Rename{.from = in_d(from), .to = in_d(to)});
+      const Errno code = reply ? Errno::ok : reply.error().code;
+      writer.list(in_d("").parent);
+      writer.create(in_d(std::string("after-") + from + to), "x");  // the delegation is back
+      return code;
+    };
+    writer.mkdir(in_d("sub"));
+    writer.uid = 1000;
+    writer.create(in_d("own"), "own");
+    EXPECT_NE(error_of("a", "free"), Errno::ok) << "the directory is sticky";
+    EXPECT_NE(error_of("own", "a"), Errno::ok) << "the directory is sticky";
+    writer.uid = 0;
+    EXPECT_EQ(error_of("a", "sub"), Errno::isdir);
+    EXPECT_EQ(error_of("missing", "a"), Errno::noent);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
