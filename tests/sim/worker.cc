@@ -68,6 +68,7 @@ void Worker::burst(Domain& domain, RandomStream random) {
     populate();
     if (shape.has_delegations()) acquire_directories();
     if (shape.has_write_delegations && draw(2) == 0) extract_files();
+    if (shape.has_write_delegations && draw(3) == 0) save_files();
   });
   int failed_lookups = 0;
   for (std::uint64_t left = 2 + random.below(6); left > 0 && !process->is_killed;) {

@@ -105,6 +105,8 @@ class Worker {
   // worker_delegations.cc
   void acquire_directories();
   void extract_files();
+  void save_files();
+  bool write_new_file(const std::string& path);
   void compare_with_bricks();
   void sync_logged_changes();
   void doubt_refused_changes();

@@ -22,21 +22,35 @@ void Worker::acquire_directories() {
   }
 }
 
-/// Replaces files with new ones that are written and closed at once, as an archiver does. The client
-/// logs such a file, and sends it as one PUT.
+/// Replaces a file with a new one that is written and closed at once. The client logs such a file,
+/// and sends it as one PUT. Returns false if it was not created.
+bool Worker::write_new_file(const std::string& path) {
+  const auto place = session_->find(path);
+  if (!place || domain_->is_vague()) return false;
+  cluster_.progress.count_operation();
+  if (place->stat && !place->stat->is_dir()) note_unlink(*place, steps::unlink(path), path);
+  const std::size_t open_before = opened_.size();
+  make(path, false);
+  if (opened_.size() == open_before) return false;
+  write_all(opened_.back());
+  close(opened_.back());
+  opened_.pop_back();
+  return true;
+}
+
+/// As an archiver does.
 void Worker::extract_files() {
-  for (const char* name : {"d/a", "d/b", "e/a", "e/b"}) {
-    const std::string path = domain_->name + name;
-    const auto place = session_->find(path);
-    if (!place || domain_->is_vague()) continue;
-    cluster_.progress.count_operation();
-    if (place->stat && !place->stat->is_dir()) note_unlink(*place, steps::unlink(path), path);
-    const std::size_t open_before = opened_.size();
-    make(path, false);
-    if (opened_.size() == open_before) continue;
-    write_all(opened_.back());
-    close(opened_.back());
-    opened_.pop_back();
+  for (const char* name : {"d/a", "d/b", "e/a", "e/b"}) write_new_file(domain_->name + name);
+}
+
+/// Writes files under a temporary name and renames them, as rsync does. The final name may be free.
+void Worker::save_files() {
+  for (const char* directory : {"d/", "e/", "d/"}) {
+    const std::string from = domain_->name + directory + "a", to = domain_->name + directory + "b";
+    const auto old = session_->find(to);
+    if (old && old->stat && !old->stat->is_dir() && !domain_->is_vague() && draw(2) == 0)
+      note_unlink(*old, steps::unlink(to), to);
+    if (write_new_file(from)) rename(from, to);
   }
 }
 
