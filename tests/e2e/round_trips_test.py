@@ -54,6 +54,7 @@ def test_everyday_work_stays_within_its_round_trips(box):
         dd = ["dd", "bs=128k", f"count={8 * stream_mib}", *words]
         counts["stream", name] = client.round_trips(lambda: run(dd, cwd=mount.path)), stream_mib / 1.5
         mount.unmount()
-    measure("write", large, {steps.UNTAR: 0.3, steps.CHMOD: 0.3, steps.REMOVE: 0.3})
+    copy = steps.Step("rsync, new files", 'rsync -a "$1/" tree && sync .')
+    measure("write", large, {steps.UNTAR: 0.3, steps.CHMOD: 0.3, steps.REMOVE: 0.3, copy: 0.5})
     print(counts)
     assert all(count <= limit for count, limit in counts.values()), f"(round trips, limit): {counts}"
