@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <string>
 
 #include "saved_files.h"
@@ -135,9 +136,13 @@ TEST_F(NameLocksTest, ARenameAcrossSubvolumesWaitsForTheHolderOfTheAttributes) {
     this_fiber::sleep_for(2s);  // until the locks of the new file are released
     const Loc file = other.at(from);
     expect_to_wait(app, Rename{.from = app.name(from), .to = app.name(to)}, [&](bool is_held) {
-      Inodelk all{.loc = file, .volume = "v-replicate-1", .cmd = LockCmd::setlkw};
-      all.flock.type = is_held ? Flock::write : Flock::unlock;
-      send_lock(other, all);
+      struct stat stored{};
+      EXPECT_NE(::stat((volume.bricks[3].path + "/" + to).c_str(), &stored), 0)
+          << "the new link follows the record, which needs the lock";
+      Inodelk lock{.loc = file, .volume = "v-replicate-1", .cmd = LockCmd::setlkw};
+      lock.flock.start = std::numeric_limits<std::int64_t>::max() - 1;
+      lock.flock.type = is_held ? Flock::write : Flock::unlock;
+      send_lock(other, lock);
     });
   });
 }
