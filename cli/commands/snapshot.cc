@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <cctype>
+#include <chrono>
 #include <string_view>
+#include <thread>
 
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
@@ -78,12 +80,23 @@ std::string capture_progress_text(const nlohmann::json& progress) {
                      human_size(static_cast<double>(number(progress, "bytes"))));
 }
 
+/// A capture continues after a restart of glusterd, so this waits a minute for glusterd's return.
+Result<Reply> poll_capture(Session& session, const Request& poll) {
+  constexpr int attempts_max = 60;
+  for (int attempt = 1;; ++attempt) {
+    Result<Reply> reply = session.call(poll);
+    if (reply || reply.error() != Errno::notconn || attempt == attempts_max) return reply;
+    session.show_progress("Waiting for glusterd");
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
 /// Polls until the capture that `begun` reports has ended. glusterd paces the replies.
 Result<Reply> await_capture(Session& session, Reply begun) {
   const Request poll =
       request(cli_protocol::op::snapshot_progress, {{"uuid", text(begun.data, "uuid")}});
   for (;;) {
-    Result<Reply> reply = session.call(poll);
+    Result<Reply> reply = poll_capture(session, poll);
     const bool has_failed = !reply || reply->op_ret != 0;
     const bool is_over = has_failed || flag(reply->data, "is_done");
     session.show_progress(is_over ? "" : capture_progress_text(reply->data));

@@ -1,5 +1,6 @@
 // SnapshotCaptures: coordinates the creation of snapshots and clones on all bricks, starts those
-// that a schedule calls for, and ends those whose coordinator has failed.
+// that a schedule calls for, continues them after a restart, and ends those whose coordinator is
+// lost.
 #pragma once
 
 #include <cstdint>
@@ -30,13 +31,17 @@ class SnapshotCaptures {
     bool is_done = false;
     std::uint64_t files = 0, files_estimate = 0, bytes = 0;  // sums over all bricks
     std::vector<std::string> warnings;                       // what the copy lacks
+    std::uint64_t seconds_left = 0;                          // 0 if there is no estimate
   };
   /// Waits up to a second for the end of a capture that this node has begun. Suspends.
   /// errors  the capture has failed, or is unknown
   Outcome<Progress> await(const Gfid& id);
 
-  /// Starts the scheduled snapshots that are due, ends orphaned captures, and follows the heal of
-  /// active snapshots. Does not suspend.
+  /// The progress of a capture that this node coordinates, or nullptr.
+  const Progress* progress_of(const Gfid& id) const;
+
+  /// Starts the scheduled snapshots that are due, continues or ends orphaned captures, and follows
+  /// the heal of active snapshots. Does not suspend.
   void reconcile();
   /// Removes the bricks whose copies are healed from the snapshot's `stale_bricks`. Suspends.
   void record_healed_copies(const Gfid& id);
@@ -57,10 +62,13 @@ class SnapshotCaptures {
     std::string failure;
   };
 
-  void run(const Snapshot& snapshot);
-  Outcome<Void> copy(const Snapshot& snapshot);
-  Outcome<Change> finish(const Snapshot& snapshot);
-  void end_if_orphaned(const Snapshot& snapshot);
+  /// is_continued  an earlier process of this node has begun the capture
+  void run(const Snapshot& snapshot, bool is_continued);
+  Outcome<Void> start_copies(const Snapshot& snapshot);
+  Outcome<Void> await_copies(const Snapshot& snapshot);
+  Outcome<std::vector<nlohmann::json>> poll(const Snapshot& snapshot);
+  Outcome<Void> finish(const Snapshot& snapshot);
+  void attend_to(const Snapshot& snapshot);
   void follow_heal(const Snapshot& snapshot);
   void run_schedule(const std::string& volume, std::int64_t interval_s);
 

@@ -120,6 +120,17 @@ std::vector<SnapshotFacts> snapshot_facts(const ClusterState& state) {
 
 }  // namespace
 
+void Snapshots::collect(Services& services, NodeFacts& facts) {
+  for (const Snapshot& snapshot : services.cluster.state().snapshot_catalog.list) {
+    const SnapshotCaptures::Progress* progress = captures.progress_of(snapshot.id);
+    if (progress == nullptr || progress->is_done) continue;
+    const std::uint64_t permille =
+        progress->files_estimate == 0 ? 0 : 1000 * progress->files / progress->files_estimate;
+    facts.walks.push_back({snapshot.origin.name, snapshot.is_clone() ? "clone" : "snapshot",
+                           std::min<std::uint64_t>(permille, 990), progress->seconds_left});
+  }
+}
+
 void Snapshots::check(Services& services, const NodeFacts&, Findings& all) {
   const ClusterState& state = services.cluster.state();
   const SnapshotCatalog& catalog = state.snapshot_catalog;

@@ -22,6 +22,7 @@ class Snapshots final : public Feature, public Component {
   OperationGroups operations() const override {
     return {snapshot_change_operations(), snapshot_config_operations(), snapshot_view_operations()};
   }
+  void collect(Services& services, NodeFacts& facts) override;
   void check(Services& services, const NodeFacts& facts, Findings& all) override;
   void add_metrics(Services& services, const NodeFacts& facts, MetricsText& out) const override;
   const char* section_name() const override { return "snapshots"; }

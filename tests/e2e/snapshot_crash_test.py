@@ -230,7 +230,7 @@ def test_the_pool_ends_the_capture_of_a_lost_coordinator(box):
         kill_host(nodes[2])
     finally:
         os.kill(volume.brick_pid(), signal.SIGCONT)
-    assert command.wait(timeout=30) != 0
+    assert command.wait(timeout=120) != 0
     wait_for_copies(volume, 0)
     take(volume, "t")
     assert names(nodes[1]) == ["t"]

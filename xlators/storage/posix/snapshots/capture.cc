@@ -223,7 +223,9 @@ Dict status_on_disk(const std::string& directory) {
   const bool exists = offload([&] { return ::access(directory.c_str(), F_OK) == 0; });
   Dict reply;
   reply.set_text(capture::fields::state, exists ? states::done : states::failed);
-  reply.set_text(capture::fields::error, exists ? "" : "the brick has restarted during the copy");
+  reply.set_text(
+      capture::fields::error,
+      exists ? "" : "the brick has restarted during the copy, which cannot continue; try again");
   return reply;
 }
 
