@@ -11,6 +11,7 @@
 #include "client/check/resolver.h"
 #include "client/check/stripe_pieces.h"
 #include "client/check/volume.h"
+#include "core/reached.h"
 #include "protocol/brick/handle_walk.h"
 
 namespace ashlar::fsck {
@@ -43,54 +44,87 @@ class Passes {
   struct BrickScan : ScanPosition {
     const Brick* target = nullptr;
     ScanPosition settled = {};  ///< As it was between two steps of the walk.
-    std::uint32_t position() const {
-      return settled.next ? settled.next->position : HandleWalk::positions;
-    }
+    bool is_unsettled = false;
+    std::uint32_t position() const { return next ? next->position : HandleWalk::positions; }
   };
 
   // --- Position ---------------------------------------------------------------------------------
 
   void find_start() {
-    for (const Brick& brick : volume_.bricks())
-      if (brick.is_usable) scans_.push_back({{brick.name}, &brick, {brick.name}});
+    premises_ = {.mode = resolver_.repairs() ? settings_.mode : Mode::report,
+                 .min_age_s = settings_.min_age_s};
+    for (const Brick& brick : volume_.bricks()) {
+      if (!brick.is_usable) continue;
+      scans_.push_back({{}, &brick});
+      if (resolver_.repairs()) {
+        premises_.starts_ns.push_back(brick.started_ns);  // it also tells the bricks apart
+        premises_.commit_hashes.push_back(brick.commit_hash);
+      } else {
+        premises_.bricks.push_back(brick.name);
+      }
+    }
     const std::optional<Position>& earlier = settings_.earlier_position;
-    if (!earlier || !is_resumable() || earlier->min_age_s != settings_.min_age_s ||
-        !std::ranges::equal(earlier->scans, scans_, {}, &ScanPosition::brick, &ScanPosition::brick))
-      return;
-    for (std::size_t i = 0; i < scans_.size(); ++i)
-      scans_[i] = {earlier->scans[i], scans_[i].target, earlier->scans[i]};
-    handleless_.insert(earlier->handleless.begin(), earlier->handleless.end());
-    ahead_ = earlier->ahead;
-    for (const Entry& file : earlier->wrong_sizes) wrong_sizes_.emplace(file.gfid, file.name);
-    summary_.objects = earlier->objects;
-    summary_.skipped = earlier->skipped;
-    summary_.young = earlier->young;
-    summary_.is_continued = true;
-    resolver_.restore(earlier->findings);
+    if (earlier && is_resumable() && earlier->premises == premises_ &&
+        earlier->scans.size() == scans_.size())
+      continue_from(*earlier);
   }
 
-  bool is_resumable() const { return settings_.mode == Mode::report && !resolver_.has_problems(); }
+  void continue_from(const Position& earlier) {
+    if (resolver_.repairs()) reached("a repairing check continues an interrupted one");
+    for (std::size_t i = 0; i < scans_.size(); ++i)
+      scans_[i] = {earlier.scans[i], scans_[i].target, earlier.scans[i]};
+    handleless_.insert(earlier.handleless.begin(), earlier.handleless.end());
+    ahead_ = earlier.ahead;
+    for (const Entry& file : earlier.wrong_sizes) wrong_sizes_.emplace(file.gfid, file.name);
+    next_shards_ = earlier.next_shards;
+    summary_.objects = earlier.objects;
+    summary_.skipped = earlier.skipped;
+    summary_.young = earlier.young;
+    summary_.is_continued = true;
+    resolver_.restore(earlier.findings);
+  }
+
+  bool is_resumable() const {
+    return !resolver_.has_problems() && std::ranges::count(premises_.starts_ns, 0) == 0;
+  }
 
   /// The passes over the bricks and over the names each count as one half.
-  void publish_position(double pass_done) {
-    constexpr Nanos interval = std::chrono::seconds(2);
-    const Nanos now = volume_.top().lane().now();
-    if (!settings_.on_position || now < published_at_ + interval) return;
-    published_at_ = now;
-    std::optional<Position> position;
-    if (is_resumable()) {
-      position = Position{.min_age_s = settings_.min_age_s,
-                          .handleless = {handleless_.begin(), handleless_.end()},
-                          .ahead = ahead_,
-                          .findings = resolver_.findings(),
-                          .objects = summary_.objects,
-                          .skipped = summary_.skipped,
-                          .young = summary_.young};
-      for (const BrickScan& scan : scans_) position->scans.push_back(scan.settled);
-      for (const auto& [gfid, path] : wrong_sizes_) position->wrong_sizes.push_back({gfid, path});
-    }
+  void advance(double pass_done) {
     const double done = ((ahead_ ? 1 : 0) + std::min(pass_done, 0.99)) / 2;
-    settings_.on_position(static_cast<std::uint64_t>(1000 * done), position);
+    permille_ = static_cast<std::uint64_t>(1000 * done);
+    if (volume_.top().lane().now() >= published_at_ + settings_.position_interval)
+      publish_position();
+  }
+
+  void publish_position() {
+    if (!settings_.on_position) return;
+    published_at_ = volume_.top().lane().now();
+    if (!is_resumable()) return settings_.on_position(permille_, std::nullopt);
+    Position position{.premises = premises_,
+                      .handleless = {handleless_.begin(), handleless_.end()},
+                      .ahead = ahead_,
+                      .next_shards = next_shards_,
+                      .findings = resolver_.findings(),
+                      .objects = summary_.objects,
+                      .skipped = summary_.skipped,
+                      .young = summary_.young};
+    for (const BrickScan& scan : scans_) position.scans.push_back(scan.settled);
+    for (const auto& [gfid, path] : wrong_sizes_) position.wrong_sizes.push_back({gfid, path});
+    settings_.on_position(permille_, position);
+  }
+
+  /// Call this before a directory gets its handle. The walk may have passed that handle, and a
+  /// later run would find nothing wrong with the directory, so it would never scan the entries.
+  /// Until settle(), such a run therefore scans this brick from its beginning.
+  void unsettle(BrickScan& scan) {
+    if (std::exchange(scan.is_unsettled, true)) return;
+    scan.settled = {};
+    publish_position();
+  }
+
+  void settle(BrickScan& scan) {
+    scan.settled = static_cast<const ScanPosition&>(scan);
+    if (std::exchange(scan.is_unsettled, false)) publish_position();
   }
 
   /// The handles of one brick of each subvolume approximate the names of the volume.
@@ -143,6 +177,7 @@ class Passes {
       for (const Gfid& gfid : std::set(directories.begin(), directories.end()))
         TRY_VOID(scan_from(scan, {.gfid = gfid, .is_single = true}));
     } while (!scan.restored.empty());
+    settle(scan);
     return Void{};
   }
 
@@ -166,10 +201,10 @@ class Passes {
       if (first.is_single) continue;
       scan.next = next;
       scan.handles += reply->step.objects;
-      scan.settled = static_cast<const ScanPosition&>(scan);
+      settle(scan);
       const std::uint32_t slowest =
           std::ranges::min_element(scans_, {}, &BrickScan::position)->position();
-      publish_position(static_cast<double>(slowest) / HandleWalk::positions);
+      advance(static_cast<double>(slowest) / HandleWalk::positions);
       settings_.on_progress(
           fmt::format("Scanning bricks: {}%", slowest * 100 / HandleWalk::positions));
     }
@@ -180,6 +215,7 @@ class Passes {
     std::vector<Suspect> others;
     for (Suspect& suspect : suspects) {
       if (!suspect.gfid.is_null()) handleless_.insert({suspect.gfid});
+      if (suspect.is_directory) unsettle(scan);
       if (!suspect.is_directory || suspect.gfid.is_null()) {
         others.push_back(std::move(suspect));
         continue;
@@ -284,7 +320,7 @@ class Passes {
         TRY_VOID(resolve_names(std::move(replies[i]->step)));
         TRY_VOID(check_stripes(batch[i]));
       }
-      publish_position(static_cast<double>(summary_.objects) / expected);
+      advance(static_cast<double>(summary_.objects) / expected);
       settings_.on_progress(fmt::format("Checking names: {} objects", summary_.objects));
     }
     return Void{};
@@ -331,10 +367,10 @@ class Passes {
     ShardsRequest request{.names_max = settings_.shard_names_max};
     for (const auto& [gfid, path] : wrong_sizes_) request.files.push_back(gfid);
     const auto examine = [&](const Suspect& one, Mode mode) { return examine_shards(one, mode); };
-    for (std::optional<Gfid> next = Gfid::null(); next;) {
-      request.first = *next;
+    for (std::optional<Gfid> next = next_shards_; next;) {
+      request.first = next_shards_ = *next;
       const std::uint32_t percent = HandleWalk::position_of(*next) * 100 / HandleWalk::positions;
-      publish_position(1);
+      advance(1);
       settings_.on_progress(fmt::format("Checking shards: {}%", percent));
       const auto reply = ask<ShardsReply>(volume_.top(), volume_.call(), list_shards_ipc, request);
       if (!reply) return resolver_.add_failure("/.shard", reply.error());
@@ -370,7 +406,10 @@ class Passes {
   Summary& summary_;
   Resolver resolver_{volume_, settings_, summary_};
   std::vector<BrickScan> scans_;
+  Premises premises_;
   std::optional<std::vector<NamesRequest>> ahead_;  ///< See Position.
+  Gfid next_shards_;
+  std::uint64_t permille_ = 0;
   Nanos published_at_ = volume_.top().lane().now();
   /// The gfid of each name that a scan has seen without a handle, unless that was repaired.
   std::multiset<Gfid> handleless_;

@@ -2,6 +2,7 @@
 // (docs/internals/volume-check.md).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -25,9 +26,10 @@ struct Settings {
   /// Receives a sentence for each thing that could not be checked or repaired.
   std::function<void(const std::string&)> on_problem;
   std::function<void(const std::string&)> on_progress = [](const std::string&) {};
-  /// Is called every few seconds with the progress in thousandths, and the position if a later run
-  /// may continue from it. A repair never may, because it relies on a fresh scan. It may suspend.
+  /// Receives the progress in thousandths, and the position if a later run may continue from it.
+  /// Each call invalidates the earlier positions. It must not suspend.
   std::function<void(std::uint64_t, const std::optional<Position>&)> on_position = {};
+  Nanos position_interval = std::chrono::seconds(2);
   /// Is ignored unless it fits this check and the volume's bricks.
   std::optional<Position> earlier_position = {};
 };

@@ -189,6 +189,7 @@ class CheckFiles {
     if (code == Errno::ok && position)
       code = replace_file(position_path_, *to_xdata(*position).get_bytes(message_key),
                           SyncPolicy::none);
+    if (code != Errno::ok || !position) ::unlink(position_path_.c_str());  // it is outdated
     if (code != Errno::ok)
       Log("check").warning("cannot save the progress in {}: {}", places::run_dir, describe(code));
   }

@@ -11,12 +11,13 @@ namespace ashlar::fsck {
 
 void Resolver::restore(const std::vector<Finding>& findings) {
   for (const Finding& finding : findings) report(finding);
-  for (const Finding& finding : findings) restored_.emplace(finding.path, finding.condition);
+  for (const Finding& finding : findings)
+    restored_.emplace(finding.path, finding.condition, finding.is_repaired);
 }
 
 void Resolver::report(const Finding& finding) {
-  if (restored_.contains({finding.path, finding.condition})) return;
-  if (settings_.mode == Mode::report) findings_.push_back(finding);
+  if (restored_.contains({finding.path, finding.condition, finding.is_repaired})) return;
+  findings_.push_back(finding);
   log_.info("{} {}: {}{}{}", name_of(finding.kind), name_text::for_terminal(finding.path),
             finding.condition, finding.action.empty() ? "" : "; ", finding.action);
   settings_.on_finding(finding);

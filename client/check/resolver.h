@@ -5,7 +5,7 @@
 #include <set>
 #include <span>
 #include <string>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "client/check/check.h"
@@ -31,7 +31,6 @@ class Resolver {
   void report(const Finding& finding);
   /// Reports the findings of an earlier run. report() does not repeat them.
   void restore(const std::vector<Finding>& findings);
-  /// All that were reported, unless the check repairs.
   const std::vector<Finding>& findings() const { return findings_; }
   void add_problem(const std::string& text);
   /// Records the failure of a request. A repair ends if the cause is a brick that has gone.
@@ -59,7 +58,8 @@ class Resolver {
   /// Objects whose ctime a repair has advanced. They were old enough before.
   std::set<Gfid> touched_;
   std::vector<Finding> findings_;
-  std::set<std::pair<std::string, std::string>> restored_;  ///< Paths and conditions.
+  /// The path, the condition and `is_repaired` of each finding of the earlier run.
+  std::set<std::tuple<std::string, std::string, bool>> restored_;
 };
 
 }  // namespace ashlar::fsck

@@ -57,8 +57,11 @@ Result<Void> Volume::look_at(Brick& brick, const Call& call) {
   look.xdata.set_int(commit_hash_xattr, 16);
   recovery_keys::request(look.xdata);
   const Result<Lookup::Reply> root = send(*brick.xlator, call, std::move(look));
-  const Result<Probe> probe = root ? ask<Probe>(*brick.xlator, call, probe_ipc, Gfid::root())
-                                   : std::unexpected(root.error());
+  const Ipc question{.op = probe_ipc, .xdata = to_xdata(Gfid::root())};
+  const Result<Ipc::Reply> reply =
+      root ? send(*brick.xlator, call, question) : std::unexpected(root.error());
+  const Result<Probe> probe =
+      reply ? from_xdata<Probe>(reply->xdata) : std::unexpected(reply.error());
   if (!probe && (probe.error() == Errno::notconn || probe.error() == Errno::timedout))
     return refuse(Errno::notconn, brick.is_usable ? "has gone down; repeat the check when it is up"
                                                   : "is down; start it");
@@ -67,6 +70,7 @@ Result<Void> Volume::look_at(Brick& brick, const Call& call) {
   if (!probe) return refuse(probe.error().code, "cannot be checked: " + describe(probe.error()));
   is_read_only_ |= probe->is_read_only;
   const std::int64_t commit_hash = root->xdata.get_int(commit_hash_xattr).value_or(0);
+  if (!brick.is_usable) brick.started_ns = reply->xdata.get_int(started_key).value_or(0);
   if (std::exchange(brick.is_usable, true) && commit_hash != brick.commit_hash)
     return fail(Errno::busy, {}, "a rebalance has begun; repeat the check after it");
   brick.commit_hash = commit_hash;

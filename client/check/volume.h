@@ -17,6 +17,7 @@ struct Brick {
   std::string name = {};        ///< HOST:/path
   bool is_usable = false;       ///< It was up at the start, and understands the check.
   std::int64_t commit_hash = 0;
+  std::int64_t started_ns = 0;  ///< See started_key; 0 if the brick does not tell.
 };
 
 /// Each subvolume may have another geometry, so everything is taken from the graph. All methods

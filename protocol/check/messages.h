@@ -35,6 +35,10 @@ constexpr bool is_for_shard(std::uint32_t op) {
 /// The xdata key of the encoded request or reply.
 inline constexpr KeyName message_key{"ashlar.check.message"};
 
+/// In the reply to a probe of the root: when the brick's process started, in nanoseconds since
+/// 1970. Version 0.2.0 omits it.
+inline constexpr KeyName started_key{"ashlar.check.started"};
+
 /// A check holds an inode lock on the root in this domain, so that only one check runs at a time.
 inline constexpr std::string_view lock_domain = "ashlar.check";
 

@@ -1,6 +1,7 @@
 """The scrub, the quota count and the volume check show their progress, and continue after a kill."""
 
 import contextlib
+import fcntl
 import json
 import os
 import signal
@@ -104,21 +105,85 @@ def test_a_quota_count_continues_after_a_kill(box):
     assert quota.used(volume, "/") == expected > 0
 
 
+def kill_check(volume):
+    (pid,) = volume.node.pids("check")
+    os.kill(pid, signal.SIGKILL)
+
+
+def interrupt_check(volume, *mode):
+    """Kills a check during its pass over the names."""
+    with slowed_down(volume), ThreadPoolExecutor(1) as threads:
+        checking = threads.submit(volume.node.gluster, "volume", "check", "vol", *mode, "min-age", "0", check=False)
+        wait_for_progress(volume, "check", 55)
+        kill_check(volume)
+        checking.result()
+
+
 @timeout(400)
 def test_a_check_continues_after_a_kill_and_keeps_its_findings(box):
     volume = filled_volume(box)
     (volume.brick / prefill.name_of(7, FILES_PER_DIRECTORY)).unlink()
     whole = volume_check.check(volume)
     assert len(whole["finding"]) == 1 and not whole["continued"]
-    with slowed_down(volume), ThreadPoolExecutor(1) as threads:
-        checking = threads.submit(volume.node.gluster, "volume", "check", "vol", "min-age", "0", check=False)
-        wait_for_progress(volume, "check", 55)
-        (pid,) = volume.node.pids("check")
-        os.kill(pid, signal.SIGKILL)
-        checking.result()
+    interrupt_check(volume)
     assert "check of vol" not in volume.node.gluster("health", check=False).stdout
     assert volume_check.check(volume) == {**whole, "continued": True}
     assert volume_check.check(volume) == whole
+
+
+@timeout(400)
+def test_a_repair_continues_after_a_kill(box):
+    volume = filled_volume(box)
+    nameless = volume.brick / prefill.name_of(7, FILES_PER_DIRECTORY)
+    gfid = volume_check.gfid_of(nameless)
+    nameless.unlink()
+    interrupt_check(volume, "repair")
+    report = volume_check.check(volume, "repair", status=0)
+    assert report["continued"] and report["complete"], report
+    assert volume_check.listed(report, repaired=True) == [("nameless-file", f"<gfid:{gfid}>")]
+    whole = volume_check.check(volume, "repair", status=0)
+    assert not whole["continued"] and whole["finding"] == [] and whole["objects"] == report["objects"], whole
+
+
+@timeout(400)
+def test_a_repair_continues_neither_a_report_nor_a_scan_from_before_a_restart_of_a_brick(box):
+    volume = filled_volume(box)
+    interrupt_check(volume)
+    assert not volume_check.check(volume, "repair", status=0)["continued"]
+
+    interrupt_check(volume, "repair")
+    volume.kill_brick()
+    name = prefill.name_of(7, FILES_PER_DIRECTORY)
+    volume_check.handle(volume.brick, volume_check.gfid_of(volume.brick / name)).unlink()
+    volume.restart_brick()
+    report = volume_check.check(volume, "repair", status=0)
+    assert not report["continued"] and volume_check.listed(report) == [("missing-handle", f"/{name}")], report
+
+
+def test_a_continued_repair_scans_a_directory_whose_handle_was_just_restored(box):
+    volume, mount = box.mounted_volume()
+    only_ashlar(volume, "has no check")
+    inner = "outer/" + "i" * 250
+    (mount / inner).mkdir(parents=True)
+    (mount / inner / "file").write_text("text")
+    mount.unmount()
+    volume.stop()
+    handles = [volume_check.handle(volume.brick, volume_check.gfid_of(volume.brick / name))
+               for name in ("outer", inner, f"{inner}/file")]
+    for handle in handles:
+        handle.unlink()
+    volume.start()
+    # The pipe has room for the line about the outer directory, so the check stops at that about the inner one.
+    reader, writer = os.pipe()
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 1) - 300))
+    words = [volume.node.product.program("gluster"), "volume", "check", "vol", "repair", "min-age", "0"]
+    with volume.node.start(words, stdout=writer):
+        wait_for("the inner directory's handle", handles[1].is_symlink)
+        kill_check(volume)
+    os.close(reader)
+    os.close(writer)
+    report = volume_check.check(volume, "repair", status=0)
+    assert report["continued"] and ("missing-handle", f"/{inner}/file") in volume_check.listed(report), report
 
 
 @timeout(240)

@@ -6,7 +6,8 @@ fault at a time (tests/sim/mutants/*.patch), and demands that a simulator finds 
 
 Only the units that a patch affects are compiled, with the commands that the build directory uses for them. They are
 linked into modules of their own, which the simulator loads in place of the sound ones; for core, into a library that is
-preloaded; for glusterd and for checksums, into a test program of its own. Sources and build directory stay as they are.
+preloaded; for glusterd, checksums and the volume check, into a test program of its own. Sources and build directory
+stay as they are.
 
 By default, 2,000 drawn histories of the cluster simulator must find the fault. Lines ahead of the change can narrow the
 search: "volume: NAME" names a configuration or one of the PROGRAMS, and "seeds: N" gives another number of histories.
@@ -113,6 +114,7 @@ def build_mutant(build, patch, scratch):
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
     targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
+               else [CLUSTER_SIM] if names[0].startswith("client/check/")
                else [CORE, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
     linked = []
@@ -152,12 +154,15 @@ def hunt_with_program(build, scratch, environment, volume, seeds):
     return None
 
 
-def hunt_with_histories(build, environment, volume, seeds):
+def hunt_with_histories(build, scratch, environment, volume, seeds):
     """A history counts only if it passes without the mutant."""
-    program = [build / CLUSTER_SIM, *(["--volume", volume] if volume else [])]
+    chosen = ["--volume", volume] if volume else []
+    program = [build / CLUSTER_SIM, *chosen]
+    relinked = scratch / "built" / CLUSTER_SIM
+    mutant = [relinked, *chosen] if relinked.exists() else program
     first = 1
     while first <= seeds:
-        *_, last = histories([*program, "--until-failure", "--seeds", f"{first}-{seeds}"], environment)
+        *_, last = histories([*mutant, "--until-failure", "--seeds", f"{first}-{seeds}"], environment)
         if last["problem"]:
             sound, = histories([*program, "--seeds", str(last["seed"])])
             if not sound["problem"]:
@@ -178,7 +183,7 @@ def main():
         with tempfile.TemporaryDirectory(prefix="ashlar-mutant-") as scratch:
             environment = build_mutant(build, patch, Path(scratch))
             caught = (hunt_with_program(build, Path(scratch), environment, volume, seeds) if volume in PROGRAMS
-                      else hunt_with_histories(build, environment, volume, seeds))
+                      else hunt_with_histories(build, Path(scratch), environment, volume, seeds))
         verdict = f"caught by {caught}" if caught else f"NOT caught in {seeds} seeds"
         print(f"{patch.stem}: {verdict} ({time.monotonic() - began:.0f} s)", flush=True)
         if not caught:

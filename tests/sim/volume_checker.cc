@@ -28,10 +28,10 @@ Result<Void> VolumeChecker::plant_file(Xlator& xlator, const Loc& name) {
   return Void{};
 }
 
-Result<Void> VolumeChecker::plant_on(Xlator& distribute) {
+Result<Void> VolumeChecker::plant_on(Xlator& distribute, const std::string& name) {
   constexpr int each = 6;
   InodeTable& inodes = distribute.inodes();
-  Mkdir make{.loc = Loc::of(inodes.root(), "planted"), .mode = 0700};
+  Mkdir make{.loc = Loc::of(inodes.root(), name), .mode = 0700};
   make.xdata.set_gfid(keys::gfid_req, new_gfid(random_));
   TRY(const Mkdir::Reply directory, fsck::send(distribute, {}, std::move(make)));
   const Loc shards = Loc::of(inodes.intern(shard::directory_gfid, S_IFDIR));
@@ -45,11 +45,13 @@ Result<Void> VolumeChecker::plant_on(Xlator& distribute) {
   return Void{};
 }
 
-void VolumeChecker::plant() {
+void VolumeChecker::plant(const std::string& directory) {
   if (cluster_.shape().grows) return;  // a rebalance fails on duplicate names
+  directories_.push_back(directory);
   const std::shared_ptr<Process> process = start();
   this_fiber::sleep_for(std::chrono::seconds(1));  // until all bricks are connected
-  if (const Result<Void> planted = plant_on(*process->graph()->find("vol-dht")); !planted)
+  if (const Result<Void> planted = plant_on(*process->graph()->find("vol-dht"), directory);
+      !planted)
     cluster_.trace().wrong("findings cannot be planted: {}", describe(planted.error()));
   this_fiber::sleep_for(std::chrono::seconds(2));  // until the eager locks are released
   cluster_.end({process});
@@ -73,7 +75,7 @@ void VolumeChecker::expect_planted_data() {
     }
     return Void{};
   };
-  for (const char* directory : {"planted", "lost+found"})
+  for (const std::string& directory : directories_)
     if (const Result<Void> read = read_all(directory); !read)
       cluster_.trace().wrong("in the end {} cannot be read: {}", directory, describe(read.error()));
   for (const std::string& content : planted_)
@@ -84,9 +86,11 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
   constexpr std::uint64_t switches_max = 3000;
   Outcome outcome;
   const std::shared_ptr<Process> process = start();
-  if (may_be_killed)
-    cluster_.lane().spawn_after(1 + random_.below(switches_max),
+  const auto kill_within = [&](std::uint64_t switches) {
+    cluster_.lane().spawn_after(1 + random_.below(switches),
                                 [&cluster = cluster_, process] { cluster.kill(*process); });
+  };
+  if (may_be_killed) kill_within(switches_max);
   const fsck::Settings settings{
       .mode = mode,
       .min_age_s = 0,
@@ -103,10 +107,19 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
                                  finding.action);
             outcome.findings.push_back(finding);
           },
-      .on_problem = [&](const std::string& text) { outcome.problems.push_back(text); }};
+      .on_problem = [&](const std::string& text) { outcome.problems.push_back(text); },
+      .on_position =
+          [&](std::uint64_t, const std::optional<fsck::Position>& position) {
+            if (process->is_killed) return;
+            position_ = position;
+            if (may_be_killed && random_.one_in(4)) kill_within(switches_max / 30);
+          },
+      .position_interval = {},
+      .earlier_position = position_};
   fsck::Summary summary;
   if (const Result<Void> done = fsck::run(process->graph()->top(), settings, summary); !done)
     outcome.problems.push_back(describe(done.error()));
+  if (!process->is_killed) position_.reset();
   if (summary.skipped > 0) outcome.problems.emplace_back("objects await self-heal");
   cluster_.end({process});
   return outcome;
@@ -155,6 +168,7 @@ void VolumeChecker::end() {
   is_over_ = true;
   due_.notify_all();
   nursery_.join();
+  position_.reset();  // the faults have left findings behind it
 }
 
 void VolumeChecker::check_in_calm(const std::function<void()>& work) {
@@ -170,10 +184,23 @@ void VolumeChecker::check_at_end(const std::function<void()>& heal,
   const auto needs_purge = [](const fsck::Finding& one) {
     return one.remedy == fsck::Remedy::purge;
   };
+  static constexpr const char* late_directory = "planted-late";
   // A shard can become an orphan until the removal markers have gone.
   if (cluster_.shape().is_sharded) this_fiber::sleep_for(std::chrono::minutes(5));
-  expect(run(fsck::Mode::repair, false), "after the final heal",
-         [&](const fsck::Finding& one) { return one.is_repaired || needs_purge(one); });
+  if (!planted_.empty() && random_.one_in(2)) {
+    plant(late_directory);
+    run(fsck::Mode::repair, true);
+    heal();
+    run(fsck::Mode::repair, false);
+    heal();
+  }
+  // A kill can leave a finding where the check has already been, but it must skip no directory.
+  const auto was_skipped = [](const fsck::Finding& one) {
+    return one.kind == fsck::Kind::duplicate_name && one.path.contains(late_directory);
+  };
+  expect(run(fsck::Mode::repair, false), "after the final heal", [&](const fsck::Finding& one) {
+    return (one.is_repaired && !was_skipped(one)) || needs_purge(one);
+  });
   heal();
   look();
   expect_planted_data();

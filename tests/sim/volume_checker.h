@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,7 +21,7 @@ class VolumeChecker {
   void check_in_calm(const std::function<void()>& work);
   /// Faults seldom leave a finding, so this creates orphan shards and duplicate names outside the
   /// model. In the end all their data must be readable.
-  void plant();
+  void plant(const std::string& directory = "planted");
   /// Repairs now and then until end(). Some of these processes are killed.
   void begin();
   void end();
@@ -34,10 +35,11 @@ class VolumeChecker {
     std::vector<std::string> problems;
   };
 
+  /// Continues the previous run if that was killed.
   Outcome run(fsck::Mode mode, bool may_be_killed);
   std::shared_ptr<Process> start();
   void repeat();
-  Result<Void> plant_on(Xlator& distribute);
+  Result<Void> plant_on(Xlator& distribute, const std::string& name);
   Result<Void> plant_file(Xlator& xlator, const Loc& name);
   void expect_planted_data();
   void expect(const Outcome& outcome, std::string_view when,
@@ -46,7 +48,9 @@ class VolumeChecker {
   Cluster& cluster_;
   RandomStream& random_ = cluster_.streams().checks;
   bool is_over_ = false, expects_nothing_ = false;
-  std::set<std::string> planted_;  ///< The content of each file.
+  std::set<std::string> planted_;                          ///< The content of each file.
+  std::vector<std::string> directories_ = {"lost+found"};  ///< Where those files can be.
+  std::optional<fsck::Position> position_;                 ///< Of the previous run.
   Condition due_;
   Nursery nursery_;
 };

@@ -28,14 +28,7 @@ Result<Ipc::Reply> Posix::serve_check(const Ipc& op) {
       const auto scan = [&] { return scan_handles(*brick_, request, now_s); };
       return Result<fsck::ScanReply>(offload(scan, Priority::low));
     });
-  if (op.op == fsck::probe_ipc)
-    return fsck::answer<Gfid>(op, [&](const Gfid& gfid) -> Result<fsck::Probe> {
-      TRY(fsck::Probe probe, offload([&] { return probe_handle(*brick_, gfid, now_s); }));
-      probe.is_retained &= is_option_on(graph(), "features/worm", "worm-file-level");
-      probe.is_read_only = is_option_on(graph(), "features/read-only", "read-only") ||
-                           is_option_on(graph(), "features/worm", "worm");
-      return probe;
-    });
+  if (op.op == fsck::probe_ipc) return serve_probe(op, now_s);
   return fsck::answer<fsck::Examination>(op, [&](const fsck::Examination& request) {
     // The rename of any directory above an object can make its handle or its name unreachable for
     // a moment, so locks on the object would not suffice.
@@ -45,6 +38,18 @@ Result<Ipc::Reply> Posix::serve_check(const Ipc& op) {
     changes_.open();
     return verdict;
   });
+}
+
+Result<Ipc::Reply> Posix::serve_probe(const Ipc& op, std::int64_t now_s) {
+  TRY(const Gfid gfid, fsck::from_xdata<Gfid>(op.xdata));
+  TRY(fsck::Probe probe, offload([&] { return probe_handle(*brick_, gfid, now_s); }));
+  probe.is_retained &= is_option_on(graph(), "features/worm", "worm-file-level");
+  probe.is_read_only = is_option_on(graph(), "features/read-only", "read-only") ||
+                       is_option_on(graph(), "features/worm", "worm");
+  Ipc::Reply reply{.xdata = fsck::to_xdata(probe)};
+  if (gfid.is_root())
+    reply.xdata.set_int(fsck::started_key, started_.sec * 1'000'000'000 + started_.nsec);
+  return reply;
 }
 
 Result<fsck::Verdict> Posix::examine_while_paused(const fsck::Examination& request) {

@@ -385,6 +385,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
   // check.cc
   Result<Ipc::Reply> serve_check(const Ipc& op);
+  Result<Ipc::Reply> serve_probe(const Ipc& op, std::int64_t now_s);
   Result<std::optional<fsck::Finding>> examine_while_paused(const fsck::Examination& request);
   // recent/listing.cc
   /// Returns nothing if the request is not about the index of recent changes.
@@ -493,6 +494,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<DictReply> apply_xattrop(Call& call, F& op, Target& target);
 
   const Options first_;
+  const FileTime started_ = lane().wall_time();
   std::vector<std::unique_ptr<const Settings>> all_settings_;  ///< Kept: work in flight reads them.
   const Settings* settings_ = nullptr;
   std::unique_ptr<Brick> brick_;
