@@ -7,7 +7,7 @@ from typing import Any
 
 from costs.experiment import Values, seconds_of
 from lib.s3 import with_bucket
-from lib.volume import Volume
+from scale import volumes
 from scale.frame import Cost, at_two_sizes, peak_mib
 
 _THREADS = 8
@@ -18,18 +18,23 @@ _THREADS = 8
               Cost("memory of the mount after the listing", "MiB"),
               Cost("S3 listing, for each key", "us", growth_at_most=2),
               Cost("S3 listing of one key after a PUT", "ms", growth_at_most=2),
-              Cost("memory of the gateway", "MiB"), usual=1_000_000, smoke=2000)
+              Cost("memory of the gateway", "MiB"), Cost("memory of the brick", "MiB"), usual=1_000_000, smoke=2000)
 def large_directory(box: Any, entries: int) -> Values:
-    volume = Volume.create(box.node(), bricks=2)
+    """The brick is filled directly, and a mount creates the last files."""
+    created = min(entries // 2, 5000)
+    volume, _ = volumes.filled_volume(box, "single", entries - created, files_per_directory=entries)
+    volume.start()
     gateway, client = with_bucket(volume)
     mount = volume.node.mount(volume.node, volume.name)
+    os.chown(mount / "d0", (mount / "bucket").stat().st_uid, -1)
+    os.rename(mount / "d0", mount / "bucket")
 
     def create_share(first: int) -> None:
-        for number in range(first, entries, _THREADS):
+        for number in range(first, created, _THREADS):
             os.mknod(mount / f"bucket/{number:08}", 0o644)
 
     with ThreadPoolExecutor(_THREADS) as threads:
-        yield 1e6 * seconds_of(lambda: list(threads.map(create_share, range(_THREADS)))) / entries
+        yield 1e6 * seconds_of(lambda: list(threads.map(create_share, range(_THREADS)))) / created
     mount.unmount()
 
     reader = volume.node.mount(volume.node, volume.name)
@@ -54,6 +59,8 @@ def large_directory(box: Any, entries: int) -> Values:
 
     yield statistics.median(list_new_key(number) for number in range(7))
     yield peak_mib(gateway.pid())
+    yield peak_mib(volume.brick_pid())
+    volume.stop()
 
 
 EXPERIMENTS = [large_directory]

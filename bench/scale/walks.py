@@ -5,18 +5,22 @@ import re
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable
 from typing import Any
 
 from costs.experiment import Experiment, Values, seconds_of
-from lib import bitrot, prefill, quota, volume_check
+from lib import bitrot, prefill, quota, snapshots, volume_check
 from lib.shell import wait_for
 from scale import volumes
 from scale.frame import Cost, at_two_sizes, is_traced, peak_mib
 
 # XFS reads inodes of 512 bytes in clusters of 16 KiB.
 _INODES_PER_CLUSTER = 32
-_HANDLE = re.compile(r'[0-9a-f]{2}/([0-9a-f-]{36})"')
+# The handle of a file, or the name that it has from prefill.
+_FILE = re.compile(r'(?:[0-9a-f]{2}/([0-9a-f-]{36})|["/](f[0-9]+))"')
+# A scan of the journal's reader returns the files that changed within a minute before its time.
+_AGING_S = 62
 
 
 def _scrub(volume: Any) -> None:
@@ -52,8 +56,26 @@ def _check(volume: Any) -> None:
     assert volume_check.check(volume)["complete"]
 
 
+def _capture(volume: Any) -> None:
+    snapshots.snapshot(volume.node, "create", f"s{time.time_ns()}", volume.name, timeout_s=3600)
+
+
+def _prepare_journal_scan(volume: Any) -> None:
+    """The journal begins after the time for which the reader asks, so the bricks must scan."""
+    time.sleep(_AGING_S)
+    volume.since_s = int(time.time())
+    time.sleep(2)
+    volume.set("changelog.changelog", "on")
+    wait_for("the journals", lambda: all(any(brick.glob(".glusterfs/journal/*")) for brick in volume.bricks))
+
+
+def _scan_for_journal(volume: Any) -> None:
+    volume.node.run(["glusterfind", "query", volume.name, "/run/changes", "--since-time", volume.since_s],
+                    timeout_s=3600)
+
+
 def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[Any], None] | None) -> Experiment:
-    """The order is that in which the first brick first touches the handle of each file."""
+    """The order is that in which the first brick first touches each file."""
 
     @at_two_sizes(f"{name} on {kind}", Cost("changes of the inode cluster", "per file", at_most=0.2),
                   Cost("file system calls", "per file"), Cost("brick's memory", "MiB"), Cost("rate", "files/s"),
@@ -61,6 +83,7 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, kind, files, b"old")
         inodes = {str(gfid): os.stat(prefill.handle_of(volume.brick, gfid)).st_ino for gfid in gfids}
+        inodes |= {f"f{number}": inodes[str(gfid)] for number, gfid in enumerate(gfids)}
         volume.start()
         if prepare:
             prepare(volume)
@@ -72,8 +95,9 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
                 walk(volume)
                 tracer.send_signal(signal.SIGINT)
             calls = [line for line in trace if "resumed>" not in line]
-        touched = (match[1] for line in calls if (match := _HANDLE.search(line)))
-        clusters = [inodes[gfid] // _INODES_PER_CLUSTER for gfid in dict.fromkeys(touched) if gfid in inodes]
+        touched = (match[1] or match[2] for line in calls if (match := _FILE.search(line)))
+        order = dict.fromkeys(inodes[file] for file in touched if file in inodes)
+        clusters = [inode // _INODES_PER_CLUSTER for inode in order]
         assert len(clusters) == files
         yield sum(first != second for first, second in zip(clusters, clusters[1:])) / files
         yield len(calls) / files
@@ -88,3 +112,6 @@ EXPERIMENTS = [experiment for kind in volumes.KINDS for experiment in (
     _walk("scrub", kind, _scrub, _prepare_scrub),
     _walk("quota count", kind, _count_after("recount"), _count_after("enable")),
     _walk("volume check", kind, _check, None))]
+# Neither of these depends on the kind of the volume.
+EXPERIMENTS += [_walk("snapshot", "single", _capture, None),
+                _walk("journal scan", "single", _scan_for_journal, _prepare_journal_scan)]

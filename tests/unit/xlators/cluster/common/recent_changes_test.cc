@@ -106,6 +106,19 @@ TEST_F(RecentChangesTest, ListsOnlyWhatHasChangedEvenAfterARestart) {
     });
 }
 
+TEST_F(RecentChangesTest, NewFilesCostOneEntryForTheirDirectory) {
+  with({}, [&](GroupClient& client) {
+    for (int i = 0; i < 50; ++i) make_file(client, busy, std::to_string(i), "new");
+    Paths indexed;
+    for (const auto& entry :
+         std::filesystem::recursive_directory_iterator(state_path(0, "indices/recent")))
+      indexed.insert(entry.path().filename());
+    EXPECT_TRUE(indexed.contains(busy->gfid().text()));
+    for (int i = 0; i < 50; ++i)
+      EXPECT_FALSE(indexed.contains(gfid_at("/busy/" + std::to_string(i)).text())) << i;
+  });
+}
+
 TEST_F(RecentChangesTest, ScansABrickThatAnotherProgramHasServed) {
   with({}, [&](GroupClient&) {
     restart(0, [&] { std::filesystem::remove_all(state_path(0, "unlink")); });
