@@ -175,6 +175,10 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
   TRY_VOID(FollowsWholeLog<F> ? changes_.drain(changes_.end()) : changes_.wait_for(touched_by(op)));
   if constexpr (AnyOf<F, Fsync, Fsyncdir>)
     if (op.fd) TRY_VOID(changes_.take_error(*op.fd->inode()));
+  // A file that may lack its data must not replace another.
+  if constexpr (std::same_as<F, Rename>)
+    if (op.to.inode && op.from.inode && !op.from.inode->is_dir())
+      TRY_VOID(changes_.find_error(op.from.gfid()));
   if constexpr (std::same_as<F, CopyFileRange>) {
     CopyFileRange below = op;
     TRY(below.from, opens_.real(op.from));

@@ -198,7 +198,7 @@ LocalChanges::Answer<Rename> LocalChanges::apply(const Call& call, const Rename&
   Directory* directory = parent_for(call, op.from);
   Object* file = directory ? removable_entry(call, op.from) : nullptr;
   if (!file || file->stat.is_dir() || !file->has_stored_times ||
-      is_from_slow_clock(call.time, file->stat.ctime))
+      !log_.find_error(file->stat.gfid) || is_from_slow_clock(call.time, file->stat.ctime))
     return {};
   Rename move = op;
   move.from.inode = self_.inodes().intern(file->stat);

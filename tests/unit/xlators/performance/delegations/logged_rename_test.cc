@@ -186,6 +186,30 @@ TEST_F(LoggedRenameTest, AFileWhoseDataIsRefusedReplacesNothing) {
   });
 }
 
+/// The failure precedes the rename, whether or not the client has a delegation again by then.
+TEST_F(LoggedRenameTest, AFileWhoseDataWasRefusedEarlierReplacesNothing) {
+  for (const bool is_delegated_again : {false, true})
+    share("1", [&](App& writer, App& other) {
+      tap(writer, 0).failing_fop = Put::name;
+      writer.create(in_d("new"), "new");
+      this_fiber::sleep_for(round_trip);
+      tap(writer, 0).failing_fop = Write::name;
+      this_fiber::sleep_for(10s);
+      tap(writer, 0).failing_fop = {};
+      if (is_delegated_again) {
+        writer.list(in_d("").parent);
+        writer.create(in_d("later"), "x");
+      }
+      Rename rename{.from = in_d("new"), .to = in_d("a")};
+      rename.from.inode = writer.at("d/new").inode;
+      rename.to.inode = writer.at("d/a").inode;
+      const auto renamed = writer.attempt(rename);
+      EXPECT_TRUE(!renamed && renamed.error() == Errno::io);
+      EXPECT_EQ(sync(writer), Errno::io);
+      EXPECT_EQ(other.read("d/a"), "a");
+    });
+}
+
 TEST_F(LoggedRenameTest, AFileThatCannotBeRenamedIsNotRemovedUnderItsOldName) {
   share("1", [&](App& writer, App& other) {
     tap(writer, 0).failing_fop = Rename::name;
