@@ -175,10 +175,6 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
   TRY_VOID(FollowsWholeLog<F> ? changes_.drain(changes_.end()) : changes_.wait_for(touched_by(op)));
   if constexpr (AnyOf<F, Fsync, Fsyncdir>)
     if (op.fd) TRY_VOID(changes_.take_error(*op.fd->inode()));
-  // A file that may lack its data must not replace another.
-  if constexpr (std::same_as<F, Rename>)
-    if (op.to.inode && op.from.inode && !op.from.inode->is_dir())
-      TRY_VOID(changes_.find_error(op.from.gfid()));
   if constexpr (std::same_as<F, CopyFileRange>) {
     CopyFileRange below = op;
     TRY(below.from, opens_.real(op.from));
@@ -310,8 +306,12 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
     call.time_flags |= tracked_flag;
     TRY_VOID(changes_.drain(changes_.end()));
     if constexpr (std::same_as<F, Unlink>) opens_.open_files_in(op.loc.pargfid());
-    if constexpr (std::same_as<F, Rename>)
+    if constexpr (std::same_as<F, Rename>) {
+      // A file that may lack its data must not replace another.
+      if (op.to.inode && op.from.inode && !op.from.inode->is_dir())
+        TRY_VOID(changes_.find_error(op.from.gfid()));
       for (const Loc* name : {&op.from, &op.to}) opens_.open_files_in(name->pargfid());
+    }
     if constexpr (std::same_as<F, Mkdir>) {
       return make_directory(call, op, change);
     } else if constexpr (ChangesNames<F>) {

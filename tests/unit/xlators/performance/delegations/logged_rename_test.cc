@@ -46,6 +46,25 @@ class LoggedRenameTest : public TappedVolumeTest {
     return synced ? Errno::ok : synced.error().code;
   }
 
+  void expect_rename_after_failure_to_fail(App& writer, App& other, bool is_delegated_again) {
+    tap(writer, 0).failing_fop = Put::name;
+    writer.create(in_d("new"), "new");
+    this_fiber::sleep_for(round_trip);
+    tap(writer, 0).failing_fop = Write::name;
+    this_fiber::sleep_for(10s);
+    tap(writer, 0).failing_fop = {};
+    if (is_delegated_again) {
+      writer.list(in_d("").parent);
+      writer.create(in_d("later"), "x");
+    }
+    Rename rename{.from = in_d("new"), .to = in_d("a")};
+    rename.from.inode = writer.at("d/new").inode;
+    rename.to.inode = writer.at("d/a").inode;
+    const auto renamed = writer.attempt(rename);
+    EXPECT_TRUE(!renamed && renamed.error() == Errno::io);
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.read("d/a"), "a");
+  }
   void expect_cheap_saves(App& writer, App& other) {
     constexpr std::size_t files = 100;
     for (const char* text : {"new", "replaced"}) {
@@ -186,28 +205,15 @@ TEST_F(LoggedRenameTest, AFileWhoseDataIsRefusedReplacesNothing) {
   });
 }
 
-/// The failure precedes the rename, whether or not the client has a delegation again by then.
 TEST_F(LoggedRenameTest, AFileWhoseDataWasRefusedEarlierReplacesNothing) {
-  for (const bool is_delegated_again : {false, true})
-    share("1", [&](App& writer, App& other) {
-      tap(writer, 0).failing_fop = Put::name;
-      writer.create(in_d("new"), "new");
-      this_fiber::sleep_for(round_trip);
-      tap(writer, 0).failing_fop = Write::name;
-      this_fiber::sleep_for(10s);
-      tap(writer, 0).failing_fop = {};
-      if (is_delegated_again) {
-        writer.list(in_d("").parent);
-        writer.create(in_d("later"), "x");
-      }
-      Rename rename{.from = in_d("new"), .to = in_d("a")};
-      rename.from.inode = writer.at("d/new").inode;
-      rename.to.inode = writer.at("d/a").inode;
-      const auto renamed = writer.attempt(rename);
-      EXPECT_TRUE(!renamed && renamed.error() == Errno::io);
-      EXPECT_EQ(sync(writer), Errno::io);
-      EXPECT_EQ(other.read("d/a"), "a");
-    });
+  share("1", [&](App& writer, App& other) {
+    expect_rename_after_failure_to_fail(writer, other, false);
+  });
+}
+
+TEST_F(LoggedRenameTest, AFileWhoseDataWasRefusedReplacesNothingUnderALaterDelegation) {
+  share("1",
+        [&](App& writer, App& other) { expect_rename_after_failure_to_fail(writer, other, true); });
 }
 
 TEST_F(LoggedRenameTest, AFileThatCannotBeRenamedIsNotRemovedUnderItsOldName) {
