@@ -239,8 +239,8 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 /// Records `winner` as the only source on the bricks, before anything is copied.
 /// cost  4 round trips. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
-  // If the choice turned good replicas into sinks, the file would depend on the source's disk alone.
-  // They become peers instead, unless they lack more than heal can copy under the lock.
+  // If the choice turned good replicas into sinks, the file would depend on the source's disk
+  // alone. They become peers instead, unless they lack more than heal can copy under the lock.
   const std::uint64_t size = plan.size_of(winner);
   plan.stays_locked = !plan.sources.empty() && size <= locked_bytes_max;
   const ChildSet good =
@@ -312,8 +312,8 @@ Result<Void> Healer::truncate_sinks(Call& call, const FdPtr& fd, DataPlan& plan)
 }
 
 /// Appends what the shorter peers lack. The parts are written in order, so that an interruption
-/// leaves no zeros in place of data. The first begins at a multiple of 128 KiB, so that a small file
-/// changes in one step. The caller has locked the whole file.
+/// leaves no zeros in place of data. The first begins at a multiple of 128 KiB, so that a small
+/// file changes in one step. The caller has locked the whole file.
 /// cost  2 round trips for each 128 KiB. Suspends.
 /// errors  the source's
 Result<Void> Healer::extend_peers(Call& call, const FdPtr& fd, DataPlan& plan) {
