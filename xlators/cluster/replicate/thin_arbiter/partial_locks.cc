@@ -68,12 +68,15 @@ Result<Lk::Reply> PartialLocks::pass(const Call& call, const Lk& op,
       own->is_in_doubt = false;
     }
     record(*own, op.flock);
+    if (own->holders == group_.all()) own->term = group_.thin_arbiter()->term();
     if (!leader.empty()) own->holders &= leader;
   }
   if (own && !own->locks.empty())
     open->lock_holders = [own, &group = group_] {
       if (own->locks.empty()) return group.all();
-      return own->is_in_doubt ? ChildSet() : own->holders & group.up();
+      const bool has_lost_vote =
+          own->holders != group.all() && own->term != group.thin_arbiter()->term();
+      return own->is_in_doubt || has_lost_vote ? ChildSet() : own->holders & group.up();
     };
   return reply;
 }
@@ -106,6 +109,7 @@ void PartialLocks::confirm(File& file) {
   } else if (const ChildSet left = kept();
              !file.is_in_doubt && left.size() == 1 && group_.seek_quorum(left)) {
     file.holders = left;
+    file.term = group_.thin_arbiter()->term();
   } else {
     reached("replicate: a lock is in doubt until both bricks have confirmed it");
     file.is_in_doubt = true;
@@ -132,6 +136,10 @@ void PartialLocks::repeat_while_needed() {
     for (const auto& [fd, file] : due) {
       confirm(*file);
       if (group_.up() == group_.all()) repeat(*file);
+      // The daemon clears the record if it reaches both bricks, even if this client does not.
+      if (file->holders.size() == 1 && file->holders == group_.up() &&
+          file->term == group_.thin_arbiter()->term())
+        group_.seek_quorum(file->holders);
     }
   }
   is_repeating_ = false;

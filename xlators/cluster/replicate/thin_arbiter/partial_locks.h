@@ -37,6 +37,8 @@ class PartialLocks {
     client::HeldLocks locks;
     cluster::ChildSet holders;     ///< The children that have all of `locks`.
     cluster::Sessions sessions{};  ///< The connections on which both children had them.
+    /// If one child has the locks: the term of its vote. They are in doubt in any later term.
+    std::uint64_t term = 0;
     /// A child was lost and could not be recorded as stale. Both must confirm the locks.
     bool is_in_doubt = false;
     std::uint64_t changes = 0;

@@ -171,6 +171,11 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
     return group_.raise(Errno::io, "it has both bricks recorded as stale");
   }
   lease_ends_ = sent_at + lease_time;
+  // For the vote to change sides and return, a daemon must clear the record twice. It waits for
+  // longer than a lease each time.
+  if (stale_ != stale_in_term_ || group_.lane().now() - renewed_at_ > 2 * lease_time) ++term_;
+  stale_in_term_ = stale_;
+  renewed_at_ = sent_at;
   if (counts && stale_.contains(other)) {
     reached("replicate: a thin arbiter votes for one brick");
     has_counted_ = true;

@@ -38,6 +38,8 @@ class ThinArbiter {
   /// The child that was stale when the record was last read, or none.
   ChildSet last_stale() const { return stale_; }
   Vote vote() const;
+  /// Grows when a lease begins and the other child may have had the vote since the previous one.
+  std::uint64_t term() const { return term_; }
   /// The value of HealProgress::thin_arbiter. Only the daemon reads the record often enough.
   std::uint64_t state_for_report() const;
   /// Whether request_vote() can be expected to succeed.
@@ -89,6 +91,9 @@ class ThinArbiter {
   bool has_counted_ = false;
   Nanos read_at_ = Nanos::min();  ///< When `stale_` was last read.
   Nanos lease_ends_{0};
+  std::uint64_t term_ = 0;
+  ChildSet stale_in_term_;
+  Nanos renewed_at_{0};     ///< When the last lease began.
   Nanos clean_until_{0};    ///< The record was without a vote a second before this time.
   Nanos retry_at_{0};       ///< An inquiry has failed, and none is made before this time.
   Nanos refused_until_{0};  ///< The same for a request for the vote.

@@ -68,6 +68,35 @@ TEST_F(ThinArbiterTest, ALockIsInDoubtIfTheLostBrickCouldHaveGrantedItToAnotherC
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_lock_on_one_brick));
 }
 
+/// The holder has the vote for the second brick, and then cannot read the record for some time.
+void lose_vote_for_lock(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient holder(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(holder, "f", "old");
+  const FdPtr fd = open_file(holder, "f");
+  EXPECT_TRUE(holder.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+  GroupTest::settle();
+  group.stop(0);
+  this_fiber::sleep_for(std::chrono::minutes(1));
+  EXPECT_TRUE(holder.write(fd, 0, "one"));
+  GroupTest::settle();
+  group.stop(2);
+  this_fiber::sleep_for(std::chrono::seconds(20));
+  group.start(2);
+  GroupTest::settle();
+  const auto doubtful = holder.write(fd, 0, "two");
+  EXPECT_TRUE(!doubtful && doubtful.error() == Errno::badfd);
+  group.start(0);
+  GroupTest::settle();
+  EXPECT_TRUE(holder.write(fd, 0, "two")) << "the first brick has accepted the reclaim";
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ALockOnOneBrickIsInDoubtIfTheVoteMayHaveChangedSides) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_vote_for_lock));
+}
+
 /// The lease ends during the write, and the brick that has the change fails while the
 /// client renews its vote.
 void lose_brick_during_last_vote(SimGroup& group) {
