@@ -14,6 +14,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
+void await_count(const std::atomic<std::uint32_t>& counter, std::uint32_t count) {
+  for (std::uint32_t seen = counter.load(); seen < count; seen = counter.load()) counter.wait(seen);
+}
+
 class LentLane : public testing::Test {
  protected:
   LentLane() {
@@ -83,9 +87,9 @@ TEST_F(LentLane, WhatNobodyWaitsForGoesOn) {
         },
         nullptr, true);
     if (i % 2) continue;
-    while (ended.load() <= i) ended.wait(ended.load());
+    await_count(ended, i + 1);
   }
-  while (ended.load() < 100) ended.wait(ended.load());
+  await_count(ended, 100);
 }
 
 TEST_F(LentLane, WhatACallLeavesBehindGoesOn) {
@@ -98,7 +102,7 @@ TEST_F(LentLane, WhatACallLeavesBehindGoesOn) {
         ended.notify_all();
       });
     });
-    while (ended.load() <= i) ended.wait(ended.load());
+    await_count(ended, i + 1);
   }
 }
 
