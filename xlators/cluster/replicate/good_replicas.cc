@@ -260,9 +260,14 @@ bool GoodReplicas::is_gone(const Call& caller, const InodePtr& inode) {
   op.xdata.set_int(keys::unlinked_lookup, 1);
   for (int look = 0; look < looks_max; ++look) {
     if (look > 0) this_fiber::sleep_for(pause);
-    const ChildSet lacking = without_object(group_.wind_all(group_.up(), call, op));
+    const auto answers = group_.wind_all(group_.up(), call, op);
+    const ChildSet lacking = without_object(answers), having = succeeded(answers);
     if (lacking.empty()) return false;
     if (group_.quorum().is_met(lacking)) return true;
+    // See adopt_sole_holder().
+    if (group_.thin_arbiter() != nullptr && !having.empty() &&
+        (*answers[having.front()])->stat.nlink == 0)
+      return !group_.is_sole_holder(having, *keep);
   }
   return false;
 }

@@ -165,6 +165,38 @@ TEST_F(ThinArbiterTest, AnUnlinkedFileIsNotReportedGoneWhileOneBrickHasItOpen) {
     }));
 }
 
+/// The second brick was stale when the file was unlinked, and the first has restarted since.
+void write_to_stale_sole_holder(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  GroupTest::settle();
+  SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+    return fop == Write::name ? Errno::io : Errno::ok;
+  };
+  EXPECT_TRUE(client.write(fd, 0, "new"));
+  SimGroup::gate(*graph, 1).before = {};
+  EXPECT_TRUE(client.read(fd));
+  EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+  GroupTest::settle();
+  const auto daemon = GroupTest::start_daemon(group);
+  this_fiber::sleep_for(std::chrono::seconds(30));
+  daemon->stop();
+  group.stop(0);
+  group.start(0);
+  this_fiber::sleep_for(std::chrono::seconds(10));
+  const auto written = client.write(fd, 0, "one");
+  EXPECT_EQ(written ? Errno::ok : written.error().code, Errno::stale);
+  graph->stop();
+}
+
+/// Distribute looks for a migrated file on other subvolumes only after that error.
+TEST_F(ThinArbiterTest, AnUnlinkedFileThatItsOnlyBrickCannotServeIsStale) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, write_to_stale_sole_holder));
+}
+
 TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
   for (const std::size_t failing : {0U, 1U})
     REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
