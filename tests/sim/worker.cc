@@ -67,8 +67,11 @@ void Worker::burst(Domain& domain, RandomStream random) {
     if (shape.has_write_delegations) failed_changes_ = session_->failed_logged_changes();
     populate();
     if (shape.has_delegations()) acquire_directories();
-    if (shape.has_write_delegations && draw(2) == 0) extract_files();
-    if (shape.has_write_delegations && draw(3) == 0) save_files();
+    // Each logged change that may be lost doubles the model's states, so a burst does only one.
+    if (shape.has_write_delegations && draw(2) == 0)
+      extract_files();
+    else if (shape.has_write_delegations && draw(2) == 0)
+      save_files();
   });
   int failed_lookups = 0;
   for (std::uint64_t left = 2 + random.below(6); left > 0 && !process->is_killed;) {
