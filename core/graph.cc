@@ -65,6 +65,10 @@ void Graph::stop() {
     xlators_[left - 1]->fini();
     xlators_[left - 1]->nursery_.close();
   }
+  // A translator that stops can send an event to a stopped parent, which may start a fiber for it.
+  const auto is_busy = [](const auto& xlator) { return xlator->nursery_.size() > 0; };
+  while (std::ranges::any_of(xlators_, is_busy))
+    for (const auto& xlator : xlators_) xlator->nursery_.close();
   started_ = 0;
   inodes_.drop_slots();
 }

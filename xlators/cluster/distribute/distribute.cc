@@ -156,7 +156,7 @@ void Distribute::notify(Xlator& from, const Event& event) {
 
 /// In a rebalance process, starts the task once every subvolume has reported its status.
 void Distribute::start_rebalance() {
-  if (context_.options.rebalance_cmd == 0 || rebalance_) return;
+  if (context_.options.rebalance_cmd == 0 || rebalance_ || nursery_.is_closing()) return;
   rebalance_ = std::make_unique<Rebalance>(
       rebalance_parts(), static_cast<Rebalance::Command>(context_.options.rebalance_cmd));
   nursery_.spawn([this] { rebalance_->run(); });
