@@ -70,6 +70,12 @@ std::int64_t complete_until(const Position::Brick& brick) {
   return brick.is_scanning() ? brick.scan_since_s : brick.cursor.time_s;
 }
 
+/// After the clocks were set back, changes that follow the cursor can have any earlier time. The
+/// brick's next reply gives the cursor a time again, or reports a gap that begins at time 0.
+void forget_future_time(Cursor& cursor, std::int64_t now_s) {
+  if (cursor.journal != 0 && cursor.time_s > now_s + clock_margin_s) cursor.time_s = 0;
+}
+
 }  // namespace
 
 std::string Position::encode() const {
@@ -167,6 +173,7 @@ Batch Reader::read() {
   Batch batch;
   parallel(bricks_, [&](Brick& brick) {
     brick.is_gap_new = false;
+    forget_future_time(brick.position->cursor, brick.xlator->lane().wall_time().sec);
     if (!brick.gap && !brick.position->is_scanning()) read_records(brick, batch);
     return Void{};
   });

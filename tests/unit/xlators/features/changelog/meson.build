@@ -1,3 +1,3 @@
-test('changelog', executable('changelog_test', 'journal_test.cc',
+test('changelog', executable('changelog_test', 'journal_test.cc', 'reader_test.cc',
   objects: changelog_module.extract_all_objects(recursive: false),
-  dependencies: [journal_reader_dep, isal_dep, gtest_main_dep]))
+  override_options: jumbo, dependencies: [journal_reader_dep, isal_dep, gtest_main_dep]))
