@@ -57,6 +57,14 @@ Result<Void> copy_capabilities(ChildGroup& group, Call& call, const Loc& loc,
   return Void{};
 }
 
+/// A failed change may have reached only the sink, which then has the latest ctime. A ctime never
+/// goes back, so the other children get that one.
+Result<Void> spread_later_ctime(ChildGroup& group, Call& call, const Lookup::Reply& right,
+                                std::size_t sink, const Iatt& there) {
+  if (!right.xdata.contains(keys::mdata) || there.ctime <= right.stat.ctime) return Void{};
+  return equalize_ctime(group, call, sink, there);
+}
+
 /// Returns the children that have the times now.
 ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::Reply& right,
                    ChildSet on) {
@@ -68,7 +76,11 @@ ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::
   }
   const Setattr exactly{
       .loc = loc, .stbuf = right.stat, .valid = setattr_valid::atime | setattr_valid::mtime};
-  return succeeded(group.wind_all(on, call, exactly));
+  const Answers<Setattr> set = group.wind_all(on, call, exactly);
+  ChildSet done = succeeded(set);
+  for (const std::size_t sink : succeeded(set))
+    if (!spread_later_ctime(group, call, right, sink, (*set[sink])->poststat)) done.remove(sink);
+  return done;
 }
 
 }  // namespace
@@ -104,10 +116,11 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
     times.set_bytes(keys::mdata, std::string(*latest));
   TRY_VOID(copy_xattrs(group, call, loc, right, sink, there, std::move(times)));
   // The times come last, because the changes above may have altered them.
-  TRY_VOID(group.wind(sink, call,
-                      Setattr{.loc = loc,
-                              .stbuf = right.stat,
-                              .valid = access | setattr_valid::atime | setattr_valid::mtime}));
+  const Setattr last{.loc = loc,
+                     .stbuf = right.stat,
+                     .valid = access | setattr_valid::atime | setattr_valid::mtime};
+  TRY(const Setattr::Reply set, group.wind(sink, call, last));
+  TRY_VOID(spread_later_ctime(group, call, right, sink, set.poststat));
   return copy_capabilities(group, call, loc, right, sink);
 }
 

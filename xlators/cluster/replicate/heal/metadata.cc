@@ -74,7 +74,7 @@ ChildSet Healer::outdated(const ReplicaStates& seen, const Plan& plan) const {
   ChildSet outdated;
   if (right.is_regular() && group_.arbiters().contains(plan.source)) return outdated;
   for (const std::size_t sink : plan.healed)
-    if (seen[sink]->stat.mtime != right.mtime || seen[sink]->stat.ctime < right.ctime)
+    if (seen[sink]->stat.mtime != right.mtime || seen[sink]->stat.ctime != right.ctime)
       outdated.add(sink);
   return outdated;
 }

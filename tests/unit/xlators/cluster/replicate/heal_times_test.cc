@@ -103,5 +103,38 @@ TEST_F(HealTimesTest, TheMtimeOfAnUnlinkedFileIsSetAlthoughABrickHasDroppedTheFi
   }));
 }
 
+/// The last brick is stale for the data (`word` 0) or the attributes (1), and has the latest ctime.
+void heal_sink_with_later_ctime(SimGroup& group, std::size_t word, std::uint64_t size) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(1));
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  EXPECT_TRUE(client.send(Ftruncate{.fd = fd, .offset = size}));
+  this_fiber::sleep_for(std::chrono::seconds(3));
+  const InodePtr file = fd->inode();
+  std::string counters(12, '\0');
+  counters[(word * 4) + 3] = 1;
+  Xattrop blame{.loc = Loc::of(file)};
+  blame.dict.set_bytes(DictKey("trusted.afr." + SimGroup::child(2)), counters);
+  for (const std::size_t brick : {0U, 1U}) EXPECT_TRUE(send_to_brick(*graph, brick, blame));
+  Setattr later{.loc = Loc::of(file), .valid = setattr_valid::ctime};
+  later.stbuf.ctime = {.sec = ctime_on(*graph, 0, file).sec + 1};
+  EXPECT_TRUE(send_to_brick(*graph, 2, later));
+  heal_all(group);
+  for (const std::size_t brick : {0U, 1U, 2U})
+    EXPECT_TRUE(ctime_on(*graph, brick, file) == later.stbuf.ctime)
+        << "brick " << brick << ", word " << word << ", size " << size;
+  graph->stop();
+}
+
+TEST_F(HealTimesTest, AllReplicasOfAFileGetTheCtimeOfAFailedChangeThatReachedOnlyTheSink) {
+  for (const std::size_t word : {0U, 1U})
+    for (const std::uint64_t size : {3U, 200'000U})
+      REQUIRE_BRICKS(simulate(1, {.has_times = true}, [&](SimGroup& group) {
+        heal_sink_with_later_ctime(group, word, size);
+      }));
+}
+
 }  // namespace
 }  // namespace ashlar
