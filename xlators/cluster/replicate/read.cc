@@ -1,5 +1,6 @@
 // Serves reads from one good child, and fails over to another.
 #include "core/reached.h"
+#include "protocol/cluster/await_changes_key.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/cluster/replicate/faults.h"
@@ -17,8 +18,10 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   if constexpr (std::same_as<F, Stat>)
     if (inode->is_root() && (options_.entry_heal || options_.metadata_heal))
       if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
-  if constexpr (std::same_as<F, Fstat>)
+  if constexpr (std::same_as<F, Fstat>) {
     if (op.xdata.contains(cluster::after_lock_key)) replicas_.forget(*inode);
+    if (op.xdata.erase(cluster::await_changes_key)) TRY_VOID(await_changes(call, op.fd));
+  }
   recheck_blame(call, inode);
   ChildSet tried, seen_damaged;
   bool has_looked_again = false;

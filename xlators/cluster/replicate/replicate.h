@@ -212,6 +212,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
                      std::vector<DirEntry>& entries, bool are_settled) override;
 
   // sync.cc
+  Result<Void> await_changes(Call& call, const FdPtr& fd);
   bool may_sync_unlocked(const Call& call, const InodePtr& inode);
 
   // locks.cc

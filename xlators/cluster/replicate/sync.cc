@@ -1,4 +1,6 @@
 // fsync and fsyncdir. failed_sync.h explains why a brick that failed is never asked again.
+#include "core/reached.h"
+#include "protocol/cluster/await_changes_key.h"
 #include "protocol/cluster/whole_commit.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -39,6 +41,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   const InodePtr& inode = keep->inode();
+  if (op.xdata.erase(cluster::await_changes_key)) TRY_VOID(await_changes(call, keep));
   std::lock_guard turn(replicas_.state(*inode).syncs().turn);
   TRY_VOID(replicas_.distrust_unverified(ChangeType::data, call, inode));
   record_sinks(group_, replicas_, call, inode);
@@ -48,6 +51,22 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!failed(answers).empty()) return transaction.run_after(std::move(answers));
   TRY_VOID(take_sync_error(group_, replicas_, *keep));
   return std::move(**answers[replicas_.choose(group_.all(), inode->gfid(), false)]);
+}
+
+/// Waits until each change in progress has reached all replicas, or has blamed those that lack it.
+/// Until then its client holds the data lock, and the replicas are dirty.
+/// cost  1 round trip; 1 more and the wait for the lock if a replica is dirty. Suspends.
+Result<Void> Replicate::await_changes(Call& call, const FdPtr& fd) {
+  const InodePtr file = fd->inode();
+  TRY(const ReplicaStates seen, replicas_.look_at_quorum(call, file));
+  if (!has_dirty(witnesses_of(seen), ChangeType::data)) return Void{};
+  reached("replicate: a migrator waits for the changes in progress");
+  const Shield shield;
+  Lockee whole{.inode = file, .fd = fd, .extent = Extent::whole(ChangeType::data)};
+  TRY(EagerLocks::LockRef lock, locks_.acquire(whole, call));
+  locks_.release(std::move(lock), true);
+  replicas_.forget(*file);
+  return Void{};
 }
 
 /// cost  0, or 1 round trip when it is not known which replicas are good. Suspends.

@@ -15,6 +15,7 @@
 #include <array>
 
 #include "core/reached.h"
+#include "protocol/cluster/await_changes_key.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -410,11 +411,21 @@ Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
   return Void{};
 }
 
-/// A brick that has dropped data after a failed write-back returns older data until a sync reveals
-/// the failure. After this sync its set reads from other bricks, or the migration fails. The source
-/// must have S+T, so that clients copy their later changes themselves. Suspends; cost 1 round trip
+/// Makes the reads of the source return all changes whose clients have not seen S+T. The source
+/// must have S+T, so that clients copy their later changes themselves.
+///
+/// An earlier write may have reached only some replicas so far. And a brick that has dropped data
+/// after a failed write-back returns older data until a sync reveals the failure. After this sync
+/// its set reads from other bricks, or the migration fails. Suspends; cost 1 request
 Result<Void> Migrator::sync_source(Job& job) {
-  return durability_.sync_file(call_, job.ends.from, job.source);
+  const auto send = [&](auto op) -> Result<Void> {
+    Call call = as_root(call_);
+    op.xdata.set_int(cluster::await_changes_key, 1);
+    TRY_VOID(at(job.source, call, op));
+    return Void{};
+  };
+  const FdPtr& fd = job.ends.from;
+  return options_.ensure_durability ? send(Fsync{.fd = fd}) : send(Fstat{.fd = fd});
 }
 
 /// Copies the data.
