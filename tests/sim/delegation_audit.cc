@@ -36,8 +36,9 @@ void DelegationLedger::renewing(const Call& call, const Dict& request) {
 /// A recalled delegation is extended only to let its holder send what it has logged.
 void DelegationLedger::renewed(const Call& call, Nanos arrived, const Dict& reply) {
   Holder& holder = holder_of(call);
-  holder.lease_end = arrived + delegation::lease_time;
   const std::vector<delegation::Id> recalled = delegation::ids_in(reply);
+  for (const delegation::Id id : recalled) holder.recalled.try_emplace(id, holder.lease_end);
+  holder.lease_end = arrived + delegation::lease_time;
   for (auto& [id, grant] : holder.grants) {
     const bool is_recalled = std::ranges::count(recalled, id) > 0;
     if (is_recalled) grant.recalled_at = std::min(grant.recalled_at, arrived);
@@ -58,6 +59,9 @@ void DelegationLedger::granted(const Call& call, const Gfid& directory, const Di
   grant.objects.insert(directory);
   grant.is_write |= request.contains(delegation::write_key);
   grant.usable_until = holder.lease_end;
+  if (const auto recalled = holder.recalled.find(id);
+      recalled != holder.recalled.end() && !grant.is_write)
+    grant.usable_until = std::min(grant.usable_until, recalled->second);
 }
 
 void DelegationLedger::listed(const Gfid& directory, bool is_first,

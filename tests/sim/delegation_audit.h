@@ -56,6 +56,9 @@ class DelegationLedger {
     Nanos lease_end{0};
     std::map<delegation::Id, Grant> grants;
     std::set<delegation::Id> returned;
+    /// The end of the lease when a RENEW first reported each recall. That reply can overtake the
+    /// listing which reports the grant.
+    std::map<delegation::Id, Nanos> recalled;
   };
 
   Holder& holder_of(const Call& call);
