@@ -109,14 +109,16 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
 
 // --- write --------------------------------------------------------------------------------------
 
-/// When an unlinked file grows, extends its removal marker to cover the new shards.
+/// When an unlinked file grows, extends its removal marker to cover the new shards. That includes
+/// a file that this client is unlinking, because the size lock excludes only other clients.
 /// Suspends; cost 0 for other files
 Result<Void> Shard::cover_growth(const Call& call, const File& file, std::uint64_t end) {
   std::optional<std::uint64_t>& marked = file.state->marker_size;
-  if (!marked || end <= *marked) return Void{};
+  if (!marked && file.state->removal.expired()) return Void{};
+  if (end <= marked.value_or(file.block_size())) return Void{};
   const std::uint64_t covered = (last_block(end, file.block_size()) + 1) * file.block_size();
   TRY_VOID(removals_.add_marker(call, file.gfid(), file.block_size(), covered));
-  marked = covered;
+  if (marked) marked = covered;
   return Void{};
 }
 

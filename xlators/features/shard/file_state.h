@@ -135,6 +135,8 @@ struct FileState {
   Mutex timing;
   /// Set once the file is unlinked: the size that its removal marker is known to cover.
   std::optional<std::uint64_t> marker_size;
+  /// Expires when this client is no longer removing a name of the file.
+  std::weak_ptr<const Void> removal;
 
   void record_unsynced(const InodePtr& shard, std::uint64_t index) {
     record_unsynced({.inode = shard, .index = index, .truncations = truncations});

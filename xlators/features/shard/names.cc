@@ -195,7 +195,7 @@ void Shard::record_removal(const Removals::Name& name) {
 }
 
 /// The marker may be missing or too small. The other link that the client has counted may belong to
-/// a rename in progress, and the size lock does not keep this client from extending the file.
+/// a rename in progress, and the file may have been opened and extended since it was examined.
 void Shard::watch_unmarked(const Removals::Name& name) {
   if (!name.inode) return;
   const FileStatePtr state = known(name.inode->gfid());
@@ -205,10 +205,16 @@ void Shard::watch_unmarked(const Removals::Name& name) {
 }
 
 Result<Removals::Name> Shard::begin_removal(const Call& call, const Loc& loc, const Dict& xdata) {
-  return removals_.begin(call, loc, xdata, [&](const InodePtr& inode) -> Result<SizeKeeper::Hold> {
+  std::shared_ptr<const Void> removal;
+  const auto hold_size = [&](const InodePtr& inode) -> Result<SizeKeeper::Hold> {
     TRY(const File file, file_of(call, inode));
+    removal = file.state->removal.lock();
+    if (!removal) file.state->removal = removal = std::make_shared<const Void>();
     return sizes_.hold(call, file);
-  });
+  };
+  TRY(Removals::Name name, removals_.begin(call, loc, xdata, hold_size));
+  name.removal = std::move(removal);
+  return name;
 }
 
 /// Sends an unlink or rename that removes `loc`, on the condition that the name still leads to the

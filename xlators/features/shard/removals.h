@@ -35,6 +35,7 @@ class Removals {
     bool is_locked = false, is_marker_locked = false;
     LkOwner owner;
     std::optional<SizeKeeper::Hold> size;
+    std::shared_ptr<const Void> removal;  ///< Keeps FileState::removal from expiring.
   };
   using HoldSize = std::function<Result<SizeKeeper::Hold>(const InodePtr& file)>;
   /// Takes the locks and writes the marker for the removal of a name.

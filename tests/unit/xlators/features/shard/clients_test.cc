@@ -82,6 +82,23 @@ TEST_F(ShardTest, AFileThatItsOwnClientExtendsDuringTheUnlinkLeavesNoShards) {
   });
 }
 
+/// The client may die right after the unlink, and only a marker then leads to the new shards.
+TEST_F(ShardTest, AClientThatExtendsAFileDuringItsOwnUnlinkWritesAMarkerFirst) {
+  with_volume([&] {
+    SimClient user = client();
+    FdPtr fd = create(user, "f");
+    auto& faults = static_cast<Faults&>(*graphs[0]->find("faults"));
+    faults.before = [&](std::string_view fop) {
+      if (fop != Unlink::name || !fd) return;
+      write(user, std::exchange(fd, {}), 0, pattern(3 * block));
+      EXPECT_EQ(shards(), 3U) << "two shards and the marker";
+    };
+    EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "f")}));
+    EXPECT_FALSE(fd);
+    faults.before = {};
+  });
+}
+
 /// Each writes blocks of its own; the file is as long as the furthest one says.
 TEST_F(ShardTest, ClientsThatMakeOneFileLongerCountEachByteOnce) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
