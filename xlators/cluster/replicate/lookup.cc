@@ -357,6 +357,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     asked_at = replicas_.epoch();
     const Answers<Lookup> before = std::exchange(answers, send_lookup(call, op));
     if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
+    if (healed == Healed::healed) fill_restored_file(call, parent, answers);
   } else if (differ_in_nlink(op, answers)) {
     names_min = heal_other_names(call, answers);
     TRY(const ReplicaStates parent, replicas_.look(call, op.loc.parent));

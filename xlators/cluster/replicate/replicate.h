@@ -187,6 +187,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   // heal/client_heal.cc
   bool has_few_layouts(const Inode& inode, const ReplicaStates& seen) const;
   void heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen);
+  void fill_restored_file(const Call& call, const ReplicaStates& parent,
+                          const Answers<Lookup>& found);
   void heal_in_background(const InodePtr& inode, Needs needs);
   bool heal_first(ChangeType type, const Call& call, const InodePtr& inode);
   bool heal_if_missing(const Call& call, const InodePtr& inode);

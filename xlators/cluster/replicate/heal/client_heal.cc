@@ -1,5 +1,6 @@
 // The heals that a client runs itself: in the background if the options ask for it, and before a
 // fop that needs one.
+#include "core/reached.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -68,6 +69,21 @@ bool Replicate::heal_file_mode(const Call& call, const Loc& name) {
   if (!needs || !needs->metadata) return false;
   const Result<Healed> healed = healer_.heal_metadata(call, file);
   return healed && *healed == Healed::healed;
+}
+
+/// The heal of a name creates an empty replica. If it has undone an interrupted operation, no brick
+/// has been away, and the daemon would restore the file's redundancy only after its timeout.
+void Replicate::fill_restored_file(const Call& call, const ReplicaStates& parent,
+                                   const Answers<Lookup>& found) {
+  const Witnesses directory = witnesses_of(parent);
+  if (call.pid == pids::heal_info || call.pid == pids::self_heal ||
+      succeeded(found) != group_.all() || has_pending(directory, ChangeType::entry) ||
+      !has_dirty(directory, ChangeType::entry))
+    return;
+  const Iatt& stat = (*found[0])->stat;
+  if (!stat.is_regular() || stat.gfid.is_null()) return;
+  reached("replicate: a client fills the file whose name it has restored");
+  heal_in_background(inodes().intern(stat), {.data = true, .metadata = true});
 }
 
 void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {

@@ -72,6 +72,19 @@ TEST_F(HealRemovalTest, AFileThatStaysHasAllWrites) {
   });
 }
 
+/// No brick has been away, so the daemon would fill the replica only after its timeout.
+TEST_F(HealRemovalTest, AClientThatUndoesAnInterruptedUnlinkAlsoRestoresTheData) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "data");
+    this_fiber::sleep_for(3s);
+    cut_short(client, Unlink{.loc = named(client, "f")}, {1, 2});
+    ASSERT_FALSE(std::filesystem::exists(group->path(0) + "/f"));
+    ASSERT_TRUE(client.lookup("f"));
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(std::filesystem::file_size(group->path(0) + "/f"), 4U);
+  });
+}
+
 TEST_F(HealRemovalTest, AFileDoesNotComeBackOutOfAnOldCopy) {
   with_three_bricks([&](GroupClient& client) {
     make_file(client, "f", "old");
