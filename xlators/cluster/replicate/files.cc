@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -12,12 +13,14 @@ namespace ashlar::replicate {
 
 // --- Opening ------------------------------------------------------------------------------------
 
+/// answers  those of all children, if the request has been sent already
 template <class F>
-Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags) {
+Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags,
+                                          Answers<F> answers) {
   const InodePtr inode = op.loc.inode;
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   TRY(const Readable readable, replicas_.readable(call, inode));
-  Answers<F> answers = group_.wind_all(group_.up(), call, op);
+  if (answers.empty()) answers = group_.wind_all(group_.up(), call, op);
   const ChildSet opened = succeeded(answers);
   if (opened.empty() || !group_.quorum().is_met(opened)) {
     // A stale child may lack the object. One good child is then enough for reading.
@@ -43,17 +46,35 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags)
   return reply;
 }
 
+/// Reports a split brain, because write-behind would hide the failure of the writes. If that takes
+/// a round trip and no heal is known to be pending, sends the request beside it, and returns the
+/// answers if all children have opened the file. Suspends.
+Result<Answers<Open>> Replicate::assess_for_open(Call& call, const Open& request) {
+  const InodePtr& file = request.loc.inode;
+  Answers<Open> answers;
+  if (!file) return answers;
+  Nursery beside;
+  if (!call.is_internal() && !replicas_.is_known(replicas_.state(*file)) &&
+      group_.up() == group_.all() && pending_heal_.empty())
+    beside.spawn([&] { answers = group_.wind_all(group_.all(), call, request); });
+  const Result<ChildSet> good = replicas_.good_for(ChangeType::data, call, file);
+  beside.join();
+  TRY_VOID(good);
+  if (succeeded(answers) != group_.all()) return Answers<Open>();
+  reached("replicate: a file is opened beside its assessment");
+  return answers;
+}
+
 /// May also take the lock for the first write.
 /// cost  1 round trip; O_TRUNC is a separate change. Suspends.
 Result<Open::Reply> Replicate::fop(Call& call, Open& op) {
-  // Report a split brain at open, because write-behind would hide the failure of the writes.
-  if (op.loc.inode) TRY_VOID(replicas_.good_for(ChangeType::data, call, op.loc.inode));
   Open request = op;
   request.flags &= ~O_TRUNC;
+  TRY(Answers<Open> answers, assess_for_open(call, request));
   const bool takes_lock = op.loc.inode && locks_.prepare_open(op, call);
   Nursery ahead;
   if (takes_lock) ahead.spawn([&] { locks_.lock_for_open(op.loc.inode, call); });
-  Result<Open::Reply> opened = open(call, request, op.flags);
+  Result<Open::Reply> opened = open(call, request, op.flags, std::move(answers));
   ahead.join();
   if (takes_lock) locks_.finish_open(*op.loc.inode, opened ? opened->fd : FdPtr());
   TRY(Open::Reply reply, std::move(opened));

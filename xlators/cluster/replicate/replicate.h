@@ -195,7 +195,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
 
   // files.cc
   template <class F>
-  Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags);
+  Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags, Answers<F> answers = {});
+  Result<Answers<Open>> assess_for_open(Call& call, const Open& request);
   bool may_list() const override;
   bool meet_every_quorum(ChildSet children) const override {
     return group_.quorum().may_heal(children);

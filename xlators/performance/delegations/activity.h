@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -30,6 +31,10 @@ class Activity {
   bool is_changing(Key key) const;
   /// Whether no other direct change has overlapped the one that began at `began`.
   bool is_alone(Key key, Tick began) const;
+  /// Records the attributes after a write that is about to end. Returns those after all writes that
+  /// have overlapped, if this is the last, all began after `since`, none has changed the size or the
+  /// allocation that another has seen, and nothing else has changed the object meanwhile.
+  std::optional<Iatt> merge_write(const Iatt& stat, Tick since);
   /// Whether the reply to a request that was sent at `sent` shows all of this client's changes.
   bool is_unchanged_since(Key key, Tick sent) const {
     return ended_[key % ended_.size()] <= sent && !running_.contains(key);
@@ -39,6 +44,9 @@ class Activity {
   struct Running {
     std::uint32_t direct = 0, logged = 0;
     Tick last_direct = 0;  ///< When a direct change last began or ended.
+    Tick first_began = 0;
+    std::uint64_t unmerged = 0;  ///< The changes since then that `written` does not include.
+    Iatt written;
   };
 
   Tick clock_ = 0;

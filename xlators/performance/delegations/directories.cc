@@ -105,9 +105,7 @@ bool Directories::count_miss_of_client() {
 
 /// The size that is worth listing grows with the number of misses.
 void Directories::count_miss(const Gfid& gfid) {
-  constexpr std::size_t entries_per_miss = 32, short_listing_entries = 64;
-  // A brick that does not answer must not hold up lookups that do not need it.
-  constexpr Nanos short_listing_wait = std::chrono::milliseconds(250);
+  constexpr std::size_t entries_per_miss = 32;
   if (!may_acquire(gfid)) return;
   const bool misses_often = count_miss_of_client();
   History& history = history_of(gfid);
@@ -115,14 +113,40 @@ void Directories::count_miss(const Gfid& gfid) {
   if (misses >= misses_min) {
     if (std::has_single_bit(misses))
       nursery_.spawn([this, gfid, misses] { acquire(gfid, misses * entries_per_miss); });
-  } else if (misses_often && !std::exchange(history.has_tried_short_listing, true)) {
-    short_listings_[gfid] = self_.lane().now() + short_listing_wait;
-    nursery_.spawn([this, gfid] {
-      acquire(gfid, short_listing_entries);
-      short_listings_.erase(gfid);
-      idle_.notify_all();
-    });
+  } else if (misses_often && !history.has_tried_short_listing) {
+    begin_short_listing(gfid);
+    list_siblings(gfid);
   }
+}
+
+void Directories::begin_short_listing(const Gfid& gfid) {
+  constexpr std::size_t short_listing_entries = 64;
+  // A brick that does not answer must not hold up lookups that do not need it.
+  constexpr Nanos short_listing_wait = std::chrono::milliseconds(250);
+  history_of(gfid).has_tried_short_listing = true;
+  short_listings_[gfid] = self_.lane().now() + short_listing_wait;
+  nursery_.spawn([this, gfid] {
+    acquire(gfid, short_listing_entries);
+    short_listings_.erase(gfid);
+    idle_.notify_all();
+  });
+}
+
+/// A program that looks up names in one subdirectory after another will probably search the others.
+void Directories::list_siblings(const Gfid& gfid) {
+  constexpr std::size_t searched_min = 3, siblings_max = 32, requests_max = 192;
+  const Object* object = cache_.object(gfid);
+  const Directory* parent = object ? cache_.complete_directory(object->parent) : nullptr;
+  if (!parent) return;
+  if (std::exchange(searched_parent_, parent->gfid) != parent->gfid) searched_siblings_ = 0;
+  const std::vector<Gfid>& siblings = parent->subdirectories;
+  if (++searched_siblings_ != searched_min || siblings.size() > siblings_max ||
+      siblings.size() * leases_.brick_count() > requests_max)
+    return;
+  for (const Gfid& sibling : siblings)
+    if (cache_.object(sibling) && may_acquire(sibling) &&
+        !history_of(sibling).has_tried_short_listing)
+      begin_short_listing(sibling);
 }
 
 void Directories::wait_for_short_listing(const Gfid& gfid) {

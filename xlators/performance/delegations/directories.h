@@ -92,6 +92,8 @@ class Directories {
   void pause(const Gfid& gfid);
   void forget_misses(const Gfid& gfid);
   bool count_miss_of_client();
+  void begin_short_listing(const Gfid& gfid);
+  void list_siblings(const Gfid& gfid);
   bool wants_write(const Gfid& gfid) const;
   /// listed  if not null, the ACQUIRE may be attached to a listing, which is then stored here
   bool request(Id id, const Gfid& gfid, std::size_t limit, bool is_write,
@@ -117,7 +119,9 @@ class Directories {
   std::deque<Nanos> miss_times_;  ///< The latest misses in any directory.
   /// The short listings that are under way, and until when lookups wait for each.
   std::map<Gfid, Nanos> short_listings_;
-  std::set<Id> returning_;    ///< Dropped, but still needed on the bricks.
+  Gfid searched_parent_;  ///< The parent of the last directories that misses have listed.
+  std::uint32_t searched_siblings_ = 0;  ///< The number of these directories.
+  std::set<Id> returning_;               ///< Dropped, but still needed on the bricks.
   std::set<Id> unconfirmed_;  ///< Logged directories that the bricks have not granted yet.
   Nanos last_mkdir_ = Nanos::min(), last_change_ = Nanos::min(), writing_until_ = Nanos::min();
   bool has_expiry_timer_ = false;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "protocol/compound_steps.h"
 #include "protocol/fops/slow_clock.h"
 
@@ -79,9 +80,16 @@ void OwnChange::attributes_set(const Iatt& stat) {
 /// A brick may change the attributes after the write: it runs an attached setattr, and it clears
 /// set-ID bits.
 void OwnChange::written(const Write& op, const Write::Reply& reply) {
-  if (!op.xdata.contains(compound_keys::then_setattr) &&
-      (reply.poststat.mode & (S_ISUID | S_ISGID)) == 0)
-    attributes_set(reply.poststat);
+  const Iatt& stat = reply.poststat;
+  Object* object = stat.is_valid() ? cache_.object(stat.gfid) : nullptr;
+  if (!object || op.xdata.contains(compound_keys::then_setattr) ||
+      (stat.mode & (S_ISUID | S_ISGID)) != 0)
+    return;
+  if (cache_.activity.is_alone(object_key(stat.gfid), began_)) return attributes_set(stat);
+  if (const std::optional<Iatt> merged = cache_.activity.merge_write(stat, object->covered_since)) {
+    reached("delegations: the attributes after overlapping writes are cached");
+    cache_.set_stat(*object, *merged);
+  }
 }
 
 void OwnChange::added(const Loc& loc, const Iatt& stat, const Iatt& postparent) {

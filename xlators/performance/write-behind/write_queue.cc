@@ -16,6 +16,9 @@ constexpr Nanos retry_after = std::chrono::seconds(1);
 /// Bounds the fibers of a file, and the time that the search for overlaps takes.
 constexpr std::size_t chunks_max = 256;
 
+/// A program that writes less than this often has more to write, such as the data after a header.
+constexpr std::size_t short_write_bytes = 4096;
+
 using append_keys::is_append;
 
 }  // namespace
@@ -45,6 +48,7 @@ Range WriteQueue::order_range(const Write& op) const {
 }
 
 void WriteQueue::add(const Call& call, const Write& op) {
+  const bool lingers = should_linger(op);
   is_sync_disturbed_ |= syncs_ > 0;
   unwritten_ += op.data.size();
   outlet_.unwritten_total += op.data.size();
@@ -66,7 +70,44 @@ void WriteQueue::add(const Call& call, const Write& op) {
   std::vector<Writer>& others = last.other_writers;
   if (op.fd != last.op.fd && std::ranges::find(others, op.fd, &Writer::fd) == others.end())
     others.push_back({.fd = op.fd, .pid = call.pid});
+  if (lingers) linger(last);
   dispatch();
+}
+
+/// The writes that continue a short extension of the file would have to wait for its reply. An
+/// append is usually a whole record, for which another client may be waiting.
+bool WriteQueue::should_linger(const Write& op) const {
+  constexpr Nanos memory = std::chrono::seconds(1);
+  return empty() && !is_append(op) && op.data.size() < short_write_bytes &&
+         op.offset + op.data.size() > known_size_ &&
+         outlet_.split_write_at > outlet_.queue_lane().now() - memory;
+}
+
+/// Holds the only chunk back for a moment, unless a fop waits for it.
+void WriteQueue::linger(Chunk& chunk) {
+  static constexpr Nanos linger_max = std::chrono::milliseconds(2);
+  reached("write-behind: a short write waits for its continuation");
+  chunk.lingers = true;
+  ++waiters_;
+  outlet_.spawn([this, keep = InodePtr(&inode_), number = chunk.number] {
+    const auto is_sent = [&] { return waiting_.empty() || waiting_.front().number != number; };
+    changed_.wait_until(is_sent, outlet_.queue_lane().now() + linger_max);
+    --waiters_;
+    if (is_sent()) return;
+    waiting_.front().lingers = false;
+    dispatch();
+  });
+}
+
+/// Sends all that can be sent. The caller decrements urgent_waiters_ when it has finished waiting.
+void WriteQueue::send_urgently() {
+  ++urgent_waiters_;
+  dispatch();
+  if (waiting_.empty() || in_flight_.empty()) return;
+  const Write& sent = in_flight_.back().op;
+  if (sent.data.size() < short_write_bytes &&
+      sent.offset + sent.data.size() == waiting_.front().op.offset)
+    outlet_.split_write_at = outlet_.queue_lane().now();
 }
 
 /// The appends of several processes merge too, or a shared log would take a round trip for each
@@ -97,8 +138,7 @@ const WriteQueue::Chunk* WriteQueue::conflict(const Range& range, std::uint64_t 
 Result<Void> WriteQueue::wait_written(const Range& range) {
   const std::uint64_t before = next_number_;
   Result<Void> outcome;
-  ++urgent_waiters_;
-  dispatch();
+  send_urgently();
   while (const Chunk* chunk = conflict(range, before)) {
     if (chunk->has_failed()) {
       outcome = std::unexpected(*chunk->failure);
@@ -114,8 +154,7 @@ Result<Void> WriteQueue::wait_written(const Range& range) {
 }
 
 bool WriteQueue::wait_until_sent() {
-  ++urgent_waiters_;
-  dispatch();
+  send_urgently();
   const Wake wake = changed_.wait_until(
       [this] { return waiting_.empty() || has_failed() || !is_synced_alone(); });
   // The fibers of the last writes need a few turns of the lane to reach the connections.
@@ -190,7 +229,7 @@ bool WriteQueue::may_follow(Chunks::const_iterator chunk) const {
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
   constexpr std::uint64_t worthwhile_bytes = 128 << 10;
   if (urgent_waiters_ > 0 || std::next(chunk) != waiting_.end()) return false;
-  if (in_flight_.empty() && policy_.trickles) return false;
+  if (in_flight_.empty() && policy_.trickles && !chunk->lingers) return false;
   return chunk->data.size() <
          std::min(policy_.aggregate_size, std::max(worthwhile_bytes, in_flight_bytes_));
 }

@@ -53,6 +53,8 @@ class Outlet {
 
   /// Bytes acknowledged and not written, in all queues. The queues keep the count.
   std::uint64_t unwritten_total = 0;
+  /// When a fop last had to wait for a short write and then for the write that continued it.
+  Nanos split_write_at = Nanos::min();
 
  protected:
   ~Outlet() = default;
@@ -148,6 +150,7 @@ class WriteQueue final : public Slot {
     bool is_given_up = false;
     bool is_stream = false;  ///< It is sent with stream_keys::stream, and a write may follow it.
     bool follows = false;    ///< It is sent with stream_keys::follows.
+    bool lingers = false;    ///< It waits briefly for a write that continues it.
     bool has_failed() const { return failure && !is_given_up; }
   };
   using Chunks = std::list<Chunk>;
@@ -161,6 +164,9 @@ class WriteQueue final : public Slot {
   bool may_follow(Chunks::const_iterator chunk) const;
   bool is_held_back(Chunks::const_iterator chunk) const;
   bool is_collecting() const;
+  bool should_linger(const Write& op) const;
+  void linger(Chunk& chunk);
+  void send_urgently();
   void give_up(Chunk& chunk);
   void dispatch();
   void send(Chunks::iterator chunk);
@@ -188,7 +194,7 @@ class WriteQueue final : public Slot {
   int flushes_ = 0;
   int syncs_ = 0;
   bool is_sync_disturbed_ = false, was_sync_disturbed_ = false;
-  int waiters_ = 0;  // fibers in wait_for_room(), wait_for_flushes() and wait_until_empty()
+  int waiters_ = 0;  // fibers that wait without urgency
   Condition changed_;
 };
 

@@ -84,7 +84,8 @@ TEST_P(AttachedLayoutTest, AClientThatMissesOftenAcquiresASmallDirectoryWithItsF
       waits.push_back(time_of(look_up_all) / trip);
     }
     EXPECT_EQ(waits.front(), files);
-    EXPECT_EQ(waits.back(), 1);
+    EXPECT_EQ(waits[3], 1);
+    EXPECT_EQ(waits.back(), 0) << "it was acquired together with an earlier sibling";
     this_fiber::sleep_for(3s);
     fill(other, "late", files);
     this_fiber::sleep_for(3s);

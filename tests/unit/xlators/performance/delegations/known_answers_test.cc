@@ -2,6 +2,7 @@
 #include <sys/xattr.h>
 
 #include <cstdint>
+#include <fstream>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -55,6 +56,83 @@ TEST_F(KnownAnswersTest, TheAttributesFromAWriteToReplicasAreCached) {
 
 TEST_F(KnownAnswersTest, TheAttributesFromAWriteToFragmentsAreCached) {
   with_directory("4+2", [&](App& app, App& other) { expect_cached_attributes(app, other); });
+}
+
+TEST_F(KnownAnswersTest, TheAttributesAfterOverlappingWritesAreThoseOfTheLatest) {
+  with_directory("replica3", [&](App& app, App& other) {
+    const Loc file = app.at("d/f0");
+    const FdPtr fd = app.send(Open{.loc = file, .flags = O_RDWR | O_DSYNC}).fd;
+    app.write(fd, "abcd");
+    // Returns the round trips of a stat after two writes whose replies arrive in reverse order.
+    const auto stat_after_writes = [&](std::uint64_t second_offset) {
+      for (std::size_t brick = 0; brick < 3; ++brick)
+        tap(app, brick).on_reply = [writes = 0](std::string_view fop, Dict&) mutable {
+          if (fop == Write::name && writes++ == 0) this_fiber::sleep_for(5 * trip);
+        };
+      const Payload data(IoBuf::copy_of(std::string("y")));
+      Nursery beside;
+      beside.spawn([&] { app.send(Write{.fd = fd, .offset = 0, .data = data}); });
+      this_fiber::sleep_for(2 * trip);
+      app.send(Write{.fd = fd, .offset = second_offset, .data = data});
+      beside.join();
+      Iatt seen;
+      const std::int64_t trips = trips_of([&] { seen = app.send(Stat{.loc = file}).stat; });
+      const Iatt stored = other.stat("d/f0");
+      EXPECT_EQ(seen.size, stored.size);
+      EXPECT_EQ(seen.mtime, stored.mtime);
+      EXPECT_EQ(seen.ctime, stored.ctime);
+      return trips;
+    };
+    EXPECT_EQ(stat_after_writes(2), 0);
+    EXPECT_EQ(stat_after_writes(4), 1);
+  });
+}
+
+TEST_F(KnownAnswersTest, TheFirstOpenOfAListedFileTakesOneRoundTrip) {
+  with_directory("replica3", [&](App& app, App&) {
+    const Loc file = app.at("d/f0");
+    EXPECT_EQ(trips_of([&] { app.send(Open{.loc = file, .flags = O_RDWR}); }), 1);
+  });
+}
+
+TEST_F(KnownAnswersTest, TheFirstOpenOfAListedFileReportsASplitBrain) {
+  with_directory("replica3", [&](App& app, App&) {
+    const Loc file = app.at("d/f0");
+    std::string blame(12, '\0');
+    blame[3] = 1;
+    for (std::size_t brick = 0; brick < 3; ++brick) {
+      const std::string path = volume.bricks[brick].path + "/d/f0";
+      std::ofstream(path) << brick;
+      for (const std::size_t blamed : {(brick + 1) % 3, (brick + 2) % 3}) {
+        const std::string name = fmt::format("trusted.afr.v-client-{}", blamed);
+        ASSERT_EQ(::setxattr(path.c_str(), name.c_str(), blame.data(), blame.size(), 0), 0);
+      }
+    }
+    const Result<Open::Reply> opened = app.attempt(Open{.loc = file, .flags = O_RDWR});
+    EXPECT_EQ(opened ? Errno::ok : opened.error().code, Errno::io);
+  });
+}
+
+TEST_F(KnownAnswersTest, AHeaderWaitsBrieflyForItsDataOnceThatHasCostARoundTrip) {
+  with_directory("replica3", [&](App& app, App& other) {
+    const FdPtr fd = app.send(Open{.loc = app.at("d/f0"), .flags = O_WRONLY}).fd;
+    std::string content = "x";
+    const auto extend = [&](const std::string& text) {
+      app.send(Write{.fd = fd, .offset = content.size(), .data = Payload(IoBuf::copy_of(text))});
+      content += text;
+    };
+    const auto commit = [&] {
+      extend("header");
+      this_fiber::sleep_for(100us);
+      extend("data");
+      app.send(Fsync{.fd = fd});
+    };
+    EXPECT_GE(trips_of(commit), 2);
+    EXPECT_EQ(trips_of(commit), 1);
+    extend("alone");
+    this_fiber::sleep_for(trip);
+    EXPECT_EQ(other.read("d/f0"), content);
+  });
 }
 
 TEST_F(KnownAnswersTest, AnAppendToAClosedFileTakesTwoRoundTrips) {
