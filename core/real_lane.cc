@@ -49,6 +49,27 @@ bool is_asleep(pid_t thread) {
   return state == std::string_view::npos || !stat.substr(state + 2).starts_with('R');
 }
 
+/// A polling thread that yields to a program that computes misses its events for a whole time
+/// slice, whereas they would wake it from a sleep. If that happens often, polling pauses.
+class LostSlices {
+ public:
+  bool may_poll(Nanos now) const { return now >= paused_until_; }
+  void record_yield(Nanos length, Nanos now) {
+    if (length < slice_min)
+      short_yields_ = std::min(short_yields_ + 1, rare_after);
+    else if (std::exchange(short_yields_, 0) < rare_after)
+      paused_until_ = now + std::min(pause_factor * length, pause_max);
+  }
+
+ private:
+  static constexpr Nanos slice_min = std::chrono::microseconds(700);
+  static constexpr Nanos pause_max = std::chrono::seconds(1);
+  static constexpr int rare_after = 32, pause_factor = 50;
+
+  int short_yields_ = rare_after;  ///< Since the last lost slice.
+  Nanos paused_until_{0};
+};
+
 }  // namespace
 
 RealLane::RealLane() : wakeup_fd_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
@@ -180,7 +201,9 @@ bool RealLane::busy_poll_finds_nothing() {
   if (empty_polls_ >= empty_polls_max && ++empty_polls_ < empty_polls_max + pause_between)
     return true;
   constexpr Nanos used_by_others = std::chrono::microseconds(40);
+  thread_local LostSlices lost_slices;
   Nanos before = now();
+  if (!lost_slices.may_poll(before)) return true;
   const Nanos end = std::min(before + busy_poll_time_, next_timer());
   do {
     if (!poll_sources()) poll(Nanos(0));
@@ -190,7 +213,9 @@ bool RealLane::busy_poll_finds_nothing() {
     }
     ::sched_yield();
     const Nanos after = now();
-    if (after - std::exchange(before, after) > used_by_others) return true;
+    const Nanos lost = after - std::exchange(before, after);
+    lost_slices.record_yield(lost, after);
+    if (lost > used_by_others) return true;
   } while (before < end);
   empty_polls_ = empty_polls_ < empty_polls_max ? empty_polls_ + 1 : empty_polls_max;
   return true;
@@ -349,9 +374,14 @@ bool RealLane::is_short_of_processors() {
 
 void RealLane::run_offloaded_brief(Task& work) {
   Fiber& fiber = this_fiber::get();
-  std::uint64_t mine = ++brief_count_;
+  std::uint64_t mine = brief_count_ + 1;
+  std::atomic_ref(brief_count_).store(mine, std::memory_order_relaxed);
   brief_.store(mine);
-  if (standby_asleep_.load()) standby_wakeup_.notify_one();
+  if (standby_asleep_.load()) {
+    // The standby holds the mutex from its last look at brief_ until it waits.
+    std::unique_lock(standby_mutex_).unlock();
+    standby_wakeup_.notify_one();
+  }
   work();
   if (brief_.compare_exchange_strong(mine, 0)) return;
   leave_thread(fiber, [this, &fiber] { hand_in(fiber); });
@@ -414,10 +444,11 @@ TakeoverCheckRate takeover_check_rate;  // of all lanes of the process: they sha
 
 /// True when this thread has taken the lane; false when the lane ends.
 bool RealLane::watch(std::unique_lock<std::mutex>& lock) {
-  constexpr int idle_rounds_max = 50;
+  // A round costs about as much as being woken for the next call.
+  constexpr int idle_rounds_max = 3;
   // A thread that waits for a processor, or uses one, gains nothing from a take-over for a while.
   constexpr int runnable_rounds_max = 25;
-  std::uint64_t seen = 0;
+  std::uint64_t seen = 0, calls_seen = 0;
   int idle_rounds = 0, stuck_rounds = 0;
   // Once the lane has ended, its last runner may be gone.
   while (!standby_stop_ && !ended_) {
@@ -440,7 +471,8 @@ bool RealLane::watch(std::unique_lock<std::mutex>& lock) {
       takeover_check_rate.was_stuck();
       return true;
     }
-    idle_rounds = now_in == seen ? idle_rounds + 1 : 0;
+    const std::uint64_t calls = std::atomic_ref(brief_count_).load(std::memory_order_relaxed);
+    idle_rounds = std::exchange(calls_seen, calls) == calls ? idle_rounds + 1 : 0;
     seen = now_in;
   }
   return false;
