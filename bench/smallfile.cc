@@ -4,7 +4,8 @@
 //     smallfile PHASE DIR FILES THREADS BYTES
 //
 // PHASE   create, list (what ls -l does), read, append (BYTES more), rename (f0 to f0.new ...) and
-//         delete (of what rename left), in this order; mkdir, rmdir (f0.dir ...) without files
+//         delete (of what rename left), in this order; mkdir, rmdir (f0.dir ...) without files;
+//         miss (looks up names that do not exist)
 // FILES   in total; each thread works in a folder of its own below DIR
 // BYTES   that a file is made with
 //
@@ -87,6 +88,12 @@ void remove_folder(const std::string& path, std::string&) {
   if (::rmdir(name.c_str()) != 0) die("cannot remove", name);
 }
 
+void look_up_missing(const std::string& path, std::string&) {
+  const std::string name = path + ".missing";
+  if (::access(name.c_str(), F_OK) == 0) errno = EEXIST;
+  if (errno != ENOENT) die("expected no file at", name);
+}
+
 /// What one thread does, and how it went.
 struct Work {
   std::string folder;
@@ -142,10 +149,11 @@ void list(Work& work) {
 using Phase = void (*)(Work& work);
 
 const std::map<std::string_view, Phase> phases = {
-    {"create", each_file<create>},     {"list", list},
-    {"read", each_file<read_back>},    {"append", each_file<append>},
-    {"rename", each_file<rename_one>}, {"delete", each_file<delete_one>},
-    {"mkdir", each_file<make_folder>}, {"rmdir", each_file<remove_folder>},
+    {"create", each_file<create>},        {"list", list},
+    {"read", each_file<read_back>},       {"append", each_file<append>},
+    {"rename", each_file<rename_one>},    {"delete", each_file<delete_one>},
+    {"mkdir", each_file<make_folder>},    {"rmdir", each_file<remove_folder>},
+    {"miss", each_file<look_up_missing>},
 };
 
 void run(Phase phase, Work& work, std::barrier<>& start) {
@@ -190,7 +198,7 @@ int main(int argc, char** argv) {
   if (phase == phases.end()) {
     std::fprintf(stderr,
                  "usage: smallfile PHASE DIR FILES THREADS BYTES, with PHASE one of "
-                 "create list read append rename delete mkdir rmdir\n");
+                 "create list read append rename delete mkdir rmdir miss\n");
     return 2;
   }
   const long threads = number(argv[4], 1);
