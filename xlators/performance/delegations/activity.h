@@ -32,8 +32,8 @@ class Activity {
   /// Whether no other direct change has overlapped the one that began at `began`.
   bool is_alone(Key key, Tick began) const;
   /// Records the attributes after a write that is about to end. Returns those after all writes that
-  /// have overlapped, if this is the last, all began after `since`, none has changed the size or the
-  /// allocation that another has seen, and nothing else has changed the object meanwhile.
+  /// have overlapped, if this is the last, all began after `since`, none has changed the size or
+  /// the allocation that another has seen, and nothing else has changed the object meanwhile.
   std::optional<Iatt> merge_write(const Iatt& stat, Tick since);
   /// Whether the reply to a request that was sent at `sent` shows all of this client's changes.
   bool is_unchanged_since(Key key, Tick sent) const {
