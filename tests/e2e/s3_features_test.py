@@ -219,6 +219,53 @@ def test_a_deletion_into_the_trash_survives_a_power_loss(box):
     assert len(os.listdir(mount / ".trashcan/bucket")) == 4
 
 
+def delete_listed(client, *keys):
+    """Returns the keys that DeleteObjects reports as deleted."""
+    objects = "".join(f"<Object><Key>{key}</Key></Object>" for key in keys)
+    body = f"<Delete><Quiet>true</Quiet>{objects}</Delete>".encode()
+    return set(keys) - set(client.expect(200, "POST", "/bucket", body, query={"delete": ""}).texts("Key"))
+
+
+@kinds.for_kinds("distribute", "replica3", "disperse")
+def a_request_that_finds_its_work_done_makes_it_durable(box, kind):
+    """The mount stands for an earlier request that has made the change and failed before its sync."""
+    volume = DiskVolume.on_disks(box.node(), kind)
+    _, client = s3.with_bucket(volume)
+    bricks, lost = range(len(volume.bricks)), []
+    for key in ("a/kept", "a/single", "a/listed", "b/below"):
+        client.put(f"/bucket/{key}")
+    for command, request, path, exists in (
+        ("rm bucket/a/single", lambda: client.delete("/bucket/a/single"), "bucket/a/single", False),
+        ("rm bucket/a/listed", lambda: delete_listed(client, "a/listed"), "bucket/a/listed", False),
+        ("rm -r bucket/b", lambda: client.delete("/bucket/b/below"), "bucket/b/below", False),
+        ("install -d -o 1000 bucket/c; sync bucket", lambda: client.delete("/bucket/c/"), "bucket/c", False),
+        ("install -d -o 1000 second", lambda: client.expect(200, "PUT", "/second"), "second", True),
+    ):
+        mount = volume.node.mount(volume.node, volume.name)
+        volume.wait_for_bricks(mount, len(bricks))
+        wait_for("the gateway", lambda: client.request("DELETE", "/bucket", query={"tagging": ""}).status == 204)
+        run(["sh", "-ec", f'cd "$0"; {command}', mount.path])
+        mount.unmount()
+        request()
+        volume.lose_power(*bricks)
+        volume.restore_power(*bricks)
+        if sum((brick / path).exists() != exists for brick in volume.bricks) >= len(bricks) / 2:
+            lost.append(path)
+    assert not lost, lost
+
+
+def test_only_the_deletions_of_missing_keys_need_every_subvolume(box):
+    volume, _ = box.mounted_volume(bricks=2)
+    _, client = s3.with_bucket(volume)
+    for number in range(20):
+        client.put(f"/bucket/{number}")
+    missing, present, *_ = os.listdir(volume.bricks[1] / "bucket")
+    client.delete(f"/bucket/{missing}")
+    volume.kill_brick()
+    client.expect(503, "DELETE", f"/bucket/{missing}")
+    assert delete_listed(client, missing, present) == {present}
+
+
 def upload_in_parts(client, path):
     upload = client.create_upload(path)
     client.complete_upload(path, upload, [client.put_part(path, upload, number, bytes(5 * MIB)) for number in (1, 2)])

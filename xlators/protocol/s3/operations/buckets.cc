@@ -90,6 +90,8 @@ Result<Void> create_bucket(Exchange& exchange) {
   }
   if (!existing || !existing->stat.is_dir() || existing->stat.uid != files.call().uid)
     return refuse(codes::bucket_already_exists, "The name is taken. Choose another one.");
+  // A bucket that existed may come from a request that failed before its sync.
+  TRY_VOID(files.sync_path_once(existing->inode));
   exchange.response.headers.add("Location", "/" + name);
   return exchange.response.send_empty(200);
 }

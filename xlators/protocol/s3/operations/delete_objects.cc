@@ -1,4 +1,5 @@
 // DeleteObject and DeleteObjects.
+#include <algorithm>
 #include <set>
 
 #include "xlators/protocol/s3/errors.h"
@@ -14,16 +15,16 @@ using PathSet = std::set<std::vector<std::string>>;
 
 /// A key that cannot exist counts as deleted.
 /// emptied  gets the path that may need pruning
-Result<Void> delete_key(const Bucket& bucket, std::string_view text,
-                        const DeleteCondition& condition, PathSet& emptied) {
+Result<Absence> delete_key(const Bucket& bucket, std::string_view text,
+                           const DeleteCondition& condition, PathSet& emptied) {
   const Result<Key> key = Key::parse(text);
-  if (!key) return Void{};
-  TRY_VOID(remove_object(bucket, *key, condition));
+  if (!key) return Absence::durable;
+  TRY(const Absence absence, remove_object(bucket, *key, condition));
   emptied.insert(prune_path(*key));
-  return Void{};
+  return absence;
 }
 
-Result<Void> delete_listed(const Bucket& bucket, const XmlElement& object, PathSet& emptied) {
+Result<Absence> delete_listed(const Bucket& bucket, const XmlElement& object, PathSet& emptied) {
   TRY_VOID(check_version_id(object.text_of("VersionId")));
   TRY(const DeleteCondition condition,
       DeleteCondition::parse(object.text_of("ETag"), object.text_of("Size"),
@@ -44,6 +45,16 @@ Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root)
   return objects;
 }
 
+/// One sync serves all keys that need one. If it fails, they get its error.
+void sync_outcomes(const Bucket& bucket, std::vector<Result<Absence>>& outcomes) {
+  const auto needs_sync = [](const Result<Absence>& one) {
+    return one && *one == Absence::needs_sync;
+  };
+  if (std::ranges::none_of(outcomes, needs_sync)) return;
+  if (const Result<Void> synced = sync_removals(bucket); !synced)
+    std::ranges::replace_if(outcomes, needs_sync, Result<Absence>(std::unexpected(synced.error())));
+}
+
 }  // namespace
 
 Result<Void> delete_object(Exchange& exchange) {
@@ -55,8 +66,9 @@ Result<Void> delete_object(Exchange& exchange) {
       DeleteCondition::parse(headers.find("if-match"), headers.find("x-amz-if-match-size"),
                              headers.find("x-amz-if-match-last-modified-time")));
   PathSet emptied;
-  TRY_VOID(delete_key(bucket, exchange.request.key, condition, emptied));
+  TRY(const Absence absence, delete_key(bucket, exchange.request.key, condition, emptied));
   for (const auto& path : emptied) bucket.prune(path);
+  if (absence == Absence::needs_sync) TRY_VOID(sync_removals(bucket));
   return exchange.response.send_empty(204);
 }
 
@@ -64,7 +76,7 @@ Result<Void> delete_objects(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const XmlElement root, parse_xml(exchange.document, "Delete"));
   TRY(const std::vector<const XmlElement*> objects, objects_to_delete(root));
-  std::vector<Result<Void>> outcomes(objects.size());
+  std::vector<Result<Absence>> outcomes(objects.size());
   TRY_VOID(exchange.response.keep_client_waiting([&] {
     PathSet emptied;
     Result<Void> done = for_each_in_parallel(objects.size(), [&](std::size_t i) {
@@ -72,6 +84,7 @@ Result<Void> delete_objects(Exchange& exchange) {
       return Void{};
     });
     for (const auto& path : emptied) bucket.prune(path);
+    sync_outcomes(bucket, outcomes);
     return done;
   }));
   const bool is_quiet = lowercase(trim(root.text_of("Quiet").value_or(""))) == "true";

@@ -15,25 +15,28 @@ Result<Void> drop_directory_object(const Files& files, const Node& directory) {
     TRY_VOID(files.replace_xattr(directory.inode, xattrs::implicit, "1"));
   if (!directory.xattrs.contains(xattrs::metadata)) return Void{};
   TRY_VOID(files.replace_xattr(directory.inode, xattrs::metadata, ""));
-  TRY_VOID(files.replace_xattr(directory.inode, xattrs::tags, ""));
-  return files.sync(directory.inode);
+  return files.replace_xattr(directory.inode, xattrs::tags, "");
 }
 
-Result<Void> remove_in(const Files& files, const InodePtr& directory, const Key& key,
-                       const DeleteCondition& condition) {
+Result<Absence> remove_in(const Files& files, const InodePtr& directory, const Key& key,
+                          const DeleteCondition& condition) {
   TRY(const std::optional<Node> node,
       files.find(directory, key.name(), {xattrs::metadata, xattrs::implicit, keys::acl_access}));
-  if (!node || node->stat.type() != (key.is_directory() ? S_IFDIR : S_IFREG)) return Void{};
+  if (!node || node->stat.type() != (key.is_directory() ? S_IFDIR : S_IFREG))
+    return Absence::needs_sync;
   if (condition.is_set()) {
     TRY(const std::optional<ObjectMetadata> metadata, visible_metadata(files, *node));
-    if (!metadata) return Void{};
+    if (!metadata) return Absence::needs_sync;
     TRY_VOID(condition.check(*metadata));
   }
-  if (key.is_directory()) return drop_directory_object(files, *node);
+  if (key.is_directory()) {
+    TRY_VOID(drop_directory_object(files, *node));
+    return Absence::needs_sync;
+  }
   Unlink op{.loc = Loc::of(directory, key.name())};
   op.xdata.set_int(unlink_keys::durable_unlink, 1);
   TRY_VOID(files.send(std::move(op)));
-  return Void{};
+  return Absence::durable;
 }
 
 struct Leftovers {
@@ -73,17 +76,27 @@ Result<Leftovers> find_leftovers(const Bucket& bucket) {
 
 }  // namespace
 
-Result<Void> remove_object(const Bucket& bucket, const Key& key, const DeleteCondition& condition) {
+Result<Absence> remove_object(const Bucket& bucket, const Key& key,
+                              const DeleteCondition& condition) {
   TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
-  if (!directory) return Void{};
-  const auto remove = [&](const Files& files) {
-    return remove_in(files, directory->inode, key, condition);
+  if (!directory) return Absence::needs_sync;
+  Absence absence = Absence::needs_sync;
+  const auto remove = [&](const Files& files) -> Result<Void> {
+    TRY(absence, remove_in(files, directory->inode, key, condition));
+    return Void{};
   };
   Result<Void> outcome = condition.is_set() || key.is_directory()
                              ? bucket.files().with_lock(directory->inode, key.name(), remove)
                              : remove(bucket.files());
-  if (!outcome && is_gone(outcome.error())) return Void{};
-  return outcome;
+  if (!outcome && !is_gone(outcome.error())) return std::unexpected(outcome.error());
+  return absence;
+}
+
+// The sync of any directory commits each brick's journal. That of a key may be pruned at any time.
+Result<Void> sync_removals(const Bucket& bucket) {
+  Result<Void> synced = bucket.files().sync(bucket.node().inode);
+  if (!synced) TRY_VOID(bucket.check_exists());
+  return synced;
 }
 
 std::vector<std::string> prune_path(const Key& key) {
