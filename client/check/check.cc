@@ -89,15 +89,15 @@ class Passes {
   }
 
   /// The passes over the bricks and over the names each count as one half.
-  void advance(double pass_done) {
+  Result<Void> advance(double pass_done) {
     const double done = ((ahead_ ? 1 : 0) + std::min(pass_done, 0.99)) / 2;
     permille_ = static_cast<std::uint64_t>(1000 * done);
-    if (volume_.top().lane().now() >= published_at_ + settings_.position_interval)
-      publish_position();
+    if (volume_.top().lane().now() < published_at_ + settings_.position_interval) return Void{};
+    return publish_position();
   }
 
-  void publish_position() {
-    if (!settings_.on_position) return;
+  Result<Void> publish_position() {
+    if (!settings_.on_position) return Void{};
     published_at_ = volume_.top().lane().now();
     if (!is_resumable()) return settings_.on_position(permille_, std::nullopt);
     Position position{.premises = premises_,
@@ -110,21 +110,21 @@ class Passes {
                       .young = summary_.young};
     for (const BrickScan& scan : scans_) position.scans.push_back(scan.settled);
     for (const auto& [gfid, path] : wrong_sizes_) position.wrong_sizes.push_back({gfid, path});
-    settings_.on_position(permille_, position);
+    return settings_.on_position(permille_, position);
   }
 
   /// Call this before a directory gets its handle. The walk may have passed that handle, and a
   /// later run would find nothing wrong with the directory, so it would never scan the entries.
   /// Until settle(), such a run therefore scans this brick from its beginning.
-  void unsettle(BrickScan& scan) {
-    if (std::exchange(scan.is_unsettled, true)) return;
+  Result<Void> unsettle(BrickScan& scan) {
+    if (std::exchange(scan.is_unsettled, true)) return Void{};
     scan.settled = {};
-    publish_position();
+    return publish_position();
   }
 
-  void settle(BrickScan& scan) {
+  Result<Void> settle(BrickScan& scan) {
     scan.settled = static_cast<const ScanPosition&>(scan);
-    if (std::exchange(scan.is_unsettled, false)) publish_position();
+    return std::exchange(scan.is_unsettled, false) ? publish_position() : Void{};
   }
 
   /// The handles of one brick of each subvolume approximate the names of the volume.
@@ -177,8 +177,7 @@ class Passes {
       for (const Gfid& gfid : std::set(directories.begin(), directories.end()))
         TRY_VOID(scan_from(scan, {.gfid = gfid, .is_single = true}));
     } while (!scan.restored.empty());
-    settle(scan);
-    return Void{};
+    return settle(scan);
   }
 
   Result<Void> scan_from(BrickScan& scan, const ScanRequest& first) {
@@ -201,10 +200,10 @@ class Passes {
       if (first.is_single) continue;
       scan.next = next;
       scan.handles += reply->step.objects;
-      settle(scan);
+      TRY_VOID(settle(scan));
       const std::uint32_t slowest =
           std::ranges::min_element(scans_, {}, &BrickScan::position)->position();
-      advance(static_cast<double>(slowest) / HandleWalk::positions);
+      TRY_VOID(advance(static_cast<double>(slowest) / HandleWalk::positions));
       settings_.on_progress(
           fmt::format("Scanning bricks: {}%", slowest * 100 / HandleWalk::positions));
     }
@@ -215,7 +214,7 @@ class Passes {
     std::vector<Suspect> others;
     for (Suspect& suspect : suspects) {
       if (!suspect.gfid.is_null()) handleless_.insert({suspect.gfid});
-      if (suspect.is_directory) unsettle(scan);
+      if (suspect.is_directory) TRY_VOID(unsettle(scan));
       if (!suspect.is_directory || suspect.gfid.is_null()) {
         others.push_back(std::move(suspect));
         continue;
@@ -320,7 +319,7 @@ class Passes {
         TRY_VOID(resolve_names(std::move(replies[i]->step)));
         TRY_VOID(check_stripes(batch[i]));
       }
-      advance(static_cast<double>(summary_.objects) / expected);
+      TRY_VOID(advance(static_cast<double>(summary_.objects) / expected));
       settings_.on_progress(fmt::format("Checking names: {} objects", summary_.objects));
     }
     return Void{};
@@ -370,7 +369,7 @@ class Passes {
     for (std::optional<Gfid> next = next_shards_; next;) {
       request.first = next_shards_ = *next;
       const std::uint32_t percent = HandleWalk::position_of(*next) * 100 / HandleWalk::positions;
-      advance(1);
+      TRY_VOID(advance(1));
       settings_.on_progress(fmt::format("Checking shards: {}%", percent));
       const auto reply = ask<ShardsReply>(volume_.top(), volume_.call(), list_shards_ipc, request);
       if (!reply) return resolver_.add_failure("/.shard", reply.error());

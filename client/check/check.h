@@ -27,8 +27,9 @@ struct Settings {
   std::function<void(const std::string&)> on_problem;
   std::function<void(const std::string&)> on_progress = [](const std::string&) {};
   /// Receives the progress in thousandths, and the position if a later run may continue from it.
-  /// Each call invalidates the earlier positions. It must not suspend.
-  std::function<void(std::uint64_t, const std::optional<Position>&)> on_position = {};
+  /// Each call invalidates the earlier positions, and ends the check with its error if it cannot.
+  /// It must not suspend.
+  std::function<Result<Void>(std::uint64_t, const std::optional<Position>&)> on_position = {};
   Nanos position_interval = std::chrono::seconds(2);
   /// Is ignored unless it fits this check and the volume's bricks.
   std::optional<Position> earlier_position = {};

@@ -178,7 +178,8 @@ class CheckFiles {
     return position ? std::optional(*std::move(position)) : std::nullopt;
   }
 
-  void write(std::uint64_t permille, const std::optional<Position>& position, Nanos now) {
+  /// errors  an outdated position can be neither replaced nor removed
+  Result<Void> write(std::uint64_t permille, const std::optional<Position>& position, Nanos now) {
     if (!first_) first_ = {permille, now};
     const auto seconds =
         static_cast<std::uint64_t>((now - first_->second) / std::chrono::seconds(1));
@@ -189,18 +190,30 @@ class CheckFiles {
     if (code == Errno::ok && position)
       code = replace_file(position_path_, *to_xdata(*position).get_bytes(message_key),
                           SyncPolicy::none);
-    if (code != Errno::ok || !position) ::unlink(position_path_.c_str());  // it is outdated
     if (code != Errno::ok)
       Log("check").warning("cannot save the progress in {}: {}", places::run_dir, describe(code));
+    return code == Errno::ok && position ? Void{} : remove_position();
   }
 
   /// A check that was refused leaves the files of the one that is running.
-  void finish(bool has_ended) const {
+  Result<Void> finish(bool has_ended) const {
+    // A progress file that stays does no harm, because it counts only while its process runs.
     if (first_) ::unlink(progress_path_.c_str());
-    if (has_ended) ::unlink(position_path_.c_str());
+    return has_ended ? remove_position() : Void{};
   }
 
  private:
+  Result<Void> remove_position() const {
+    if (::unlink(position_path_.c_str()) == 0) return Void{};
+    const Errno code = last_errno();
+    // A read-only file system also refuses to unlink a name that does not exist.
+    if (::access(position_path_.c_str(), F_OK) != 0 && errno == ENOENT) return Void{};
+    return fail(code, {},
+                fmt::format("cannot remove the outdated position {}: {}; remove it, or the next "
+                            "check may skip a part of the volume",
+                            position_path_, describe(code)));
+  }
+
   const std::string progress_path_, position_path_;
   std::optional<std::pair<std::uint64_t, Nanos>> first_;  ///< The first progress, and its time.
 };
@@ -224,10 +237,11 @@ int check_main(const std::vector<std::string>& words) {
                     .on_problem = [&](const std::string& text) { printer.add_problem(text); },
                     .on_progress = [&](const std::string& line) { printer.show_progress(line); }};
   Summary summary;
-  for (const std::string& obstacle : std::span(words).subspan(5)) {
+  const auto add_problem = [&](const std::string& text) {
     ++summary.problems;
-    printer.add_problem(obstacle);
-  }
+    printer.add_problem(text);
+  };
+  for (const std::string& obstacle : std::span(words).subspan(5)) add_problem(obstacle);
   const journal::Tool tool{.name = "volume-check",
                            .purpose = "check a volume",
                            .log_level = LogLevel::info,
@@ -239,11 +253,12 @@ int check_main(const std::vector<std::string>& words) {
         settings.earlier_position = files.read_position(top.lane().wall_time().sec);
         settings.on_position = [&](std::uint64_t permille,
                                    const std::optional<Position>& position) {
-          files.write(permille, position, top.lane().now());
+          return files.write(permille, position, top.lane().now());
         };
         return run(top, settings, summary);
       });
-  files.finish(outcome.has_value());
+  if (const Result<Void> finished = files.finish(outcome.has_value()); !finished)
+    add_problem(finished.error().detail);
   return printer.finish(outcome, summary);
 }
 

@@ -186,6 +186,27 @@ def test_a_continued_repair_scans_a_directory_whose_handle_was_just_restored(box
     assert report["continued"] and ("missing-handle", f"/{inner}/file") in volume_check.listed(report), report
 
 
+def test_a_check_reports_a_position_that_it_cannot_remove_and_restores_no_directory(box):
+    volume, mount = box.mounted_volume()
+    only_ashlar(volume, "has no check")
+    (mount / "directory").mkdir()
+    mount.unmount()
+    position = volume.node.file("/run/gluster/check-vol.position")
+    position.mkdir()
+    report = volume_check.check(volume, status=2)
+    assert position.name in "".join([report["error"], *report["problem"]]), report
+
+    volume.stop()
+    handle = volume_check.handle(volume.brick, volume_check.gfid_of(volume.brick / "directory"))
+    handle.unlink()
+    volume.start()
+    assert position.name in volume_check.check(volume, "repair", status=2)["error"]
+    assert not handle.is_symlink()
+    position.rmdir()
+    volume_check.check(volume, "repair", status=0)
+    assert handle.is_symlink()
+
+
 @timeout(240)
 def test_a_check_does_not_yield_to_its_own_requests(box):
     volume = filled_volume(box)

@@ -110,9 +110,10 @@ VolumeChecker::Outcome VolumeChecker::run(fsck::Mode mode, bool may_be_killed) {
       .on_problem = [&](const std::string& text) { outcome.problems.push_back(text); },
       .on_position =
           [&](std::uint64_t, const std::optional<fsck::Position>& position) {
-            if (process->is_killed) return;
+            if (process->is_killed) return Void{};
             position_ = position;
             if (may_be_killed && random_.one_in(4)) kill_within(switches_max / 30);
+            return Void{};
           },
       .position_interval = {},
       .earlier_position = position_};
