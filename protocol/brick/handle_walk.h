@@ -41,6 +41,10 @@ class HandleWalk {
   bool is_done() const { return cursor_ >= end_; }
   /// The positions before this one are done. A new walk can resume from it.
   std::uint32_t cursor() const { return cursor_; }
+  /// The number of handles that the walk has passed, including those that it has skipped.
+  std::size_t passed() const { return passed_; }
+  /// Makes the walk leave out the handles that the listing shows to be regular files.
+  void skip_regular_files() { skips_regular_files_ = true; }
 
   /// Returns the gfids of the next directory, which may be none. Blocks.
   /// errors  A directory cannot be read, or AA is missing although the brick creates it when it
@@ -54,11 +58,13 @@ class HandleWalk {
     return gfids;
   }
 
-  /// Returns the handles of the next directories, until there are `count` or the walk is done, in
-  /// the order of the disk. Blocks. errors  as next(); the handles before that directory are lost
+  /// Returns the handles of the next directories, in the order of the disk, until the walk has
+  /// passed `count` more or is done. Blocks.
+  /// errors  as next(); the handles before that directory are lost
   Result<std::vector<Handle>> next_batch(std::size_t count) {
     std::vector<Handle> handles;
-    while (!is_done() && handles.size() < count) TRY_VOID(append_next(handles));
+    const std::size_t before = passed_;
+    while (!is_done() && passed_ - before < count) TRY_VOID(append_next(handles));
     std::ranges::sort(handles);
     return handles;
   }
@@ -87,10 +93,13 @@ class HandleWalk {
     const std::string path = fmt::format("{}/{:02x}", parent, position % fan_out);
     const OpenDir stream = open_dir_stream(path.c_str());
     if (stream)
-      for (errno = 0; const dirent* entry = ::readdir(stream.get()); errno = 0)
-        if (const std::optional<Gfid> gfid = Gfid::parse(entry->d_name);
-            gfid && position_of(*gfid) == position)
+      for (errno = 0; const dirent* entry = ::readdir(stream.get()); errno = 0) {
+        const std::optional<Gfid> gfid = Gfid::parse(entry->d_name);
+        if (!gfid || position_of(*gfid) != position) continue;
+        ++passed_;
+        if (!skips_regular_files_ || entry->d_type != DT_REG)
           handles.push_back({entry->d_ino, *gfid});
+      }
     if (errno == 0 || errno == ENOENT) return Void{};
     const Errno code = last_errno();
     return fail(code, {}, "cannot list " + path);
@@ -99,6 +108,8 @@ class HandleWalk {
  private:
   std::string handles_;
   std::uint32_t cursor_, end_;
+  std::size_t passed_ = 0;
+  bool skips_regular_files_ = false;
   std::deque<std::uint32_t> pending_;  ///< The positions that are left in the current AA.
 };
 

@@ -63,6 +63,18 @@ TEST_F(HandleWalkTest, ResumesFromEveryCursor) {
   EXPECT_EQ(found, all);
 }
 
+TEST_F(HandleWalkTest, SkippedFilesCountTowardsTheSizeOfABatch) {
+  const Gfid directory{{0x12, 0x34, 3}};
+  fs::create_symlink("target", handles + "/12/34/" + directory.text());
+  HandleWalk walk(handles);
+  walk.skip_regular_files();
+  const std::vector<HandleWalk::Handle> batch = walk.next_batch(4).value();
+  ASSERT_EQ(batch.size(), 1U);
+  EXPECT_EQ(batch[0].gfid, directory);
+  EXPECT_EQ(walk.passed(), 4U);
+  EXPECT_EQ(walk.cursor(), 0x1235U);
+}
+
 TEST_F(HandleWalkTest, ReportsEachDirectoryThatItCannotReadAndGoesOn) {
   fs::remove_all(handles + "/12/34");
   std::ofstream(handles + "/12/34") << "";

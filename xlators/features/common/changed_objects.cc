@@ -13,6 +13,8 @@ namespace {
 
 /// A hard disk needs a few minutes to examine so many objects.
 constexpr std::size_t found_max = 4096, examined_max = 32768;
+/// The first batch only tells the rate of changed objects. It is too sparse to gain from sorting.
+constexpr std::size_t first_batch_handles = 256;
 
 std::string path_of_handle(const std::string& handles, const Gfid& gfid) {
   return fmt::format("{}/{:02x}/{:02x}/{}", handles, gfid.bytes[0], gfid.bytes[1], gfid.text());
@@ -43,14 +45,15 @@ bool has_changed(const Gfid& gfid, const ChangeScan& scan) {
 Result<ChangedObjects> find_changed_objects(const ChangeScan& scan) {
   ChangedObjects found;
   HandleWalk walk(scan.handles, scan.cursor, scan.end);
-  for (std::size_t examined = 0;
-       !walk.is_done() && found.gfids.size() < found_max && examined < examined_max;) {
+  if (scan.kind == ChangeScan::Kind::directories) walk.skip_regular_files();
+  while (!walk.is_done() && found.gfids.size() < found_max && walk.passed() < examined_max) {
+    const std::size_t examined = walk.passed();
     // The rate of changed objects so far tells how many more fit into the reply.
     const std::size_t fitting =
         (found_max - found.gfids.size()) * (examined + 1) / (found.gfids.size() + 1);
+    const std::size_t batch_max = examined == 0 ? first_batch_handles : examined_max - examined;
     TRY(const std::vector<HandleWalk::Handle> handles,
-        walk.next_batch(std::min(fitting, examined_max - examined)));
-    examined += handles.size();
+        walk.next_batch(std::min(fitting, batch_max)));
     for (const HandleWalk::Handle& handle : handles)
       if (has_changed(handle.gfid, scan)) found.gfids.push_back(handle.gfid);
   }

@@ -33,7 +33,7 @@ struct ChangedObjects {
 };
 
 /// Returns the next few thousand objects. An object that cannot be examined counts as changed.
-/// cost  1 stat for each file of the brick, 2 for each directory. Blocks.
+/// cost  2 stats for each directory, and 1 for each file unless the kind is `directories`. Blocks.
 /// errors  those of listing the handles
 Result<ChangedObjects> find_changed_objects(const ChangeScan& scan);
 
