@@ -14,11 +14,11 @@ KINDS = ("replica3", "disperse", "sharded-replica3")
 _DISK_MIB = 32768
 
 
-def filled_volume(box: Any, kind: str, files: int, data: bytes = b"",
-                  files_per_directory: int = 1000) -> tuple[Any, list[Any]]:
-    """Returns a stopped volume with an XFS disk for each brick, and the gfids of its files."""
+def filled_volume(box: Any, kind: str, files: int, data: bytes = b"", files_per_directory: int = 1000,
+                  file_system: str = "xfs") -> tuple[Any, list[Any]]:
+    """Returns a stopped volume with a disk for each brick, and the gfids of its files."""
     options = SHARDS if kind.startswith("sharded-") else ()
-    volume = DiskVolume.on_disks(box.node(), kind.removeprefix("sharded-"), "xfs", options, size_mib=_DISK_MIB)
+    volume = DiskVolume.on_disks(box.node(), kind.removeprefix("sharded-"), file_system, options, size_mib=_DISK_MIB)
     volume.kind = kind
     gfids = prefill.fill(volume, files, data, files_per_directory)
     volume.sync()

@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -74,14 +75,15 @@ def _scan_for_journal(volume: Any) -> None:
                     timeout_s=3600)
 
 
-def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[Any], None] | None) -> Experiment:
-    """The order is that in which the first brick first touches each file."""
+def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[Any], None] | None,
+          **layout: Any) -> Experiment:
+    """The order is that in which the first brick first touches each file. `layout` goes to filled_volume()."""
 
     @at_two_sizes(f"{name} on {kind}", Cost("changes of the inode cluster", "per file", at_most=0.2),
                   Cost("file system calls", "per file"), Cost("brick's memory", "MiB"), Cost("rate", "files/s"),
                   usual=100_000, smoke=200)
     def measure(box: Any, files: int) -> Values:
-        volume, gfids = volumes.filled_volume(box, kind, files, b"old")
+        volume, gfids = volumes.filled_volume(box, kind, files, b"old", **layout)
         inodes = {str(gfid): os.stat(prefill.handle_of(volume.brick, gfid)).st_ino for gfid in gfids}
         inodes |= {f"f{number}": inodes[str(gfid)] for number, gfid in enumerate(gfids)}
         volume.start()
@@ -108,10 +110,12 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
     return measure
 
 
-EXPERIMENTS = [experiment for kind in volumes.KINDS for experiment in (
+EXPERIMENTS = [experiment for kind in ("single", *volumes.KINDS) for experiment in (
     _walk("scrub", kind, _scrub, _prepare_scrub),
     _walk("quota count", kind, _count_after("recount"), _count_after("enable")),
     _walk("volume check", kind, _check, None))]
-# Neither of these depends on the kind of the volume.
+# None of these depends on the kind of the volume.
 EXPERIMENTS += [_walk("snapshot", "single", _capture, None),
+                _walk("snapshot of one ext4 directory", "single", _capture, None,
+                      file_system="ext4", files_per_directory=sys.maxsize),
                 _walk("journal scan", "single", _scan_for_journal, _prepare_journal_scan)]

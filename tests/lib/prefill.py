@@ -47,6 +47,7 @@ def _copy_template(brick, gfids, references, files_per_directory):
     content = template.read_bytes()
     xattrs = [(key, os.getxattr(template, key)) for key in os.listxattr(template)
               if key != "trusted.gfid" and not key.startswith(_BACK_REFERENCE)]
+    folders = set()
     for number, (gfid, reference) in enumerate(zip(gfids, references)):
         path, text = f"{brick}/{name_of(number, files_per_directory)}", str(gfid)
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644)
@@ -55,7 +56,9 @@ def _copy_template(brick, gfids, references, files_per_directory):
             os.setxattr(descriptor, key, value)
         os.close(descriptor)
         folder = f"{brick}/.glusterfs/{text[:2]}/{text[2:4]}"
-        os.makedirs(folder, mode=0o700, exist_ok=True)
+        if folder not in folders:
+            os.makedirs(folder, mode=0o700, exist_ok=True)
+            folders.add(folder)
         os.link(path, f"{folder}/{text}")
 
 

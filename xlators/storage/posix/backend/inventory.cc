@@ -4,6 +4,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <ranges>
+
 #include "core/files.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/rebalance_keys.h"
@@ -17,9 +20,9 @@ struct CountedFile {
   struct stat st;
 };
 
-/// Returns the files in the next directory of the walk that have a name. Linkto files are left out.
-Result<std::vector<CountedFile>> next_files(const Brick& brick, HandleWalk& walk) {
-  TRY(const std::vector<Gfid> gfids, walk.next());
+/// Returns those of the objects that are files with a name. Linkto files are left out.
+template <class Gfids>
+Result<std::vector<CountedFile>> files_among(const Brick& brick, const Gfids& gfids) {
   std::vector<CountedFile> files;
   for (const Gfid& gfid : gfids) {
     const Node handle = brick.handle(gfid);
@@ -35,14 +38,15 @@ Result<std::vector<CountedFile>> next_files(const Brick& brick, HandleWalk& walk
 
 /// Gfids are random, so the first ones are a fair sample.
 Result<std::string> estimate_files(const Brick& brick) {
-  constexpr std::uint64_t samples_max = 2000;
+  constexpr std::size_t samples_max = 2000;
   HandleWalk walk(brick.path() + "/.glusterfs");
-  std::uint64_t files = 0;
-  for (std::uint64_t steps = 0; !walk.is_done() && files + steps < samples_max; ++steps) {
-    TRY(const std::vector<CountedFile> some, next_files(brick, walk));
-    files += some.size();
-  }
-  return std::to_string(files * HandleWalk::positions / walk.cursor());
+  std::vector<HandleWalk::Handle> sample;
+  for (std::size_t steps = 0; !walk.is_done() && sample.size() + steps < samples_max; ++steps)
+    TRY_VOID(walk.append_next(sample));
+  std::ranges::sort(sample);  // the order of the disk
+  TRY(const std::vector<CountedFile> files,
+      files_among(brick, std::views::transform(sample, &HandleWalk::Handle::gfid)));
+  return std::to_string(files.size() * HandleWalk::positions / walk.cursor());
 }
 
 /// True if all names of the file are in self-heal's anonymous-inode directory.
@@ -66,7 +70,8 @@ Result<std::string> list_files(const Brick& brick, unsigned digit) {
   constexpr unsigned each = HandleWalk::positions / inventory_keys::digits.size();
   HandleWalk walk(brick.path() + "/.glusterfs", digit * each, (digit + 1) * each);
   while (!walk.is_done() && gfids.size() < inventory_keys::gfids_max) {
-    TRY(const std::vector<CountedFile> some, next_files(brick, walk));
+    TRY(const std::vector<Gfid> listed, walk.next());
+    TRY(const std::vector<CountedFile> some, files_among(brick, listed));
     for (const CountedFile& file : some)
       if (gfids.size() < inventory_keys::gfids_max && !is_in_hidden_directory(brick, file))
         gfids.push_back(file.gfid.text());

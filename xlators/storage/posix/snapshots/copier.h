@@ -96,6 +96,7 @@ class Copier {
 
   // crawl.cc
   Result<Void> step(std::vector<Level>& levels);
+  static Result<Void> read_names(Level& level);
   static Result<Void> read_entries(Level& level);
   Result<Void> copy_entry(std::vector<Level>& levels, const Entry& entry);
   Result<Level> enter(const Level* parent, const Entry& entry, const ItemPtr& item);

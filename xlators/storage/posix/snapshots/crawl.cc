@@ -10,11 +10,23 @@
 #include "xlators/storage/posix/snapshots/copier.h"
 
 namespace ashlar::posix {
+namespace {
+
+/// The crawl reads the gfids of so many names at a time.
+constexpr std::size_t crawl_batch_names = 2048;
+/// It sorts so many names by their inode numbers, in all open directories together. A smaller
+/// number would not help on ext4, which lists a directory in the order of hash values.
+constexpr std::size_t crawl_sorted_names_max = 262144;
+
+}  // namespace
 
 /// A directory on the path from the root to the current entry.
 struct Copier::Level {
   Entry self;
   ItemPtr item;
+  /// Names whose gfids have not been read yet, in the order of the disk.
+  std::deque<std::pair<ino_t, std::string>> unread;
+  std::size_t unread_max = crawl_sorted_names_max;
   OpenDir listing;  ///< Null when it is exhausted, and for a directory that has been removed.
   Descriptor copy;
   std::deque<Entry> entries;
@@ -64,28 +76,33 @@ Result<Void> Copier::step(std::vector<Level>& levels) {
   return Void{};
 }
 
-/// Blocks. Closes the listing when it has no more entries.
-Result<Void> Copier::read_entries(Level& level) {
-  constexpr std::size_t batch_max = 2048;
-  DIR* const listing = level.listing.get();
-  std::vector<std::pair<ino_t, std::string>> batch;
-  while (batch.size() < batch_max) {
+/// Blocks.
+Result<Void> Copier::read_names(Level& level) {
+  while (level.unread.size() < level.unread_max) {
     errno = 0;
-    const dirent* const entry = ::readdir(listing);
+    const dirent* const entry = ::readdir(level.listing.get());
     if (!entry && errno != 0) return fail(last_errno(), {}, "cannot list " + level.self.name);
     if (!entry) break;
     const std::string_view name = entry->d_name;
     if (name == "." || name == ".." || (level.self.gfid.is_root() && name == names::private_dir))
       continue;
-    batch.emplace_back(entry->d_ino, name);
+    level.unread.emplace_back(entry->d_ino, name);
   }
-  std::ranges::sort(batch);  // the order of the disk
-  for (const auto& [ino, name] : batch) {
-    const Result<Gfid> gfid = identify(Node::of_name(::dirfd(listing), name));
+  std::ranges::sort(level.unread);
+  return Void{};
+}
+
+/// Blocks. Closes the listing when it has no more entries.
+Result<Void> Copier::read_entries(Level& level) {
+  if (level.unread.empty()) TRY_VOID(read_names(level));
+  if (level.unread.empty()) level.listing.reset();
+  for (std::size_t count = 0; count < crawl_batch_names && !level.unread.empty(); ++count) {
+    const std::string name = std::move(level.unread.front().second);
+    level.unread.pop_front();
+    const Result<Gfid> gfid = identify(Node::of_name(::dirfd(level.listing.get()), name));
     if (!gfid) return fail(gfid.error().code, {}, "cannot read the gfid of " + name);
     if (!gfid->is_null()) level.entries.push_back({name, *gfid});
   }
-  if (batch.empty()) level.listing.reset();
   return Void{};
 }
 
@@ -114,6 +131,8 @@ Result<Void> Copier::copy_entry(std::vector<Level>& levels, const Entry& entry) 
 Result<Copier::Level> Copier::enter(const Level* parent, const Entry& entry, const ItemPtr& item) {
   item->is_entered = true;
   Level level{.self = entry, .item = item};
+  if (parent)
+    level.unread_max = std::max(parent->unread_max - parent->unread.size(), crawl_batch_names);
   TRY(level.listing, open_listing(parent, entry, *item));
   TRY(level.copy, offload_brief([&] {
         return copy_.make_directory(entry.gfid, parent ? parent->self.gfid : Gfid::null(),
