@@ -2,6 +2,7 @@
 
 import json
 import os
+import statistics
 import time
 from typing import Any
 
@@ -11,15 +12,27 @@ from lib.shell import wait_for
 from scale import volumes
 from scale.frame import Cost, at_two_sizes, file_system_calls, peak_mib
 
+_SWEEP_INTERVAL_S = 10
+# A 2+1 set that lacks a brick cannot heal anything, so its daemon does not sweep.
+_BACKLOG_KINDS = ("replica3", "disperse6", "sharded-replica3")
 
-def _finished_sweeps(volume: Any) -> int:
-    out = volume.node.gluster("volume", "heal", volume.name, "statistics", check=False).stdout
-    return int(out.count("Ending time of crawl"))
+
+def _wait_for_first_sweeps(volume: Any, files: int) -> None:
+    """A dispersed volume has no statistics of its sweeps, so this waits until the daemon's requests subside."""
+
+    def has_subsided() -> bool:
+        before = volumes.daemon_requests(volume)
+        time.sleep(_SWEEP_INTERVAL_S / 2)
+        return before >= files and volumes.daemon_requests(volume) - before < 100
+
+    wait_for("the first sweeps", has_subsided, timeout_s=1800)
 
 
-def _wait_for_sweeps(volume: Any, count: int) -> None:
-    wanted = _finished_sweeps(volume) + count
-    wait_for("sweeps", lambda: _finished_sweeps(volume) >= wanted, timeout_s=1800, poll_s=0.5)
+def _calls_for_progress(volume: Any, files: int) -> int:
+    with file_system_calls(volumes.brick_pids(volume, 1)) as calls:
+        report = volume.node.gluster("volume", "heal", volume.name, "progress", "--json").stdout
+    assert json.loads(report)["healProgress"]["set"][0]["files"] == files, report
+    return calls.count
 
 
 def _backlog(kind: str) -> Experiment:
@@ -27,25 +40,23 @@ def _backlog(kind: str) -> Experiment:
 
     @at_two_sizes(f"heal backlog on {kind}", Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   Cost("calls of a later sweep", "per entry", at_most=0.1),
-                  Cost("calls for the progress", "calls", growth_at_most=2), usual=100_000, smoke=200)
+                  Cost("calls for the progress", "calls", at_most=50), usual=100_000, smoke=200)
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, kind, files)
-        for brick in volume.bricks[:2]:
+        for brick in volume.bricks[:-1]:
             prefill.blame_last_brick(volume, brick, gfids)
         volumes.switch_heal(volume, "off")
-        volume.set("cluster.heal-timeout", "10")
+        volume.set("cluster.heal-timeout", str(_SWEEP_INTERVAL_S))
         volume.start()
-        volume.kill_brick(index=2)
+        volume.kill_brick(index=len(volume.bricks) - 1)
         volumes.switch_heal(volume, "on")
-        _wait_for_sweeps(volume, 6)
+        _wait_for_first_sweeps(volume, files)
+        with file_system_calls(volumes.brick_pids(volume, 1)) as calls:
+            time.sleep(2.5 * _SWEEP_INTERVAL_S)  # two sweeps, with their pauses
         yield peak_mib(volumes.daemon_pid(volume))
-        with file_system_calls(volumes.brick_pids(volume, 1)) as calls:
-            _wait_for_sweeps(volume, 4)
         yield calls.count / 2 / files
-        with file_system_calls(volumes.brick_pids(volume, 1)) as calls:
-            report = volume.node.gluster("volume", "heal", volume.name, "progress", "--json").stdout
-        assert json.loads(report)["healProgress"]["set"][0]["files"] == files, report
-        yield calls.count
+        # A sweep can add its calls to one of the samples. To list 100,000 entries would take about 170 calls.
+        yield statistics.median(_calls_for_progress(volume, files) for _ in range(5))
         volume.stop()
 
     return measure
@@ -95,4 +106,4 @@ def _files_at_risk() -> Experiment:
     return measure
 
 
-EXPERIMENTS = [*map(_backlog, volumes.KINDS), *map(_replaced_brick, volumes.KINDS), _files_at_risk()]
+EXPERIMENTS = [*map(_backlog, _BACKLOG_KINDS), *map(_replaced_brick, volumes.KINDS), _files_at_risk()]

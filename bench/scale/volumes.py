@@ -41,7 +41,7 @@ def cloned_replicas(box: Any, files: int) -> Any:
 
 
 def switch_heal(volume: Any, state: str) -> None:
-    volume.set("cluster.disperse-self-heal-daemon" if volume.kind == "disperse" else "cluster.self-heal-daemon", state)
+    volume.set("cluster.disperse-self-heal-daemon" if "disperse" in volume.kind else "cluster.self-heal-daemon", state)
 
 
 def daemon_pid(volume: Any) -> int:

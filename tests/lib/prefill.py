@@ -68,9 +68,9 @@ def handle_of(brick, gfid):
 
 
 def blame_last_brick(volume, brick, gfids):
-    """Records on a stopped brick of a set of three that the files need heal, as after writes that the last missed."""
+    """Records on a stopped brick of one set that the files need heal, as after writes that the last missed."""
     is_dispersed = "trusted.ec.config" in os.listxattr(handle_of(brick, gfids[0]))
-    key = "trusted.ec.dirty" if is_dispersed else f"trusted.afr.{volume.name}-client-2"
+    key = "trusted.ec.dirty" if is_dispersed else f"trusted.afr.{volume.name}-client-{len(volume.bricks) - 1}"
     value = (1).to_bytes(8, "big") + bytes(8) if is_dispersed else ONE_DATA_CHANGE
     index = brick / ".glusterfs/indices/xattrop"
     base = index / f"xattrop-{uuid.uuid4()}"
