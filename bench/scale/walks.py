@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from costs.experiment import Experiment, Values, seconds_of
-from lib import bitrot, prefill, quota, snapshots, volume_check
+from lib import bitrot, prefill, quota, snapshots
 from lib.shell import wait_for
 from scale import volumes
 from scale.frame import Cost, at_two_sizes, is_traced, peak_mib
@@ -54,7 +54,7 @@ def _count_after(*words: str) -> Callable[[Any], None]:
 
 
 def _check(volume: Any) -> None:
-    assert volume_check.check(volume)["complete"]
+    volume.node.gluster("volume", "check", volume.name, "min-age", "0", timeout_s=3600)
 
 
 def _capture(volume: Any) -> None:
@@ -93,9 +93,11 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
         with tempfile.NamedTemporaryFile("r") as trace:
             words = ["strace", "-f", "-qq", "-s", "256", "-e", "trace=%file,getdents64", "-o", trace.name]
             with subprocess.Popen([*words, f"--attach={pid}"]) as tracer:
-                wait_for("strace", lambda: is_traced(pid))
-                walk(volume)
-                tracer.send_signal(signal.SIGINT)
+                try:
+                    wait_for("strace", lambda: is_traced(pid))
+                    walk(volume)
+                finally:
+                    tracer.send_signal(signal.SIGINT)
             calls = [line for line in trace if "resumed>" not in line]
         touched = (match[1] or match[2] for line in calls if (match := _FILE.search(line)))
         order = dict.fromkeys(inodes[file] for file in touched if file in inodes)
