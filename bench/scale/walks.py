@@ -4,13 +4,14 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable
 from typing import Any
 
 from costs.experiment import Experiment, Values, seconds_of
-from lib import bitrot, prefill, quota, snapshots, volume_check
+from lib import bitrot, prefill, quota, snapshots
 from lib.shell import wait_for
 from scale import volumes
 from scale.frame import Cost, at_two_sizes, is_traced, peak_mib
@@ -53,7 +54,7 @@ def _count_after(*words: str) -> Callable[[Any], None]:
 
 
 def _check(volume: Any) -> None:
-    assert volume_check.check(volume)["complete"]
+    volume.node.gluster("volume", "check", volume.name, "min-age", "0", timeout_s=3600)
 
 
 def _capture(volume: Any) -> None:
@@ -74,14 +75,15 @@ def _scan_for_journal(volume: Any) -> None:
                     timeout_s=3600)
 
 
-def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[Any], None] | None) -> Experiment:
-    """The order is that in which the first brick first touches each file."""
+def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[Any], None] | None,
+          **layout: Any) -> Experiment:
+    """The order is that in which the first brick first touches each file. `layout` goes to filled_volume()."""
 
     @at_two_sizes(f"{name} on {kind}", Cost("changes of the inode cluster", "per file", at_most=0.2),
                   Cost("file system calls", "per file"), Cost("brick's memory", "MiB"), Cost("rate", "files/s"),
                   usual=100_000, smoke=200)
     def measure(box: Any, files: int) -> Values:
-        volume, gfids = volumes.filled_volume(box, kind, files, b"old")
+        volume, gfids = volumes.filled_volume(box, kind, files, b"old", **layout)
         inodes = {str(gfid): os.stat(prefill.handle_of(volume.brick, gfid)).st_ino for gfid in gfids}
         inodes |= {f"f{number}": inodes[str(gfid)] for number, gfid in enumerate(gfids)}
         volume.start()
@@ -91,9 +93,11 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
         with tempfile.NamedTemporaryFile("r") as trace:
             words = ["strace", "-f", "-qq", "-s", "256", "-e", "trace=%file,getdents64", "-o", trace.name]
             with subprocess.Popen([*words, f"--attach={pid}"]) as tracer:
-                wait_for("strace", lambda: is_traced(pid))
-                walk(volume)
-                tracer.send_signal(signal.SIGINT)
+                try:
+                    wait_for("strace", lambda: is_traced(pid))
+                    walk(volume)
+                finally:
+                    tracer.send_signal(signal.SIGINT)
             calls = [line for line in trace if "resumed>" not in line]
         touched = (match[1] or match[2] for line in calls if (match := _FILE.search(line)))
         order = dict.fromkeys(inodes[file] for file in touched if file in inodes)
@@ -108,10 +112,12 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
     return measure
 
 
-EXPERIMENTS = [experiment for kind in volumes.KINDS for experiment in (
+EXPERIMENTS = [experiment for kind in ("single", *volumes.KINDS) for experiment in (
     _walk("scrub", kind, _scrub, _prepare_scrub),
     _walk("quota count", kind, _count_after("recount"), _count_after("enable")),
     _walk("volume check", kind, _check, None))]
-# Neither of these depends on the kind of the volume.
+# None of these depends on the kind of the volume.
 EXPERIMENTS += [_walk("snapshot", "single", _capture, None),
+                _walk("snapshot of one ext4 directory", "single", _capture, None,
+                      file_system="ext4", files_per_directory=sys.maxsize),
                 _walk("journal scan", "single", _scan_for_journal, _prepare_journal_scan)]
