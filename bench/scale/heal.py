@@ -40,7 +40,7 @@ def _backlog(kind: str) -> Experiment:
 
     @at_two_sizes(f"heal backlog on {kind}", Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   Cost("calls of a later sweep", "per entry", at_most=0.1),
-                  Cost("calls for the progress", "calls", at_most=50), usual=100_000, smoke=200)
+                  Cost("calls for the progress", "calls", at_most=50, growth_at_most=2), usual=100_000, smoke=200)
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, kind, files)
         for brick in volume.bricks[:-1]:
