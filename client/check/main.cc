@@ -225,7 +225,8 @@ int check_main(const std::vector<std::string>& words) {
     fmt::print(stderr, "Run this program as 'gluster volume check'.\n");
     return exit_incomplete;
   }
-  ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // killing the gluster command ends the check
+  // Killing the gluster command ends the check, even if its caller ignores SIGTERM.
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   const std::string& volume = words[2];
   Printer printer(volume, words[1] == "json");
   Settings settings{.mode = words[3] == "purge"    ? Mode::purge

@@ -14,7 +14,7 @@ from pathlib import Path
 from lib import kinds, quota, rebalance, recycle, s3, trees
 from lib.case import quick, timeout
 from lib.disks import SHARDS, DiskVolume
-from lib.shell import wait_for
+from lib.shell import is_alive, wait_for
 from lib.volume import Volume
 from lib.volume_check import SIZES, Bricks, assert_clean, check, gfid_of, handle, listed
 
@@ -267,6 +267,21 @@ def test_repair_is_refused_with_a_brick_down_and_survives_being_killed(box):
     check(volume, "purge", status=0)
     assert_clean(volume)
     damaged.assert_nothing_is_lost(allows_more=True)
+
+
+def test_killing_the_command_ends_the_check_although_its_caller_ignores_sigterm(box):
+    volume = Volume.create(box.node())
+    os.kill(brick := volume.brick_pid(), signal.SIGSTOP)  # the check waits for it
+    words = ["env", "--ignore-signal=TERM", volume.node.product.program("gluster"), "volume", "check", volume.name]
+    with volume.node.start(words) as process:
+        program = int(wait_for("the check", Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text))
+        wait_for("its threads", lambda: len(os.listdir(f"/proc/{program}/task")) > 1)
+        process.kill()
+    try:
+        wait_for("the end of the check", lambda: not is_alive(program), timeout_s=3)
+    finally:
+        os.kill(brick, signal.SIGCONT)
+    assert check(volume)["complete"]
 
 
 @kinds.for_kinds("sharded-2x3", "sharded-disperse", "sharded-striped-replica")
