@@ -94,6 +94,11 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
     write.extras.setattr = compound_keys::take_setattr(xdata);
   }
   TRY(PrePostReply done, commits_.write(*held, write));
+  if (const ChildSet members = held->members();
+      members.size() <= group_.needed() && members != group_.up() && !fd->is_anonymous()) {
+    std::vector<const Fd*>& writers = good_bricks_.state(*inode).writers_without_spare;
+    if (std::ranges::count(writers, fd.get()) == 0) writers.push_back(fd.get());
+  }
   done.xdata.erase(sync_keys::write_count);  // a sync has to know the outcome of the last write
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),
                       .prestat = done.prestat,

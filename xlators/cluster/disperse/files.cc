@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/quota_keys.h"
@@ -95,17 +96,35 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
   return std::move(**answers[done.front()]);
 }
 
+/// A client that dies during a change can leave healthy bricks stale. If later writes therefore
+/// have no spare fragment, one failing disk would lose them, so a close syncs them first.
+/// cost  0, or that of an fsync. Suspends.
+Result<Void> Disperse::sync_for_close(Call& call, const FdPtr& fd) {
+  InodeState& state = good_bricks_.state(*fd->inode());
+  if (std::erase(state.writers_without_spare, fd.get()) == 0) return Void{};
+  reached("disperse: a close syncs writes that have no spare fragment");
+  Fsync sync{.fd = fd};
+  const Result<Fsync::Reply> synced = fop(call, sync);
+  if (synced) return Void{};
+  // The application may ignore the result of close, and rely on a later fsync.
+  if (is_disk_error(synced.error().code)) state.sync_error = synced.error();
+  return std::unexpected(synced.error());
+}
+
 /// Closes the eager lock, which is then released in the background.
-/// cost  1 round trip. Suspends.
+/// cost  1 round trip, and that of sync_for_close(). Suspends.
 Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
+  const Result<Void> synced = sync_for_close(call, fd);
   if (const HeldLockPtr current = locks_.current(*fd->inode())) {
     TRY_VOID(current->store_size());
     current->file_flushed(lane().now());
   }
   group_.release_on_down_children(call, op);
-  return on_open_children(call, op);
+  Result<Flush::Reply> reply = on_open_children(call, op);  // releases the POSIX locks in any case
+  TRY_VOID(synced);
+  return reply;
 }
 
 /// Fragments are useless without their version and size, so fdatasync is a full fsync too.

@@ -1,6 +1,8 @@
 // The state that disperse keeps with an inode, including the cache of which bricks are up to date.
 #pragma once
 
+#include <vector>
+
 #include "xlators/cluster/common/lock/extent.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -20,6 +22,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   bool has_unsynced_writes = false;  ///< Of this client, since its last successful sync.
   MissedChanges missed_changes;      ///< See ChildGroup::missed_changes().
   Nanos checked_after{0};  ///< The earliest time for the next check, see Disperse::check_later().
+  /// The descriptors whose next flush must sync, see Disperse::sync_for_close(). They are only
+  /// compared: one that was released without a flush can at most cause a needless sync.
+  std::vector<const Fd*> writers_without_spare;
 
   bool is_contended = false;  ///< Another client has held or requested the lock.
   Nanos shares_after{0};      ///< Until then, this client is likely to change the file again.

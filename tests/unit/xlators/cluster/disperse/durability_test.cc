@@ -887,5 +887,26 @@ TEST_F(DurabilityTest, QuorumCountStopsChangesButNotReads) {
   }));
 }
 
+/// The last brick is up but stale, as after a write whose client has died.
+TEST_F(DurabilityTest, CloseSyncsWritesThatHaveNoSpareFragmentAlthoughAllBricksAreUp) {
+  for (const Errno sync_outcome : {Errno::ok, Errno::io})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group, {{"background-heals", "0"}});
+      const FdPtr idle = open_file(scene.client, "f");
+      scene.fail("write", 2, Errno::notconn);
+      scene.write(9000, 100);
+      EXPECT_TRUE(scene.sync());
+      scene.write(9100, 100);
+      scene.fail("fsync", 0, sync_outcome);
+      std::vector<std::string>& seen = SimGroup::gate(*scene.graph, 1).seen;
+      seen.clear();
+      EXPECT_EQ(scene.client.send(Flush{.fd = scene.fd}).has_value(), sync_outcome == Errno::ok);
+      EXPECT_LT(std::ranges::find(seen, "fsync"), std::ranges::find(seen, "flush"));
+      EXPECT_TRUE(scene.client.send(Flush{.fd = idle}));
+      scene.fail("fsync", 0, Errno::ok);
+      EXPECT_EQ(scene.sync().has_value(), sync_outcome == Errno::ok);
+    }));
+}
+
 }  // namespace
 }  // namespace ashlar::durability
