@@ -138,8 +138,7 @@ Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std
     }
     return sync_size(call, file);
   };
-  const Result<Void> recorded = record_durably();
-  TRY_VOID(defer_earlier_loss(file, recorded) ? record_durably() : recorded);
+  TRY_VOID(run_durable_step(file, record_durably));
   return state.stat.mode;
 }
 

@@ -176,7 +176,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Ipc::Reply report_unsynced(const Ipc& op) const;
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
                           bool is_data_only, const Dict& xdata = {});
-  static bool defer_earlier_loss(const File& file, const Result<Void>& synced);
+  static Result<Void> run_durable_step(const File& file, const std::function<Result<Void>()>& step);
   Result<Void> sync_size(const Call& call, const File& file);
   Result<Void> sync_written(const Call& call, const File& file, const Fsync& op);
   Result<Fsync::Reply> sync_base(Call call, const File& file, Fsync op);

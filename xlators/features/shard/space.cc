@@ -40,13 +40,15 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   if (!reply) return gained;
   file.state->record_unsynced(shard, first);
   if (reply->poststat.size < reply->prestat.size) {
-    Result<Void> synced = sync_block(call, file, shard, false);
-    if (defer_earlier_loss(file, synced)) {
-      TRY(const std::optional<PrePostReply> again,
-          store_.send(call, file.gfid(), first, truncation, {}, &shard));
-      synced = again ? sync_block(call, file, shard, false) : Void{};
-    }
-    TRY_VOID(synced);
+    bool is_repeated = false;
+    TRY_VOID(run_durable_step(file, [&]() -> Result<Void> {
+      if (std::exchange(is_repeated, true)) {
+        TRY(const std::optional<PrePostReply> again,
+            store_.send(call, file.gfid(), first, truncation, {}, &shard));
+        if (!again) return Void{};
+      }
+      return sync_block(call, file, shard, false);
+    }));
   }
   return gained + blocks_gained(reply->prestat, reply->poststat, false);
 }

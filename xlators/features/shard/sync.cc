@@ -75,13 +75,17 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   return std::unexpected(synced.error());
 }
 
-/// For a sync that only orders the steps of a write or truncation. If it has reported the loss of
-/// earlier changes, keeps that report for the application's next fsync and returns true. The caller
-/// must then repeat its step, which may be among the lost changes.
-bool Shard::defer_earlier_loss(const File& file, const Result<Void>& synced) {
-  if (synced || !synced.error().xdata.contains(recovery_keys::earlier_loss)) return false;
-  file.state->unreported_loss = synced.error();
-  return true;
+/// Runs a step of a write or truncation that ends with a sync. If that reports the loss of earlier
+/// changes, the report is kept for the application's next fsync, and the step is repeated because
+/// it may be among them. Each brick of a set can have a report of its own. Suspends
+Result<Void> Shard::run_durable_step(const File& file, const std::function<Result<Void>()>& step) {
+  constexpr int reports_max = 32;
+  for (int reports = 0;; ++reports) {
+    Result<Void> done = step();
+    if (done || !done.error().xdata.contains(recovery_keys::earlier_loss)) return done;
+    file.state->unreported_loss = done.error();
+    if (reports == reports_max) return done;
+  }
 }
 
 /// Makes the size and the reach durable. Suspends; cost 0 if they are, else 1 round trip
@@ -202,8 +206,7 @@ Result<Fsync::Reply> Shard::sync_all(const Call& call, const File& file, const F
   const bool is_early = op.xdata.contains(sync_keys::early);
   const bool stores_times = must_store_times(state, op.datasync);
   const bool is_base_last = state.size_changes != state.synced_size_changes || state.unknown_from ||
-                            (stores_times && !op.datasync) ||
-                            (is_early && will_change_base(state, op));
+                            stores_times || (is_early && will_change_base(state, op));
   Result<Void> dated = Void{};
   Result<Fsync::Reply> reply = Fsync::Reply{};
   Nursery beside;

@@ -69,6 +69,7 @@ class Object final : public Slot {
   std::list<Object*>::iterator fd_place{};  ///< Valid while fd is set.
   ino_t backend_ino = 0;                    ///< On the brick's device; 0 while unknown.
   std::uint64_t ino_cached_at = 0;          ///< Posix::ino_generation_ at that time.
+  FileTime synced_ctime;                    ///< At the start of the last full sync.
   bool is_dying = false;                    ///< Loses its last name; see set_dying.
   bool is_queued = false;                   ///< In Posix::unflushed_.
   bool is_unlinked = false;                 ///< It is in .glusterfs/unlink.

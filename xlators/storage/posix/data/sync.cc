@@ -24,6 +24,12 @@ Errno sync_data_and_xattrs(const Brick& brick, WritebackErrors::Sync& sync, cons
   return synced;
 }
 
+/// Caches take unchanged times as proof of unchanged data, unless the file was only two seconds old
+/// when they read it. A power loss must therefore not leave synced data with older times than that.
+bool must_sync_times(const FileTime& ctime, const FileTime& synced, const FileTime& now) {
+  return ctime != synced && (ctime.sec != synced.sec || ctime.sec + 1 < now.sec);
+}
+
 }  // namespace
 
 void Posix::run_sync(WritebackErrors::Sync& sync, Priority priority,
@@ -76,6 +82,8 @@ Result<Fsync::Reply> Posix::sync_file(const Call& call, const FdPtr& fd, bool is
   };
   TRY(reply.prestat, offload_brief(resolve));
   if (call.pid == pids::rebalance) target.object().is_synced_by_migrator = true;
+  FileTime& synced_ctime = target.object().synced_ctime;
+  if (must_sync_times(reply.prestat.ctime, synced_ctime, lane().wall_time())) is_data_only = false;
   // A failure of the other steps fails this request, but it does not mean that data was lost.
   Errno synced = Errno::ok, other_steps = Errno::ok;
   {
@@ -88,6 +96,7 @@ Result<Fsync::Reply> Posix::sync_file(const Call& call, const FdPtr& fd, bool is
   }
   if (synced != Errno::ok) return raise(synced);
   if (other_steps != Errno::ok) return raise(other_steps);
+  if (!is_data_only) synced_ctime = reply.prestat.ctime;
   TRY(reply.poststat, offload_brief([&] { return target.iatt_now(); }));
   return reply;
 }

@@ -33,12 +33,12 @@ class ShardSync : public ShardTest {
                      (is_durable || (request.fop == "fsync" && !request.is_datasync));
     return is_durable;
   }
-  /// The next sync of the object reports that its brick has lost earlier changes.
-  void report_earlier_loss(const Gfid& gfid) {
+  /// The next `count` syncs of the object report that a brick has lost earlier changes.
+  void report_earlier_loss(const Gfid& gfid, int count = 1) {
     script.log.clear();
     script.error_xdata.set_int(recovery_keys::earlier_loss, 1);
-    script.fails = [gfid, is_due = true](const Request& request) mutable {
-      return request.fop == "fsync" && request.gfid == gfid && std::exchange(is_due, false);
+    script.fails = [gfid, count](const Request& request) mutable {
+      return request.fop == "fsync" && request.gfid == gfid && count-- > 0;
     };
   }
 
@@ -235,6 +235,41 @@ TEST_F(ShardSync, ShardsStayUntilTheRemovalOfTheirFileIsDurable) {
     script.fails = {};
     this_fiber::sleep_for(std::chrono::seconds(100));
     EXPECT_EQ(shards(), 0u);
+  });
+}
+
+TEST_F(ShardSync, EarlierLossesOfSeveralBricksFailNeitherAWriteNorATruncation) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    report_earlier_loss(fd->gfid(), 3);
+    ASSERT_TRUE(one.write(fd, block, pattern(100)));
+    report_earlier_loss(gfid_of_shard(fd, 1), 3);
+    EXPECT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
+    EXPECT_FALSE(one.send(Fsync{.fd = fd}));
+    EXPECT_TRUE(one.send(Fsync{.fd = fd}));
+  });
+}
+
+TEST_F(ShardSync, FdatasyncAfterAPauseSyncsBlockZeroOnceItHasTheNewTime) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    ASSERT_TRUE(one.send(Fsync{.fd = fd}));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    script.log.clear();
+    std::size_t dated = SIZE_MAX;
+    script.fails = [&](const Request& request) {
+      if (request.fop != "fsetattr") return false;
+      this_fiber::sleep_for(std::chrono::milliseconds(50));
+      dated = script.log.size();
+      return false;
+    };
+    write(one, fd, block, "x");
+    ASSERT_TRUE(one.send(Fsync{.fd = fd, .datasync = true}));
+    script.fails = {};
+    EXPECT_LT(when("fsync", fd->gfid(), dated), script.log.size());
   });
 }
 

@@ -551,6 +551,8 @@ TEST_F(ChecksumFaultTest, ARewrittenBlockIsNotBadAgainAfterAKill) {
 }
 
 TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
+  call.time_flags = time_flags::ctime | time_flags::mtime;
+  call.time = {.sec = 1000};
   serve([&] {
     const FdPtr fd = create(root(), "f");
     const auto is_full_sync = [&] {
@@ -563,6 +565,28 @@ TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
     EXPECT_FALSE(is_full_sync());
     must(Fxattrop{.fd = fd, .flags = XattropFlags::add32, .dict = with(blame, {0, 0, 0, 1})});
     EXPECT_TRUE(is_full_sync());
+  });
+}
+
+/// Otherwise a power loss leaves new data with old times, which confirm what a client has cached.
+TEST_F(PosixFaultTest, FdatasyncCoversTimesUnlessTheyStayWithinTheCurrentSecond) {
+  serve([&] {
+    const std::int64_t now_s = Lane::current().wall_time().sec;
+    call.time_flags = time_flags::ctime | time_flags::mtime;
+    call.time = {.sec = now_s - 100};
+    const FdPtr fd = create(root(), "f");
+    const auto is_full_sync_after_write = [&](FileTime time) {
+      call.time = time;
+      write(fd, "data");
+      const int before = faults.full_syncs;
+      must(Fsync{.fd = fd, .datasync = true});
+      return faults.full_syncs > before;
+    };
+    EXPECT_TRUE(is_full_sync_after_write({.sec = now_s - 100}));
+    EXPECT_TRUE(is_full_sync_after_write({.sec = now_s - 200})) << "the writer's clock is slow";
+    EXPECT_TRUE(is_full_sync_after_write({.sec = now_s + 100, .nsec = 1}));
+    EXPECT_FALSE(is_full_sync_after_write({.sec = now_s + 100, .nsec = 2}));
+    EXPECT_TRUE(is_full_sync_after_write({.sec = now_s + 101}));
   });
 }
 
