@@ -231,8 +231,15 @@ Result<std::optional<Migrator::Outcome>> Migrator::prepare(Job& job) {
         now.stat.nlink > job.names.size() ? SkipReason::unknown_links : SkipReason::changing,
         fmt::format("it has {} hard links, and {} of them were found", now.stat.nlink,
                     job.names.size()));
-  if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0)
-    return skip(SkipReason::locked, "an application has locked it");
+  if (now.xdata.get_int(keys::posixlk_count).value_or(0) > 0) {
+    // A lock delegation counts as a lock even if its holder has none. The test recalls it.
+    Lk test{.fd = Fd::anonymous(job.inode, O_RDWR),
+            .cmd = LockCmd::getlk,
+            .flock = {.type = Flock::write}};
+    TRY(const Lk::Reply conflict, at(job.source, call, test));
+    if (conflict.flock.type != Flock::unlock)
+      return skip(SkipReason::locked, "an application has locked it");
+  }
   return space_objection(job, now.stat, job.target);
 }
 

@@ -591,6 +591,22 @@ TEST_F(FileMove, LeavesALockedFileWhereItsLocksAre) {
   });
 }
 
+TEST_F(FileMove, ALockDelegationWithoutLocksDoesNotKeepAFileInPlace) {
+  with(2, [&] {
+    PathClient user = client(), other = client();
+    const File file = make(user, "content");
+    const auto opened =
+        user.send(Open{.loc = Loc::of(user.inode(*user.stat(file.name))), .flags = O_RDWR});
+    this_fiber::sleep_for(std::chrono::seconds(6));
+    for (int i = 0; i < 3; ++i) {
+      ASSERT_TRUE(user.lock(opened->fd, Flock::write));
+      ASSERT_TRUE(user.lock(opened->fd, Flock::unlock));
+    }
+    EXPECT_EQ(move(other, graph_of_last_client(), file.name)->verdict, Verdict::moved);
+    check(file, file.name, user);
+  });
+}
+
 TEST_F(FileMove, AllNamesOfAFileMoveTogetherOrNoneDoes) {
   with(3, [&] {
     PathClient user = client(), other = client();
