@@ -76,7 +76,9 @@ Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
       change.finish(reply.has_value(), dirty);
       return reply;
     }
-  return lock_and_change_attributes(call, op, nullptr);
+  const auto attempt = [&] { return lock_and_change_attributes(call, op, nullptr); };
+  // A repeated xattrop would add twice.
+  return AnyOf<F, Xattrop, Fxattrop> ? attempt() : group_.retry_while_undecided(attempt);
 }
 
 template <AttributeChange F>

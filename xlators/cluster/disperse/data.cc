@@ -142,13 +142,14 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
 Result<Truncate::Reply> Disperse::fop(Call& call, Truncate& op) {
   if (!op.loc.inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   if (op.loc.inode->is_dir()) return raise(Errno::isdir);
-  return resize(call, Fd::anonymous(op.loc.inode, O_RDWR), op.offset);
+  const FdPtr fd = Fd::anonymous(op.loc.inode, O_RDWR);
+  return group_.retry_while_undecided([&] { return resize(call, fd, op.offset); });
 }
 
 Result<Ftruncate::Reply> Disperse::fop(Call& call, Ftruncate& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
-  return resize(call, fd, op.offset);
+  return group_.retry_while_undecided([&] { return resize(call, fd, op.offset); });
 }
 
 }  // namespace ashlar::disperse

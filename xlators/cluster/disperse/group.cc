@@ -85,4 +85,12 @@ Error Group::relevant_error(Error error, ChildSet lacking) const {
   return undecided;
 }
 
+bool Group::is_being_removed(ChildSet lacking, ChildSet having,
+                             const std::vector<EcXattrs>& xattrs) const {
+  if ((lacking - unverified()).empty()) return false;
+  for (const std::size_t child : having - unverified())
+    if (xattrs[child].dirty.data == 0 && xattrs[child].size > 0) return true;
+  return false;
+}
+
 }  // namespace ashlar::disperse

@@ -5,6 +5,7 @@
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/coding/codec.h"
+#include "xlators/cluster/disperse/ec_xattrs.h"
 #include "xlators/cluster/disperse/options.h"
 
 namespace ashlar::disperse {
@@ -61,6 +62,11 @@ class Group : public ChildGroup {
     return relevant_error(lookup_error(answers), without_object(answers));
   }
   Error relevant_error(Error error, ChildSet lacking) const;
+  /// Whether one of `lacking` has carried out the removal of a file that `having` still have. A
+  /// clean fragment shows that every brick had the whole file, and that no client has changed it
+  /// since. `xattrs` is indexed by child.
+  bool is_being_removed(ChildSet lacking, ChildSet having,
+                        const std::vector<EcXattrs>& xattrs) const;
   /// Repeats `attempt` a few times while too few bricks have its object and too few lack it. With a
   /// brick down, that is how an object looks while another client is removing it. Suspends.
   template <class Attempt>

@@ -212,19 +212,15 @@ Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const Ino
 /// is unknown because a holder did not answer.
 ///
 /// If one of `witnesses` has carried out the file's removal, a rollback does not count: the removal
-/// may be completed, but the file must not stay without its acknowledged writes. A clean fragment
-/// shows that every brick had the whole file, and that no client has changed it since.
+/// may be completed, but the file must not stay without its acknowledged writes.
 /// cost  0, or 2 round trips if a change is under way, or was interrupted. Suspends.
 std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
                                          const Holders& holders, ChildSet witnesses) {
-  bool is_being_removed = false;
-  if (!(witnesses - group_.unverified() - holders.all).empty())
-    for (const std::size_t child : holders.answered - group_.unverified())
-      is_being_removed |= holders.xattrs[child].dirty.data == 0 && holders.xattrs[child].size > 0;
-  if (!is_being_removed && group_.is_enough(most_that_fit(holders.answered, holders.xattrs)))
+  if (!group_.is_being_removed(witnesses - holders.all, holders.answered, holders.xattrs) &&
+      group_.is_enough(most_that_fit(holders.answered, holders.xattrs)))
     return true;
   HeldLock held(group_, file, {}, call);
-  if (is_being_removed) held.forbid_rollback();
+  held.set_witnesses(witnesses);
   const Result<Void> begun = held.begin(false);
   if (begun) held.end();
   if (!begun && !held.answered().contains(holders.all)) return std::nullopt;

@@ -316,9 +316,8 @@ Result<Healed> Healer::finish(Call& call, HeldLock& held, const Answers<Lookup>&
     dirty.data |= held.xattrs_of(child).dirty.data;
     dirty.metadata |= held.xattrs_of(child).dirty.metadata;
   }
-  if (right != group_.all()) dirty.data = 0;
-  if (having != group_.all()) dirty.metadata = 0;
-  if (!dirty.is_zero()) TRY_VOID(held.end_healed(dirty));
+  // Either counter may be the only one that keeps the object in the heal index.
+  if (right == group_.all() && !dirty.is_zero()) TRY_VOID(held.end_healed(dirty));
   if (!failed(repaired).empty()) return std::unexpected(group_.relevant_error(repaired));
   if (right != group_.all()) return Healed::incomplete;
   const bool was_clean = (succeeded(repaired) | updated).empty() && dirty.is_zero();

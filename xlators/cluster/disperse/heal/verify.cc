@@ -11,7 +11,9 @@ namespace ashlar::disperse {
 
 /// Puts the object into the index of each brick that has it. cost  1 round trip. Suspends.
 Result<Void> Healer::add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found) {
-  const bool has_content = found.type == S_IFREG || found.type == S_IFDIR;
+  // The data counter of a file that a brick lacks is evidence; see Group::is_being_removed().
+  const bool has_content =
+      (found.type == S_IFREG && found.lacking.empty()) || found.type == S_IFDIR;
   Xattrop op{.loc = Loc::of(inode), .flags = XattropFlags::add64};
   op.dict.set_bytes(keys::dirty, encode(Counters{.data = has_content ? 1u : 0u, .metadata = 1}));
   const Answers<Xattrop> answers = group_.wind_all(found.having, call, op);

@@ -22,7 +22,7 @@ Counters words_of(ChangeType type, std::uint64_t step) {
 /// The decoded replies of the locked bricks.
 struct HeldLock::Replies {
   std::vector<std::optional<EcXattrs>> xattrs;
-  ChildSet answered, atomic_writers;
+  ChildSet answered, lacking, atomic_writers;
   /// The targets of each brick's last change; empty if it has no record.
   std::vector<ChildSet> last_targets;
 };
@@ -154,8 +154,11 @@ Dict HeldLock::query_counters(const Counters& dirty) const {
 
 HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
   group_.record_unverified(answers);
-  Replies seen{
-      .xattrs = {}, .answered = succeeded(answers), .atomic_writers = {}, .last_targets = {}};
+  Replies seen{.xattrs = {},
+               .answered = succeeded(answers),
+               .lacking = lacking_ | without_object(answers),
+               .atomic_writers = {},
+               .last_targets = {}};
   seen.xattrs.resize(group_.size());
   seen.last_targets.resize(group_.size());
   answered_ = seen.answered;
@@ -207,7 +210,7 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   const std::array<std::function<bool(const Replies&)>, 5> repairs = {
       [this](const Replies&) { return roll_forward(); },
       [this](const Replies& seen) { return roll_back_last_change(seen); },
-      [this](const Replies&) { return roll_back(); },
+      [this](const Replies& seen) { return roll_back(seen.lacking); },
       [this](const Replies&) { return complete_attributes(); },
       [this](const Replies&) { return align_versions(); }};
   for (auto repair = repairs.begin();; ++repair) {

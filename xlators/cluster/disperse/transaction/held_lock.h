@@ -37,8 +37,9 @@ class HeldLock : public SharedLock {
   /// Makes begin(false) take a lock that other readers can hold too, unless the file must be
   /// repaired or synced first. Under such a lock, the caller may only read and report damage.
   void prefer_shared() { lock_.extent.is_shared = true; }
-  /// Makes begin() fail with EIO instead of rolling the file back to its last synced state.
-  void forbid_rollback() { may_roll_back_ = false; }
+  /// begin() fails with EIO instead of rolling back a file that one of these bricks has removed,
+  /// because heal will complete the removal. By default every brick counts.
+  void set_witnesses(ChildSet bricks) { witnesses_ = bricks; }
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
   /// in Group::atomic_writers().
   void request_with_create(Create& op);
@@ -225,7 +226,7 @@ class HeldLock : public SharedLock {
   bool roll_forward();
   std::optional<SyncPoint> choose_rollback() const;
   ChildSet able_to_reach(const SyncPoint& point) const;
-  bool roll_back();
+  bool roll_back(ChildSet lacking);
   ChildSet with_common_data() const;
   ChildSet with_common_attributes() const;
   bool complete_attributes();
@@ -250,7 +251,7 @@ class HeldLock : public SharedLock {
   Nanos granted_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
-  bool may_roll_back_ = true;
+  ChildSet witnesses_ = group_.all();
 
   std::optional<SyncPoint> base_;        // durable on all members
   std::optional<Nanos> unsynced_since_;  // the first write after base_

@@ -139,8 +139,9 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
 }
 
 /// cost  1 round trip, in which each brick syncs three times. Suspends.
-bool HeldLock::roll_back() {
-  if (lock_.inode->type() != S_IFREG || !may_roll_back_) return false;
+bool HeldLock::roll_back(ChildSet lacking) {
+  if (lock_.inode->type() != S_IFREG) return false;
+  if (group_.is_being_removed(lacking & witnesses_, answered_, seen_)) return false;
   bool has_lost_writes = false;
   for (const std::size_t child : answered_) {
     const Fragment& one = fragments_[child];

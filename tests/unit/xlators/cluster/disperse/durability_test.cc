@@ -646,30 +646,59 @@ TEST_F(DurabilityTest, ARollbackOfAcknowledgedWritesFailsTheNextFsync) {
   }));
 }
 
+/// Brick 0 removes an unsynced file, and brick 1 then loses its fragment. Returns the file's gfid.
+Gfid interrupt_unlink_and_lose_data(SimGroup& group) {
+  auto graph = group.start_client({{"background-heals", "0"}});
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", noise(9000));
+  GroupTest::settle();
+  for (const std::size_t brick : {1, 2})
+    SimGroup::gate(*graph, brick).before = [](std::string_view name) {
+      return name == "unlink" ? Errno::notconn : Errno::ok;
+    };
+  Loc name = Loc::of(client.root(), "f");
+  name.inode = client.inode(client.lookup("f").value().stat);
+  const Gfid gfid = name.inode->gfid();
+  EXPECT_FALSE(client.send(Unlink{.loc = name}));
+  name = {};
+  graph->stop();
+  EXPECT_FALSE(std::filesystem::exists(group.path(0) + "/f"));
+  group.cut_power(1);
+  put_data(group.path(1) + "/f", "");
+  group.start(1);
+  return gfid;
+}
+
 TEST_F(DurabilityTest, AnInterruptedUnlinkIsCompletedIfTheOtherFragmentsHaveLostTheData) {
   REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
-    auto graph = group.start_client({{"background-heals", "0"}});
-    GroupClient client(*graph, 1);
-    settle();
-    make_file(client, "f", noise(9000));
-    settle();
-    for (const std::size_t brick : {1, 2})
-      SimGroup::gate(*graph, brick).before = [](std::string_view name) {
-        return name == "unlink" ? Errno::notconn : Errno::ok;
-      };
-    Loc name = Loc::of(client.root(), "f");
-    name.inode = client.inode(client.lookup("f").value().stat);
-    EXPECT_FALSE(client.send(Unlink{.loc = name}));
-    name = {};
-    graph->stop();
-    ASSERT_FALSE(std::filesystem::exists(group.path(0) + "/f"));
-    group.cut_power(1);
-    put_data(group.path(1) + "/f", "");
-    group.start(1);
+    interrupt_unlink_and_lose_data(group);
     verify_and_heal(group);
     const Result<std::string> content = read_anew(group);
     EXPECT_TRUE(!content && content.error() == Errno::noent) << content.value_or("").size();
   }));
+}
+
+TEST_F(DurabilityTest, NeitherAReaderNorVerificationEmptiesAFileWhoseUnlinkWasInterrupted) {
+  for (const bool is_read : {true, false})
+    REQUIRE_BRICKS(simulate(11, small_group, [&](SimGroup& group) {
+      const Gfid gfid = interrupt_unlink_and_lose_data(group);
+      auto graph = is_read ? group.start_client({{"background-heals", "0"}}) : start_daemon(group);
+      // No name is healed meanwhile.
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        SimGroup::gate(*graph, brick).before = [](std::string_view name) {
+          return name == "readdirp" ? Errno::notconn : Errno::ok;
+        };
+      this_fiber::sleep_for(12s);
+      if (is_read) {
+        const FdPtr fd = Fd::anonymous(graph->inodes().intern(gfid, S_IFREG), O_RDONLY);
+        EXPECT_FALSE(GroupClient(*graph, 2).send(Read{.fd = fd, .size = 100}));
+      }
+      graph->stop();
+      verify_and_heal(group);
+      const Result<std::string> content = read_anew(group);
+      EXPECT_TRUE(!content && content.error() == Errno::noent) << is_read;
+    }));
 }
 
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
@@ -906,6 +935,32 @@ TEST_F(DurabilityTest, CloseSyncsWritesThatHaveNoSpareFragmentAlthoughAllBricksA
       scene.fail("fsync", 0, Errno::ok);
       EXPECT_EQ(scene.sync().has_value(), sync_outcome == Errno::ok);
     }));
+}
+
+/// A brick whose sync fails lists the file with the metadata counter only.
+TEST_F(DurabilityTest, AFileStaysListedUntilItsFragmentIsRebuilt) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    settle();
+    put_data(scene.path(1), "");
+    Xattrop list{.loc = Loc::of(scene.fd->inode()), .flags = XattropFlags::add64};
+    list.dict.set_bytes(disperse_keys::dirty, std::string(15, '\0') + '\1');
+    Call call;
+    ASSERT_TRUE(SimGroup::gate(*scene.graph, 1).every(call, list));
+    list = {};
+    scene.stop_client();
+    auto daemon = start_daemon(group);
+    Gate& sink = SimGroup::gate(*daemon, 1);
+    sink.before = [&](std::string_view name) {
+      const bool is_written = std::ranges::count(sink.seen, "write") > 0;
+      return name == "fsync" && is_written ? Errno::nospc : Errno::ok;
+    };
+    this_fiber::sleep_for(12s);
+    EXPECT_GT(std::ranges::count(sink.seen, "write"), 0);
+    daemon->stop();
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 // client, whichever brick fails next.
 #include <sys/xattr.h>
 
+#include "protocol/fops/gone.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
@@ -1050,6 +1051,35 @@ TEST_F(FaultTest, AnOpenFileThatLostItsNameOnABrickGetsItBack) {
       REQUIRE_BRICKS(simulate(seed, two_and_one, [&](SimGroup& group) {
         lose_a_name_of_an_open_file(group, reached);
       }));
+}
+
+TEST_F(FaultTest, AChangeThatAnUnlinkOvertakesFindsTheFileGoneAlthoughABrickIsDown) {
+  for (const std::string_view fop : {"ftruncate", "setattr"})
+    REQUIRE_BRICKS(simulate(1, {.bricks = 3, .redundancy = 1}, [&](SimGroup& group) {
+      auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      settle();
+      make_file(client, "f", "content");
+      group.stop(2);
+      settle();
+      Loc name = Loc::of(client.root(), "f");
+      name.inode = client.inode(client.lookup("f").value().stat);
+      bool is_removed = false;
+      SimGroup::gate(*graph, 1).before = [&](std::string_view sent) {
+        if (sent == fop && !std::exchange(is_removed, true)) {
+          EXPECT_TRUE(client.send(Unlink{.loc = name}));
+        }
+        return Errno::ok;
+      };
+      const Result<PrePostReply> changed =
+          fop == "setattr"
+              ? client.send(Setattr{.loc = Loc::of(name.inode), .valid = setattr_valid::mode})
+              : client.send(Truncate{.loc = Loc::of(name.inode), .offset = 5000});
+      EXPECT_TRUE(is_removed);
+      EXPECT_TRUE(changed || is_gone(changed.error())) << fop << describe(changed.error());
+      name = {};
+      graph->stop();
+    }));
 }
 
 }  // namespace
