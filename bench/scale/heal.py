@@ -51,8 +51,10 @@ def _backlog(kind: str) -> Experiment:
         volume.kill_brick(index=len(volume.bricks) - 1)
         volumes.switch_heal(volume, "on")
         _wait_for_first_sweeps(volume, files)
+        requests = volumes.daemon_requests(volume)
         with file_system_calls(volumes.brick_pids(volume, 1)) as calls:
             time.sleep(2.5 * _SWEEP_INTERVAL_S)  # two sweeps, with their pauses
+        assert volumes.daemon_requests(volume) > requests, "the daemon has not swept again"
         yield peak_mib(volumes.daemon_pid(volume))
         yield calls.count / 2 / files
         # A sweep can add its calls to one of the samples. To list 100,000 entries would take about 170 calls.

@@ -14,12 +14,14 @@ def command(volume, *words, **options):
     return volume.node.gluster("volume", "class", volume.name, *words, **options)
 
 
-def add_class(volume, name, count, geometry=(), store=None):
-    """Adds `count` bricks on the volume's node, and returns their indexes."""
+def add_class(volume, name, count, geometry=(), store=None, nodes=()):
+    """Adds `count` bricks, and returns their indexes. They are on the volume's node, or one on each of `nodes`."""
     store = store or volume.bricks[-1].parent
     added = range(len(volume.bricks), len(volume.bricks) + count)
     paths = [store / f"{name}{index + 1}" for index in added]
-    names = [f"{volume.node.address}:{path}" for path in paths]
+    if nodes:
+        volume.hosts.update(zip(paths, nodes))
+    names = [f"{node.address}:{path}" for node, path in zip(nodes or [volume.node] * count, paths)]
     volume.node.gluster("volume", "add-brick", volume.name, "class", name, *geometry, *names, "force")
     volume.bricks += paths
     wait_for("the new bricks", lambda: all(map(volume.is_brick_up, added)))

@@ -18,13 +18,14 @@ class Event:
 
     needs, excludes  the names of the features that the event switches on, and of those that it cannot have
     needs_disk       whether the bricks must be on a LoopDisk
+    stops_each_node  whether the bricks of a further class must be on different nodes too
     refusals         parts of the messages with which a volume check or a class run may refuse during the event
     write_errors     the errors that the manual permits for a write or fsync of the witness during the event
     listing_errors   the same for its listings
     """
 
     needs = excludes = options = refusals = write_errors = listing_errors = ()
-    needs_redundancy = needs_disk = False
+    needs_redundancy = needs_disk = stops_each_node = False
     node_count = 1
     mount_options = "acl"
 

@@ -418,7 +418,8 @@ class StorageClasses(Feature):
     def switch_on(self, site):
         if is_redundant(site.type) and not _is_striped(site.type):
             site.class_type = "replica3" if site.type == "disperse" else "disperse"
-            classes.add_class(site.volume, "cold", 3, FORMS[site.class_type][0], site.store)
+            nodes = site.nodes if site.event.stops_each_node else ()
+            classes.add_class(site.volume, "cold", 3, FORMS[site.class_type][0], site.store, nodes)
         else:
             site.class_type = site.type
             classes.add_class(site.volume, "cold", site.subvolume_size, store=site.store)
