@@ -4,10 +4,24 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
+namespace {
+
+/// Drops distribute's condition on the layout of the parent from a request for another child than
+/// the first. Distribute sees only the first child's layout, and would never repair the others.
+template <class F>
+F without_parent_condition(F op) {
+  if (const auto key = op.xdata.get_text(keys::preop_parent_key)) op.xdata.erase(std::string(*key));
+  op.xdata.erase(keys::preop_parent_key);
+  op.xdata.erase(create_keys::parent_xattr);
+  return op;
+}
+
+}  // namespace
 
 /// Entry locks, on all children, for the names that one operation changes.
 class Stripe::NameLock {
@@ -150,7 +164,8 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
   const Loc name = Loc::of(loc.parent, loc.name);
   const auto make = [&](std::size_t child) -> Result<typename F::Reply> {
     Call own = call;
-    Result<typename F::Reply> made = group_.wind(child, own, request(child));
+    Result<typename F::Reply> made =
+        group_.wind(child, own, without_parent_condition(request(child)));
     if (made || made.error() != Errno::exist) return made;
     Call root = as_root(call);
     const Result<Lookup::Reply> there = group_.wind(child, root, Lookup{.loc = name});
@@ -165,7 +180,7 @@ Result<Answers<F>> Stripe::make_everywhere(Call& call, const F& first, const Loc
       // Left over from an earlier migration.
       TRY_VOID(group_.wind(child, root, Unlink{.loc = name}));
     }
-    return group_.wind(child, own, request(child));
+    return group_.wind(child, own, without_parent_condition(request(child)));
   };
   parallel(others(), [&](std::size_t child) {
     answers[child].emplace(make(child));
@@ -272,7 +287,7 @@ Result<Link::Reply> Stripe::fop(Call& caller, Link& op) {
   TRY(const RepairResult there, repair(call, op.to));
   if (there.exists) return group_.wind(0, call, op);  // it detects a repeated request
   Call root = as_root(call);
-  const Answers<Link> answers = group_.wind_all(others(), root, op);
+  const Answers<Link> answers = group_.wind_all(others(), root, without_parent_condition(op));
   const ChildSet lost = failed(answers);
   Result<Link::Reply> reply = lost.empty() ? group_.wind(0, call, op) : *answers[lost.front()];
   if (!reply) {

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <functional>
 
+#include "protocol/entry_keys.h"
 #include "tests/unit/sim/sim_brick.h"
 #include "tests/unit/xlators/cluster/common/interruption.h"
 #include "tests/unit/xlators/disk_faults.h"
@@ -698,6 +699,36 @@ TEST_F(StripeDisks, PiecesGoOnlyWhenTheRemovalOfTheirNameIsDurable) {
     script.fails = [](const auto& request) { return request.fop == "fsyncdir"; };
     ASSERT_TRUE(one.send(Unlink{.loc = Loc::of(one.root(), "g")}));
     EXPECT_EQ(bytes_of(on(1, "g")).size(), chunk);
+  });
+}
+
+/// An interrupted change of distribute's layout has reached only the first brick.
+TEST_F(StripeDisks, OnlyTheFirstChildDecidesOnTheLayoutOfTheParent) {
+  with_volume([&] {
+    SimClient one = client();
+    const InodePtr file = create(one, "f")->inode();
+    const std::string key = "trusted.glusterfs.dht";
+    ASSERT_EQ(::setxattr(on(0, "").c_str(), key.c_str(), "new", 3, 0), 0);
+    for (const std::string layout : {"old", "new"}) {
+      const auto succeeds = [&]<class F>(F op) {
+        if (AnyOf<F, Create, Mkdir>) {
+          op.xdata.set_text(keys::preop_parent_key, key);
+          op.xdata.set_bytes(DictKey(key), layout);
+        } else {
+          op.xdata.set_bytes(create_keys::parent_xattr, key + '\0' + layout);
+        }
+        op.xdata.set_gfid(keys::gfid_req, lane->new_gfid());
+        return one.send(op).has_value();
+      };
+      const auto named = [&](const char* name) { return Loc::of(one.root(), name); };
+      const bool is_current = layout == "new";
+      EXPECT_EQ(succeeds(Create{.loc = named("a"), .flags = O_RDWR, .mode = 0644}), is_current);
+      EXPECT_EQ(succeeds(Mkdir{.loc = named("b"), .mode = 0755}), is_current);
+      EXPECT_EQ(succeeds(Mknod{.loc = named("c"), .mode = S_IFREG | 0644}), is_current);
+      EXPECT_EQ(succeeds(Link{.from = Loc::of(file), .to = named("d")}), is_current);
+      for (const char* name : {"a", "b", "c", "d"})
+        EXPECT_EQ(std::filesystem::exists(on(1, name)), is_current) << name;
+    }
   });
 }
 
