@@ -116,9 +116,16 @@ bool ReplyEvaluator::is_of_earlier_file(const Result<Lookup::Reply>& answer,
 Child ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
                                   const std::vector<Child>& files) const {
   // The linkto file on the former hashed subvolume shows whether an interrupted rename took effect.
+  // A file whose data is on that subvolume needs none, and got the name only at the commit point.
   for (const Child child : files)
-    if (const auto successor = successor_of(answers, child))
-      return has_linkto_to(answers, answers[*successor]->stat.gfid) ? *successor : child;
+    if (const auto successor = successor_of(answers, child)) {
+      const Iatt& renamed = answers[*successor]->stat;
+      const std::optional<RenameRecord> record = rename_at(answers[*successor]);
+      const bool is_committed = has_linkto_to(answers, renamed.gfid) ||
+                                (record && record->victim == answers[child]->stat.gfid &&
+                                 (record->hashed == child_name(*successor) || renamed.nlink == 1));
+      return is_committed ? *successor : child;
+    }
   // A create that failed leaves an empty file, so that is the last choice.
   return std::ranges::max(files, {}, [&](Child child) {
     const Iatt& file = answers[child]->stat;

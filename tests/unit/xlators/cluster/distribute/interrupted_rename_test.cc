@@ -510,5 +510,34 @@ TEST_F(InterruptedRename, ARenameThatHasReplacedAFileIsNotUndone) {
   });
 }
 
+TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
+  with(3, [&] {
+    PathClient user = client();
+    const auto swap_ranges = [&](std::size_t one, std::size_t other) {
+      constexpr const char* key = "trusted.glusterfs.dht";
+      const std::array ranges = {xattr_on(other, "", key), xattr_on(one, "", key)};
+      PathClient fixer = gated_client();
+      for (const std::size_t brick : {one, other}) {
+        Setxattr set{.loc = Loc::of(fixer.root())};
+        set.dict.set_bytes(DictKey(key), ranges[brick == one ? 0 : 1]);
+        EXPECT_TRUE(send_to_brick(brick, set));
+      }
+    };
+    for (const int hashed : {0, 1})
+      for (int changes = 0; changes < 6; ++changes) {
+        SCOPED_TRACE(testing::Message() << "hashed " << hashed << ", changes " << changes);
+        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, hashed, 1, "old");
+        rename_and_die(from, to, changes);
+        swap_ranges(hashed, 2);
+        PathClient later = client();
+        const std::string content = later.content(to).value_or("nothing");
+        EXPECT_NE(content, "nothing");
+        EXPECT_EQ(later.content(from).value_or("nothing"), content == "new" ? "nothing" : "new");
+        EXPECT_NE(is_data_on(0, to), is_data_on(1, to));
+        swap_ranges(hashed, 2);
+      }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
