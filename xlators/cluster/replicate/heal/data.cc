@@ -148,7 +148,13 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
     if (!plan.stays_locked) unlock_all(lock, plan.present);
     return Healed::incomplete;
   }
-  plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
+  const auto finish = [&] {
+    plan.healed = finish_data(group_, call, inode, plan.source, plan.healed);
+  };
+  if (!with_times_locked(call, inode, plan.present, finish)) {
+    if (!plan.stays_locked) unlock_all(lock, plan.present);
+    return Healed::incomplete;
+  }
   plan.healed = make_durable(call, inode, S_IFREG, plan.healed);
   const ChildSet unhealed = plan.sinks - plan.healed;
   check(plan.sinks.contains(plan.healed), "only a sink counts as healed");

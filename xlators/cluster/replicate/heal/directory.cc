@@ -54,10 +54,12 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
     for (std::size_t i = 0; i < plan->order.size() && crawled; ++i)
       crawled = crawl(call, directory, *plan, plan->order[i], outcome);
     if (crawled && outcome == Healed::healed && lock_all(lock, present, false)) {
-      const ChildSet newest = ChildSet::of(plan->newest);
-      const ChildSet done =
-          newest | copy_times(group_, call, directory, plan->newest, present - newest);
-      if (make_durable(call, directory, S_IFDIR, done) != present ||
+      ChildSet done = ChildSet::of(plan->newest);
+      const auto copy = [&] {
+        done |= copy_times(group_, call, directory, plan->newest, present - done);
+      };
+      if (!with_times_locked(call, directory, present, copy) ||
+          make_durable(call, directory, S_IFDIR, done) != present ||
           !undo(call, directory, {ChangeType::entry, ChangeType::data}, plan->before, {}))
         outcome = Healed::incomplete;
       // The other object of a name in split brain may be on a child that is down.

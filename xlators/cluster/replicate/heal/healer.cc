@@ -59,6 +59,20 @@ void Healer::unlock_all(BrickLock& lock, ChildSet present) {
   unlock(group_, lock, present);
 }
 
+/// Runs `work`, which copies times, under the metadata lock. The caller's data or entry lock does
+/// not exclude a client that sets the times, and heal would undo that change on the sinks. Returns
+/// false if the lock was not granted.
+/// cost  2 round trips, and that of `work`. Suspends.
+bool Healer::with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
+                               const std::function<void()>& work) {
+  locks_.close(*inode, ChangeType::metadata);
+  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
+  if (!lock_all(lock, present, false)) return false;
+  work();
+  unlock_all(lock, present);
+  return true;
+}
+
 // --- Inspection ----------------------------------------------------------------------------------
 
 /// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that

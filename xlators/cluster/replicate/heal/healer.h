@@ -147,6 +147,8 @@ class Healer final : public HealWork {
   ChildSet present(const HealRequest& request) const;
   bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
   void unlock_all(BrickLock& lock, ChildSet present);
+  bool with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
+                         const std::function<void()>& work);
   Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   std::optional<Direction> direction(const Inspection& found, ChangeType type) const;

@@ -92,8 +92,8 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
   const InodePtr& inode = fd->inode();
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
   if (!lock_all(lock, repair.present, false)) return group_.raise(Errno::notconn);
-  const Inspection found = look(call, Loc::of(inode), request_lost_by_writes(), repair.present);
-  const ChildSet good = assess(found.seen, group_.arbiters()).data;
+  Inspection found;
+  ChildSet good;
   const auto repair_replica = [&](std::size_t child) -> Result<Void> {
     std::vector<Part> parts;
     if (repair.is_located)
@@ -117,9 +117,15 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
     return Void{};
   };
   Result<Void> outcome = Void{};
-  if (!found.is_complete()) outcome = std::unexpected(most_relevant_error(found.answers));
-  for (const std::size_t child : good& suspects)
-    if (outcome) outcome = repair_replica(child);
+  const auto repair_all = [&] {
+    found = look(call, Loc::of(inode), request_lost_by_writes(), repair.present);
+    good = assess(found.seen, group_.arbiters()).data;
+    if (!found.is_complete()) outcome = std::unexpected(most_relevant_error(found.answers));
+    for (const std::size_t child : good& suspects)
+      if (outcome) outcome = repair_replica(child);
+  };
+  if (!with_times_locked(call, inode, repair.present, repair_all))
+    outcome = group_.raise(Errno::notconn);
   unlock_all(lock, repair.present);
   return outcome;
 }

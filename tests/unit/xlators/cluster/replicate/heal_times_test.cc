@@ -1,11 +1,14 @@
 // The ctime that heal leaves. Caches rely on it to recognize an unchanged object.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
@@ -134,6 +137,55 @@ TEST_F(HealTimesTest, AllReplicasOfAFileGetTheCtimeOfAFailedChangeThatReachedOnl
       REQUIRE_BRICKS(simulate(1, {.has_times = true}, [&](SimGroup& group) {
         heal_sink_with_later_ctime(group, word, size);
       }));
+}
+
+/// The client's call begins when heal has read the source's times, and is about to set them.
+void set_mtime_during_heal(SimGroup& group, bool is_directory) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "old");
+  const InodePtr object =
+      is_directory ? make_directory(client, client.root(), "d") : open_file(client, "f")->inode();
+  GroupTest::settle();
+  group.stop(2);
+  GroupTest::settle();
+  if (is_directory)
+    make_directory(client, object, "inner");
+  else
+    EXPECT_TRUE(client.write(open_file(client, "f"), 5U << 20U, "new"));
+  group.start(2);
+  GroupTest::settle();
+  Setattr stamp{.loc = Loc::of(object), .valid = setattr_valid::mtime};
+  Nursery callers;
+  const auto daemon = GroupTest::start_daemon(group);
+  bool has_merged_times = false;
+  SimGroup::gate(*daemon, 2).before = [&](std::string_view fop) {
+    // The last of these calls falls into the heal of `object`, which is then no longer listed.
+    const std::vector<std::string> listed = index_of(group.path(0));
+    if (std::exchange(has_merged_times, fop == "setxattr") && fop == "setattr" &&
+        std::ranges::any_of(listed,
+                            [&](const auto& one) { return one.contains(object->gfid().text()); })) {
+      ++stamp.stbuf.mtime.sec;
+      callers.spawn([&] { EXPECT_TRUE(client.send(stamp)); });
+      this_fiber::sleep_for(std::chrono::milliseconds(100));
+    }
+    return Errno::ok;
+  };
+  this_fiber::sleep_for(std::chrono::seconds(10));
+  callers.join();
+  daemon->stop();
+  for (const std::size_t brick : {0U, 1U, 2U})
+    EXPECT_EQ(send_to_brick(*graph, brick, Lookup{.loc = stamp.loc}).value().stat.mtime.sec,
+              stamp.stbuf.mtime.sec)
+        << "brick " << brick << (is_directory ? ", directory" : ", file");
+  graph->stop();
+}
+
+TEST_F(HealTimesTest, HealDoesNotUndoAnMtimeThatAClientSetsMeanwhile) {
+  for (const bool is_directory : {false, true})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true},
+                            [&](SimGroup& group) { set_mtime_during_heal(group, is_directory); }));
 }
 
 }  // namespace
