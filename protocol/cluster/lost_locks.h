@@ -2,6 +2,8 @@
 // docs/internals/distribution.md and docs/internals/sharding.md.
 #pragma once
 
+#include <string_view>
+
 #include "core/keys.h"
 
 namespace ashlar {
@@ -19,6 +21,11 @@ inline constexpr KeyName all_subvolumes_key{"ashlar.lock-all-subvolumes"};
 /// with this file, and needs the changes of its last holder. Replicate therefore finds out again
 /// which replicas are good. Bricks do not use the key.
 inline constexpr KeyName after_lock_key{"ashlar.after-lock"};
+
+/// The domain of an EntrylkContention with which a replica or disperse set reports that one of its
+/// bricks has connected. That brick would miss every change that relies on an older lock, so a
+/// translator that caches such locks releases them.
+inline constexpr std::string_view brick_connected_domain = "ashlar.brick-connected";
 
 }  // namespace cluster
 }  // namespace ashlar

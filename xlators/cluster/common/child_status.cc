@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/child_status.h"
 
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/lost_locks.h"
 
 namespace ashlar::cluster {
 
@@ -42,6 +43,8 @@ void ChildStatus::update(std::size_t child, bool is_up) {
   hooks_.child_changed(child, is_up);
   if (group_.have_all_reported()) is_starting_ = false;
   if (is_up && !is_starting_) hooks_.start_heal();
+  if (is_up && reported_up_ == true)
+    hooks_.notify_parents(EntrylkContention{.domain = std::string(brick_connected_domain)});
   report();
 }
 

@@ -34,8 +34,15 @@ Result<Void> Shard::reconfigure(const OptionMap& map) {
 
 void Shard::notify(Xlator& from, const Event& event) {
   if (std::holds_alternative<ChildUp>(event)) removals_.start();
-  if (const auto* waits = std::get_if<EntrylkContention>(&event);
-      waits && waits->domain == sizes_.domain()) {
+  const auto* waits = std::get_if<EntrylkContention>(&event);
+  if (waits && waits->domain == cluster::brick_connected_domain) {
+    inodes().for_each([&](Inode& inode) {
+      if (const KnownFile* file = inode.slots().get<KnownFile>(index()); file && file->state)
+        SizeKeeper::request_release(*file->state);
+    });
+    return;
+  }
+  if (waits && waits->domain == sizes_.domain()) {
     const FileStatePtr state = known(Gfid::parse(waits->name).value_or(Gfid::null()));
     if (state) SizeKeeper::request_release(*state);
     return;

@@ -273,5 +273,32 @@ TEST_F(ShardSync, FdatasyncAfterAPauseSyncsBlockZeroOnceItHasTheNewTime) {
   });
 }
 
+TEST_F(ShardSync, AReplicaThatReturnsGetsTheNextChangeOfTheSize) {
+  cluster_type = "cluster/replicate";
+  with_volume([&] {
+    SimClient one = client();
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    const FdPtr fd = create(one, "f");
+    std::uint64_t size = 0;
+    const auto append_for = [&](int tenths) {
+      for (int i = 0; i < tenths; ++i) {
+        write(one, fd, size++, "x");
+        this_fiber::sleep_for(std::chrono::milliseconds(100));
+      }
+    };
+    append_for(1);
+    bricks[1]->stop();
+    append_for(2);
+    bricks[1]->start();
+    append_for(50);
+    const auto stored = [&] {
+      return xattr_of(bricks[1]->path() + "/f", "trusted.glusterfs.shard.file-size");
+    };
+    const std::string before = stored();
+    append_for(1);
+    EXPECT_NE(stored(), before);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::shard
