@@ -23,9 +23,12 @@ std::vector<std::string> Worker::certain_files() const {
 }
 
 void Worker::clone() {
-  const std::vector<std::string> sources = certain_files();
+  std::vector<std::string> sources = certain_files();
   const std::size_t opened_before = opened_.size();
   if (opened_.empty() || sources.empty() || draw(3) > 0) make_file();
+  const std::vector<std::string> remaining = certain_files();  // the client may have died since
+  std::erase_if(sources,
+                [&](const auto& path) { return std::ranges::count(remaining, path) == 0; });
   const bool is_new = opened_.size() > opened_before;
   if (opened_.empty()) return open();
   Opened& to = is_new ? opened_.back() : opened_[draw(opened_.size())];
