@@ -315,7 +315,8 @@ void HeldLock::leave_in_doubt() {
   is_in_doubt_ = true;
   close();
   std::lock_guard turn(xattrop_mutex_);
-  const ChildSet targets = members() - dirty_on_;
+  // A child that was excluded, but could not be blamed, may be the only one with the change.
+  const ChildSet targets = group_.same_session(locked_ - blamed_, sessions_) - dirty_on_;
   if (targets.empty()) return;
   Dict counters = group_.names().zeros();
   group_.names().set_dirty(counters, Counter::of(type(), 1));

@@ -583,10 +583,13 @@ class Transaction {
   bool give_up(const Answers<F>& answers, ChildSet others, ChildSet refused) {
     roll_back(answers);
     forget_what_is_readable();
+    // The others index the names too, in case the blame cannot be recorded. A child that fails
+    // here drops out of the lock, which the blame then finds.
+    for (auto& ref : refs_) (void)record_names(ref);
     for (auto& ref : refs_) ref.held->exclude(group_.all() - refused);
     ChildSet left = refused;
     for (auto& ref : refs_) {
-      const bool is_blamed = !ref.uses_changelog || (record_names(ref) && ref.held->fail(others));
+      const bool is_blamed = !ref.uses_changelog || ref.held->fail(others);
       // A directory that is gone needs no changelog.
       if (is_blamed)
         left &= ref.held->members();

@@ -491,5 +491,33 @@ TEST_F(HealRenameTest, TheReplicasHaveOneCtimeAfterAMinoritysChangeOfANameIsUndo
     }));
 }
 
+/// The bricks that refuse the rename are lost before they can blame the one that has carried it out.
+TEST_F(HealRenameTest, ARefusedRenameThatOneBrickHasCarriedOutIsHealed) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    settle();
+    make_file(client, "old", "content");
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    settle();
+    for (const std::size_t brick : {1U, 2U})
+      SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+        if (fop == "rename") return Errno::noent;
+        return fop == "xattrop" ? Errno::notconn : Errno::ok;
+      };
+    Rename op{.from = Loc::of(client.root(), "old"), .to = Loc::of(directory, "new")};
+    op.from.inode = client.inode(client.lookup("old").value().stat);
+    EXPECT_FALSE(client.send(op));
+    EXPECT_TRUE(std::filesystem::exists(group.path(0) + "/d/new"));
+    settle();
+    heal_all(group);
+    for (const char* name : {"/old", "/d/new"})
+      EXPECT_EQ(std::filesystem::exists(group.path(0) + name),
+                std::filesystem::exists(group.path(1) + name))
+          << name;
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
