@@ -28,6 +28,10 @@ class RollingUpgrade(Event):
     def __init__(self, release):
         self.release = release
 
+    def second_host(self, site):
+        """This client is upgraded before the servers. One of 0.2.0 lists migrating files twice even in its own pool."""
+        return site.box.node(self.release, glusterd=False)
+
     def before_changes(self, site):
         self._upgrade(site, site.nodes[0])
 

@@ -32,6 +32,10 @@ class Event:
     def first_store(self, box):
         """A disk for the first brick alone, or None."""
 
+    def second_host(self, site):
+        """The host of the witness's second mount."""
+        return site.client
+
     def before_changes(self, site):
         """The witness has begun."""
 

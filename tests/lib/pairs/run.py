@@ -59,7 +59,7 @@ def run_row(box, row, event=None):
     for feature in features:
         feature.prove(site)
 
-    second = site.mount(site.client)
+    second = site.mount(event.second_host(site))
     site.witness = Witness(site.writer, second, event.write_errors, event.listing_errors)
     event.before_changes(site)
     change_tree(site, features, workload.HALVES[0])
