@@ -66,6 +66,9 @@ Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
 Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
   const std::uint64_t due = group_.in_fragment(group_.align_up(held.size()));
   const Answers<Fstat> stats = group_.wind_all(held.locked(), call, Fstat{.fd = fd});
+  // After an interrupted truncation, the tail may hold synced data that a rollback still needs.
+  for (const std::size_t child : succeeded(stats) & held.members())
+    if ((*stats[child])->stat.size > due) TRY_VOID(held.prepare_truncate(due));
   plan.versions.resize(group_.size());
   plan.lengths.resize(group_.size());
   ChildSet sources, too_long;

@@ -963,5 +963,25 @@ TEST_F(DurabilityTest, AFileStaysListedUntilItsFragmentIsRebuilt) {
   }));
 }
 
+/// The client has died when the bricks had the new size, and had not yet synced it.
+TEST_F(DurabilityTest, HealSyncsAnInterruptedTruncationBeforeItCutsTheFragments) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::notconn);
+    EXPECT_FALSE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = 2048}));
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*scene.graph, brick).before = [](std::string_view) { return Errno::notconn; };
+    scene.stop_client();
+    auto daemon = start_daemon(group);
+    this_fiber::sleep_for(12s);
+    const std::vector<std::string>& seen = SimGroup::gate(*daemon, 0).seen;
+    EXPECT_EQ(std::filesystem::file_size(scene.path(0)), 1024U);
+    EXPECT_TRUE(std::ranges::find(seen, "fsync") < std::ranges::find(seen, "ftruncate"));
+    daemon->stop();
+    expect_on_all_bricks(group, scene.content.substr(0, 2048));
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar::durability
