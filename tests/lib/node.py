@@ -69,7 +69,8 @@ class Node:
     def become(self, product):
         """Installs another product on this machine: an upgrade in place. Nothing may be running."""
         for program in ("glusterd", "glusterfsd", "glusterfs"):
-            assert not self.pids(program), f"{program} still runs"
+            # A child of a killed glusterd has that name until it executes its hook script.
+            wait_for_daemon(f"the end of {program}", lambda program=program: not self.pids(program))
         if self.product.image:
             self.run(["umount", self.product.prefix])
         self.product = product
