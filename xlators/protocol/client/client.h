@@ -178,6 +178,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// These bracket an FSYNC, so that a write-back error is not lost with its reply.
   void add_sync_receipt(const Call& call, Fsync& op);
   void record_sync_error(const Fsync& op, Error& error);
+  /// Sets lost_writes::unsynced_age_key, for a request on the current connection.
+  void add_unsynced_age(const Call& call, const Gfid& file, Dict& xdata);
+  /// Like an FSYNC, the answer to lost_writes::query_ipc reports on the earlier changes.
+  void record_query(const Ipc& op, const Result<Ipc::Reply>& outcome);
   /// Answers lost_writes::known_crash_ipc.
   Result<Ipc::Reply> report_known_crash(const Ipc& op);
   std::unexpected<Error> crash_error() const;

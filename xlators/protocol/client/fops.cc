@@ -251,6 +251,9 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
       }
     }
     TRY_VOID(open_fds(op));
+    if constexpr (std::same_as<F, Fsync>) add_unsynced_age(call, op.fd->gfid(), op.xdata);
+    if constexpr (std::same_as<F, Ipc>)
+      if (lost_writes::is_query(op)) add_unsynced_age(call, lost_writes::file_in(op), op.xdata);
     if constexpr (std::same_as<F, Lk>)
       if (op.xdata.contains(lock_keys::probe)) return Lk::Reply{.flock = {.type = Flock::unlock}};
     if constexpr (std::same_as<F, Read>)
@@ -276,6 +279,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
       if (outcome) TRY_VOID(record_sync(call, *op.fd, changes, outcome->xdata));
     if constexpr (std::same_as<F, Fsync>)
       if (!outcome) record_sync_error(op, outcome.error());
+    if constexpr (std::same_as<F, Ipc>) record_query(op, outcome);
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first attempt has removed the xattr.

@@ -25,6 +25,8 @@ struct RemoteInode final : Slot {
   std::uint64_t changes = 0;
   std::uint64_t synced_changes = 0;  ///< How many of them a sync has made durable.
   Nanos changed_at{0};
+  /// The time of the oldest change whose write-back the brick has not yet reported on.
+  Nanos unsynced_since = never;
   /// The brick may have lost some of them: the next sync through any fd must fail.
   bool lost_unsynced = false;
   /// The same for the next sync by self-heal, which does not count as a report to the application.

@@ -2,6 +2,7 @@
 // has lost them (docs/internals/reconnect.md).
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/unsynced_age_key.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
@@ -19,12 +20,15 @@ void ProtocolClient::record_unsynced(const InodePtr& inode) {
   RemoteInode& known = remote(*inode);
   ++known.changes;
   known.changed_at = lane().now();
+  known.unsynced_since = std::min(known.unsynced_since, known.changed_at);
 }
 
 Result<Void> ProtocolClient::record_sync(const Call& call, Fd& fd, std::uint64_t changes,
                                          Dict& reply_xdata) {
   RemoteInode& known = remote(*fd.inode());
   known.synced_changes = std::max(known.synced_changes, changes);
+  if (call.pid != pids::self_heal)
+    known.unsynced_since = known.changes == known.synced_changes ? never : lane().now();
   // The loss must be reported to the application, so a translator's own sync does not consume it.
   if (directory_sync::is_internal(fd)) {
     if (known.lost_unsynced) reply_xdata.set_int(recovery_keys::earlier_loss, 1);
@@ -64,7 +68,26 @@ void ProtocolClient::add_sync_receipt(const Call& call, Fsync& op) {
 }
 
 void ProtocolClient::record_sync_error(const Fsync& op, Error& error) {
-  if (error.xdata.erase(lost_writes::receipt_key)) remote(*op.fd->inode()).sync_receipt = 0;
+  if (!error.xdata.erase(lost_writes::receipt_key)) return;
+  RemoteInode& known = remote(*op.fd->inode());
+  known.sync_receipt = 0;
+  known.unsynced_since = never;
+}
+
+/// The brick may have restarted, and then does not know that this client has written to the file.
+void ProtocolClient::add_unsynced_age(const Call& call, const Gfid& file, Dict& xdata) {
+  xdata.erase(lost_writes::unsynced_age_key);  // the request may have been to another brick
+  const InodePtr inode = inodes().find(file);
+  const Nanos since = inode ? remote(*inode).unsynced_since : never;
+  if (since >= connected_at_ || call.pid == pids::self_heal || boot_id_.empty()) return;
+  xdata.set_int(lost_writes::unsynced_age_key,
+                std::chrono::ceil<std::chrono::seconds>(lane().now() - since).count());
+}
+
+void ProtocolClient::record_query(const Ipc& op, const Result<Ipc::Reply>& outcome) {
+  if (!lost_writes::is_query(op) || !(outcome || lost_writes::is_loss(outcome))) return;
+  if (const InodePtr inode = inodes().find(lost_writes::file_in(op)))
+    remote(*inode).unsynced_since = never;
 }
 
 /// GlusterFS's bricks send no boot id and have no epoch. Older bricks of this project have only the
@@ -93,6 +116,7 @@ void ProtocolClient::record_lost_cache() {
     auto* known = inode.slots().get<RemoteInode>(index());
     if (!known || known->changes == known->synced_changes) return;
     known->synced_changes = known->changes;
+    known->unsynced_since = never;
     known->has_ever_lost = true;
     if (lost_at_ - known->changed_at < written_back_after)
       known->lost_unsynced = known->lost_unsynced_for_heal = true;

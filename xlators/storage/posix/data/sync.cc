@@ -133,6 +133,7 @@ Result<Fsync::Reply> Posix::add_earlier_errors(const Call& call, const Fsync& op
   const auto receipt =
       static_cast<std::uint64_t>(op.xdata.get_int(lost_writes::receipt_key).value_or(0));
   writeback_errors_.record_receipt(gfid, writer, receipt);
+  writeback_errors_.record_earlier_writes(gfid, writer, op.xdata);
   WritebackErrors::Report lost =
       writeback_errors_.report_to(gfid, writer, failures_seen_by(*op.fd));
   if (!reply) lost.current = reply.error().code;
@@ -190,6 +191,7 @@ Result<Ipc::Reply> Posix::serve_lost_writes(const Call& call, const Ipc& op) {
     save_losses(gfid);
     return Ipc::Reply{};
   }
+  writeback_errors_.record_earlier_writes(gfid, writer_of(call), op.xdata);
   const WritebackErrors::Report lost = writeback_errors_.report_to(gfid, writer_of(call));
   if (!lost.is_error()) return Ipc::Reply{};
   save_losses(gfid);

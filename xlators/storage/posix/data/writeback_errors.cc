@@ -9,6 +9,7 @@
 
 #include "core/lane.h"
 #include "core/reached.h"
+#include "protocol/cluster/unsynced_age_key.h"
 #include "protocol/local/file_revocation.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -115,6 +116,7 @@ void WritebackErrors::record_failure(File& file, Sync& sync) {
   file.error = sync.error();
   file.ino = sync.ino();
   file.is_damaged = true;
+  file.is_removed = false;
   file.is_damaged_fragment = file.is_damaged_fragment || sync.has_damaged_fragment();
   for (WriterState& one : file.writers)
     if (std::exchange(one.written_at, 0) != 0) one.report.current = file.error;
@@ -165,6 +167,21 @@ void WritebackErrors::record_write(const Gfid& gfid, Writer writer, LossId failu
   WriterState& one = state_of(file, writer);
   one.written_at = ++writes_;
   if (file.last_failure != failure_before) one.report.current = file.error;
+}
+
+void WritebackErrors::record_earlier_writes(const Gfid& gfid, Writer writer, const Dict& request) {
+  const std::optional<std::int64_t> age_s = request.get_int(lost_writes::unsynced_age_key);
+  File* file = age_s ? find(gfid) : nullptr;
+  if (file == nullptr || file->last_failure == 0) return;
+  if (Lane::current().wall_time().sec - file->failed_at_s > *age_s) return;
+  Report& report = state_of(*file, writer).report;
+  if (report.is_error()) return;
+  const bool is_final = file->final_at != 0 && file->final_at == file->failed_at;
+  if (is_final || file->is_removed)
+    report = {.earlier = file->error, .is_final = is_final};
+  else if (file->is_damaged)
+    report.current = file->error;
+  if (report.is_error()) reached("posix: a writer from before a reconnect learns of a loss");
 }
 
 void WritebackErrors::record_receipt(const Gfid& gfid, Writer writer, std::uint64_t receipt) {
@@ -269,6 +286,7 @@ void WritebackErrors::record_removal(const Gfid& gfid) {
       const Errno error = std::exchange(report->current, Errno::ok);
       if (error != Errno::ok && one.writer != any_healer) report->earlier = error;
     }
+  file->is_removed = file->is_removed || file->is_damaged;
   end_damage(gfid, *file);
 }
 

@@ -102,6 +102,9 @@ class WritebackErrors {
 
   /// Records a change of the file's data. `failure_before` is last_failure() when the change began.
   void record_write(const Gfid& gfid, Writer writer, LossId failure_before);
+  /// Precedes report_to(). Makes an error due for the writes that `request` names with
+  /// lost_writes::unsynced_age_key, which an earlier process may have served.
+  void record_earlier_writes(const Gfid& gfid, Writer writer, const Dict& request);
   /// The number of failed syncs of all files.
   std::uint64_t failures() const { return failures_; }
   /// Returns the errors of a writer, which count as received afterwards. As on a local file system,
@@ -155,6 +158,7 @@ class WritebackErrors {
     std::int64_t failed_at_s = 0;
     std::string stored;  ///< The record on the disk.
     bool is_damaged = false, is_damaged_fragment = false;
+    bool is_removed = false;  ///< The copy with the last failure was removed, and not repaired.
     bool is_turn_taken = false;
     bool is_cached = true;
   };

@@ -381,5 +381,26 @@ TEST_F(WriteBackTest, AfterAMigrationAnyLossOnABrickOfAnEarlierReleaseIsAnError)
   });
 }
 
+/// The brick's new process does not know who has written to the file.
+TEST_F(WriteBackTest, AWriterLearnsOfALossThatFollowsARestartOfTheBrick) {
+  for (const bool has_migrated : {false, true})
+    with({}, [has_migrated](WriteBackScene& scene) {
+      scene.append();
+      scene.restart(0);
+      scene.lose_writes_on(0);
+      const auto is_told = [&] {
+        Call call;
+        Ipc query = lost_writes::query(scene.fd->gfid());
+        Xlator& gate = SimGroup::gate(*scene.writer_graph, 0);
+        return has_migrated ? lost_writes::is_loss(gate.fop(call, query)) : !scene.syncs_on(0);
+      };
+      if (has_migrated) {
+        EXPECT_TRUE(scene.other.send(Unlink{.loc = Loc::of(scene.other.root(), "f")}));
+      }
+      EXPECT_TRUE(is_told()) << has_migrated;
+      EXPECT_FALSE(is_told()) << "the loss is reported once";
+    });
+}
+
 }  // namespace
 }  // namespace ashlar
