@@ -176,6 +176,7 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
   const Plan requests = plan(state.layout, offset, op.data.size());
   std::vector<std::size_t> indexes(requests.extents.size());
   std::iota(indexes.begin(), indexes.end(), std::size_t{0});
+  if (state.writes_in_progress++ == 0) state.written = state.stat;
   const auto answers = parallel(indexes, [&](std::size_t i) {
     Call call = caller;
     Write write{.fd = op.fd,
@@ -186,7 +187,10 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
       if (part.extent == i) write.data.append(op.data.slice(part.start - offset, part.size));
     return group_.wind(requests.extents[i].child, call, std::move(write));
   });
-  const Iatt before = state.stat;
+  --state.writes_in_progress;
+  Iatt before = state.stat;
+  before.size = std::min(before.size, state.written.size);
+  before.blocks = state.stat.blocks = state.written.blocks;
   std::vector<std::uint32_t> modes;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
@@ -198,6 +202,7 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
     state.stat.blocks += answers[i]->poststat.blocks - answers[i]->prestat.blocks;
   }
   state.stat.size = std::max(state.stat.size, end);
+  state.written = state.stat;
   Write::Reply reply{.written = static_cast<std::uint32_t>(op.data.size()),
                      .prestat = before,
                      .poststat = state.stat};

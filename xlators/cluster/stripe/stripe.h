@@ -101,6 +101,10 @@ class Stripe final : public EveryFopXlator<Stripe> {
     /// repeats it.
     std::optional<Error> sync_error;
     RecentWrites recent_writes;
+    /// While writes are in progress: the attributes before them, or in the last reply to one.
+    /// A concurrent stat does not change them, so the replies together show the whole growth.
+    Iatt written;
+    std::size_t writes_in_progress = 0;
     /// The POSIX locks that this client was granted, and those that await_last_holder has covered.
     std::uint64_t grants = 0, awaited_grants = 0;
   };

@@ -732,5 +732,24 @@ TEST_F(StripeDisks, OnlyTheFirstChildDecidesOnTheLayoutOfTheParent) {
   });
 }
 
+/// Shard adds up the growth that the replies show, and may read the size during a write.
+TEST_F(StripeDisks, AWriteShowsItsWholeGrowthAlthoughAStatHasSeenAPartOfIt) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    script.fails = [&](const auto& request) {
+      if (request.fop != "write" || request.brick != 0) return false;
+      this_fiber::sleep_for(std::chrono::milliseconds(50));
+      EXPECT_EQ(one.send(Fstat{.fd = fd}).value().stat.size, 2 * chunk);
+      return false;
+    };
+    const Write::Reply reply =
+        one.send(Write{.fd = fd, .data = Payload(IoBuf::copy_of(pattern(2 * chunk)))}).value();
+    EXPECT_EQ(reply.prestat.size, 0U);
+    EXPECT_LT(reply.prestat.blocks, chunk / 512);
+    EXPECT_EQ(reply.poststat.size, 2 * chunk);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::stripe
