@@ -176,8 +176,10 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
   const Inspection copies = look_at_name(call, Loc::of(object), all);
   // A child may have missed the creation of an object that another one has kept without this name.
   const ChildSet lacking = without_object(copies.answers);
+  ChildSet blamed_as_new = accused(copies.witnesses, ChangeType::metadata);
+  if (object->type() == S_IFREG) blamed_as_new &= accused(copies.witnesses, ChangeType::data);
   const bool has_missed_it = (lacking | having) != all && !group_.quorum().is_met(lacking) &&
-                             accused(copies.witnesses, ChangeType::metadata).contains(lacking);
+                             blamed_as_new.contains(lacking);
   if ((!lacking.empty() && !has_missed_it) || is_removed_by_most(copies, directory, having))
     return remove();
   // The lock keeps the heals of both names from each relying on the other name.

@@ -109,7 +109,9 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
     group_.seek_quorum(members());
   Result<Void> begun = check_there(outcome.lacking);
   // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
-  const bool is_fd_bad = outcome.error == Errno::badfd &&
+  // A brick that merely lacks the file accepts the descriptor again after heal.
+  const bool awaits_heal = outcome.error.xdata.contains(missing_file::key) && !locked_.empty();
+  const bool is_fd_bad = outcome.error == Errno::badfd && !awaits_heal &&
                          group_.quorum().is_met(group_.up() - locked_ - outcome.unreachable);
   if (!begun && begun.error() == Errno::notconn && (is_fd_bad || is_disk_error(outcome.error.code)))
     begun = std::unexpected(outcome.error);

@@ -714,7 +714,9 @@ TEST_F(IncompleteReplicaTest, AnOpenFileThatTheFirstOfTwoBricksHasLostIsNotGone)
                                                       gfid.substr(0, 2), gfid.substr(2, 2), gfid)));
       lose_power(0);
       if (writes_first) {
-        EXPECT_NE(outcome(client, Ftruncate{.fd = fd, .offset = 3}), Errno::stale);
+        const Errno code = outcome(client, Ftruncate{.fd = fd, .offset = 3});
+        EXPECT_NE(code, Errno::stale);
+        EXPECT_NE(code, Errno::badfd);
       }
       EXPECT_EQ(client.read(fd).value_or("?"), "old");
     });
@@ -1370,6 +1372,33 @@ TEST_F(OutdatedListingTest, AListingThatContinuesAfterAPauseNoticesNewBlame) {
     op.offset = first->entries.back().d_off;
     change_modes_without_first_brick();
     EXPECT_GT(expect_no_old_mode(client, op), 0);
+  });
+}
+
+/// Brick 2 has missed a rename. Brick 0 has since removed the file, and heal has set it aside on
+/// brick 1. Blame for attributes alone does not mean that brick 0 never had the file.
+TEST_F(IncompleteReplicaTest, ARemovedFileDoesNotComeBackUnderAnEarlierName) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    const InodePtr file = client.inode(client.lookup("f").value().stat);
+    settle();
+    group->stop(2);
+    ASSERT_TRUE(client.send(
+        Rename{.from = Loc::of(client.root(), "f", file), .to = Loc::of(client.root(), "g")}));
+    settle();
+    Call call{.pid = pids::self_heal};
+    Unlink remove{.loc = Loc::of(client.root(), "g")};
+    ASSERT_TRUE(SimGroup::gate(*graph, 0).every(call, remove));
+    group->stop_all();
+    set_xattr(group->path(2) + "/f", "trusted.afr." + SimGroup::child(0),
+              std::string_view("\0\0\0\0\0\0\0\1\0\0\0\0", 12));
+    for (std::size_t brick = 0; brick < group->size(); ++brick)
+      set_xattr(group->path(brick), "trusted.afr.dirty", one_entry_change);
+    std::filesystem::rename(group->path(1) + "/g", group->path(1) + "/.glusterfs/aside");
+    group->start_all();
+    heal_all(*group);
+    for (std::size_t brick = 0; brick < group->size(); ++brick)
+      EXPECT_FALSE(std::filesystem::exists(group->path(brick) + "/f")) << brick;
   });
 }
 
