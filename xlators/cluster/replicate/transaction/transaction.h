@@ -14,6 +14,7 @@
 #include "xlators/cluster/replicate/good_replicas.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/transaction/removal.h"
+#include "xlators/cluster/replicate/transaction/reply_sources.h"
 #include "xlators/cluster/replicate/transaction/verdict.h"
 #include "xlators/cluster/replicate/transaction/write_sender.h"
 
@@ -715,10 +716,6 @@ class Transaction {
 
   // --- The reply ---------------------------------------------------------------------------------
 
-  /// The children whose reply has the right attributes, and the right size.
-  struct ReplySources {
-    ChildSet attributes, size;
-  };
   /// A child with the right names or mode may still lack the data, because heal fills files after
   /// creating them.
   /// cost  0, or 1 round trip if the good replicas are not cached. May suspend.
@@ -736,11 +733,8 @@ class Transaction {
     if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
     if constexpr (NewEntryOrPut<F>)
       if (is_new_object(op_, *stat)) return {good, good};
-    const Result<Readable> readable = replicas_.readable(call_, group_.inodes().intern(*stat));
-    if (!readable) return {good, good};
-    const ChildSet good_data = good & readable->data, good_metadata = good & readable->metadata;
-    if (const ChildSet best = good_data & good_metadata; !best.empty()) return {best, best};
-    return {good_metadata.empty() ? good : good_metadata, good_data.empty() ? good : good_data};
+    const ChildSet unblamed = DataChange<F> ? good & this->good() : good;
+    return sources_for_file(group_, replicas_, call_, *stat, modes_in(answers), good, unblamed);
   }
 
   Result<Reply> merge(Answers<F>& answers, ChildSet good) {

@@ -1402,5 +1402,34 @@ TEST_F(IncompleteReplicaTest, ARemovedFileDoesNotComeBackUnderAnEarlierName) {
   });
 }
 
+/// The other client acts as a migrator that cannot reach brick 1. The mode in the reply to a write
+/// tells distribute that it must repeat the write on another subvolume.
+TEST_F(IncompleteReplicaTest, AWriteShowsTheModeThatItsPreferredReplicaHasMissed) {
+  for (const std::size_t bricks : {2, 3})
+    for (const bool is_removed : {false, true})
+      with({.bricks = bricks, .options = {{"read-subvolume-index", "1"}}},
+           [&](GroupClient& client) {
+             make_file(client, "f", "old");
+             const FdPtr fd = open_file(client, "f");
+             ASSERT_TRUE(client.write(fd, 0, "one"));
+             in_other_client([&](GroupClient& other) {
+               const FdPtr source = open_file(other, "f");
+               SimGroup::gate(other.graph(), 1).before = [](std::string_view) {
+                 return Errno::notconn;
+               };
+               Fsetattr retire{.fd = source, .valid = setattr_valid::mode};
+               retire.stbuf.mode = S_IFREG | S_ISVTX;
+               ASSERT_TRUE(other.send(retire));
+               ASSERT_TRUE(other.send(Fsync{.fd = source}));
+               ASSERT_TRUE(!is_removed ||
+                           other.send(Unlink{.loc = Loc::of(other.root(), "f", source->inode())}));
+             });
+             const auto written =
+                 client.send(Write{.fd = fd, .data = Payload(IoBuf::copy_of("two"))});
+             ASSERT_TRUE(written);
+             EXPECT_EQ(written->poststat.mode, std::uint32_t{S_IFREG | S_ISVTX}) << is_removed;
+           });
+}
+
 }  // namespace
 }  // namespace ashlar
