@@ -69,7 +69,7 @@ class Node:
     def become(self, product):
         """Installs another product on this machine: an upgrade in place. Nothing may be running."""
         for program in ("glusterd", "glusterfsd", "glusterfs"):
-            # A child of a killed glusterd has that name until it executes its hook script.
+            # A process of that name can briefly outlive a killed glusterd.
             wait_for_daemon(f"the end of {program}", lambda program=program: not self.pids(program))
         if self.product.image:
             self.run(["umount", self.product.prefix])

@@ -29,7 +29,7 @@ class RollingUpgrade(Event):
         self.release = release
 
     def second_host(self, site):
-        """This client is upgraded before the servers. One of 0.2.0 lists migrating files twice even in its own pool."""
+        """This client is upgraded before the servers. One of 0.2.0 can list a migrating file twice."""
         return site.box.node(self.release, glusterd=False)
 
     def before_changes(self, site):
