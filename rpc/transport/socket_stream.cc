@@ -27,14 +27,29 @@ Result<std::size_t> send_to_socket(int fd, std::span<const iovec> pieces) {
   }
 }
 
+/// Sets whether the last close of a TCP socket discards its unsent data.
+void set_reset_on_close(int fd, bool resets) {
+  const linger value{.l_onoff = resets ? 1 : 0, .l_linger = 0};
+  // This fails only if the descriptor is not a socket, which has no such data.
+  (void)::setsockopt(fd, SOL_SOCKET, SO_LINGER, &value, sizeof value);
+}
+
 }  // namespace
 
+/// If this process is killed while the network is down, the kernel must not deliver its requests
+/// later, because they could overwrite the changes of its successor.
 SocketStream::SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side)
     : lane_(lane),
       side_(side),
       first_fd_(socket.fd()),
       line_(std::make_unique<Line>(lane, std::move(socket))) {
   peer_ = std::move(peer);
+  if (is_outgoing_tcp()) set_reset_on_close(first_fd_, true);
+}
+
+/// An owner that has not called shut_down() expects its last message to be delivered.
+SocketStream::~SocketStream() {
+  if (is_outgoing_tcp()) set_reset_on_close(first_fd_, false);
 }
 
 Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
@@ -74,8 +89,7 @@ Wake SocketStream::wait_sendable() {
 void SocketStream::shut_down() {
   const Socket& first = first_ ? first_->socket : line_->socket;
   const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
-  const bool is_reset = side_ == Side::connecting && !peer_.host.empty() &&
-                        ::connect(first.fd(), &nowhere, sizeof nowhere) == 0;
+  const bool is_reset = is_outgoing_tcp() && ::connect(first.fd(), &nowhere, sizeof nowhere) == 0;
   if (!is_reset) ::shutdown(first.fd(), SHUT_RDWR);
   if (first_) ::shutdown(line_->socket.fd(), SHUT_RDWR);
 }

@@ -16,6 +16,7 @@ class SocketStream final : public Transport, private TransferIo {
  public:
   enum class Side : std::uint8_t { connecting, accepting };
   SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side);
+  ~SocketStream() override;
 
   Result<std::size_t> receive(std::span<const iovec> into) override;
   Result<std::size_t> try_send(std::span<const iovec> pieces) override;
@@ -43,6 +44,7 @@ class SocketStream final : public Transport, private TransferIo {
     FdWatch watch;
   };
 
+  bool is_outgoing_tcp() const { return side_ == Side::connecting && !peer_.host.empty(); }
   std::size_t receivable_bytes() const override;
   Result<std::size_t> send_now(std::span<const iovec> pieces) override;
   Result<std::size_t> receive_now(std::span<const iovec> into) override;

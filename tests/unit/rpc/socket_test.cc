@@ -1,9 +1,11 @@
 // Real sockets: who is at the other end, the mode of unix sockets, and the end of a stream.
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
 
 #include <array>
+#include <csignal>
 
 #include "core/real_lane.h"
 #include "core/sync.h"
@@ -151,6 +153,38 @@ TEST_F(SocketTest, AResetThatComesWithTheLastBytesIsSeen) {
     ASSERT_FALSE(last);
     EXPECT_EQ(last.error(), Errno::connreset);
   });
+}
+
+/// Sends until the socket is full, and then kills this process.
+void die_with_unsent_data(const Endpoint& endpoint) {
+  RealLane lane;
+  lane.spawn([&] {
+    const auto transport = connect_transport(lane, endpoint, {}).value();
+    std::string data(1 << 20, 'x');
+    const iovec piece{.iov_base = data.data(), .iov_len = data.size()};
+    while (transport->try_send({&piece, 1}).value() > 0) continue;
+    std::raise(SIGKILL);
+  });
+  lane.run();
+}
+
+/// The data could be a write, which would arrive after the writes of the process's successor.
+TEST_F(SocketTest, TheKernelDiscardsTheUnsentDataOfAKilledProcess) {
+  const Socket listening(::socket(AF_INET, SOCK_STREAM, 0));
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof address;
+  ASSERT_EQ(::bind(listening.fd(), reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(::listen(listening.fd(), 1), 0);
+  ASSERT_EQ(::getsockname(listening.fd(), reinterpret_cast<sockaddr*>(&address), &size), 0);
+  ASSERT_EXIT(die_with_unsent_data(Endpoint::tcp("127.0.0.1", ntohs(address.sin_port))),
+              testing::KilledBySignal(SIGKILL), "");
+  const Socket accepted(::accept(listening.fd(), nullptr, nullptr));
+  std::string data(1 << 20, 0);
+  ssize_t count = 1;
+  while (count > 0) count = ::read(accepted.fd(), data.data(), data.size());
+  EXPECT_EQ(count < 0 ? errno : 0, ECONNRESET);
 }
 
 }  // namespace
