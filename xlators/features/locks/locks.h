@@ -6,6 +6,7 @@
 
 #include "core/xlator.h"
 #include "protocol/fops/effects.h"
+#include "xlators/features/locks/change_order.h"
 #include "xlators/features/locks/counts.h"
 #include "xlators/features/locks/inode_locks.h"
 #include "xlators/features/locks/lock_history.h"
@@ -36,8 +37,10 @@ enum class OnFileLock : std::uint8_t { wait, fail, proceed };
 ///           After a restart, former holders get POSIX locks first. A POSIX lock cannot be
 ///           reclaimed if another owner has held it meanwhile. Waiting requests are served in order
 ///           of arrival. The removal of an inode waits for the inode locks of other clients. Other
-///           fops pass; their replies carry the requested lock counts.
-/// Cost      fops on inodes without locks: one look at the inode's slot, no allocation
+///           fops pass; their replies carry the requested lock counts. Conflicting changes of
+///           different clients pass one after the other.
+/// Cost      fops on inodes without locks: one look at the inode's slot; for a change also one
+///           allocation and a pass over the changes in progress
 class Locks final : public EveryFopXlator<Locks> {
  public:
   using Options = locks::Options;
@@ -96,10 +99,11 @@ class Locks final : public EveryFopXlator<Locks> {
     // A file that migrates to this brick does not bring the history of its locks along.
     if constexpr (AnyOf<F, Open>)
       if (call.pid == pids::rebalance && op.loc.inode) history_.add_gap(op.loc.gfid());
+    if constexpr (ChangesNames<F>) return pass_in_order(call, op, effects);
     if (!effects.object || !(effects.data || effects.attributes || effects.xattrs))
       return pass_with_counts(call, op);
     const InodePtr changed(effects.object);
-    Result<typename F::Reply> reply = pass_with_counts(call, op);
+    Result<typename F::Reply> reply = pass_in_order(call, op, effects);
     recall_after_change(call, *changed);
     return reply;
   }
@@ -124,6 +128,9 @@ class Locks final : public EveryFopXlator<Locks> {
   std::vector<InodePtr> locked_inodes() const { return {locked_.begin(), locked_.end()}; }
   /// Returns the identity for the brick's own requests, which must succeed for any caller.
   static Call own_call() { return {.pid = pids::translator}; }
+  /// Passes a change after the conflicting changes of other clients. Suspends.
+  template <class F>
+  Result<typename F::Reply> pass_in_order(Call& call, F& op, const Effects& effects);
 
   // Locks in domains, domain_fops.cc
 
@@ -324,11 +331,21 @@ class Locks final : public EveryFopXlator<Locks> {
   Nanos grace_ends_{0};
   bool has_grace_xattr_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
+  ChangeOrder change_order_;
   LockHistory history_;
   LockReceipts receipts_;
   Mutex saving_receipts_;
   bool expires_kept_locks_ = false;  ///< expire_kept_locks() is running.
 };
+
+template <class F>
+Result<typename F::Reply> Locks::pass_in_order(Call& call, F& op, const Effects& effects) {
+  // The additions of xattrops have the same result in any order.
+  if (AnyOf<F, Xattrop, Fxattrop> || !call.client) return pass_with_counts(call, op);
+  ChangeOrder::Place place(change_order_, *call.client, effects);
+  if (place.wait_for_earlier_changes() == Wake::canceled) return raise(Errno::intr);
+  return pass_with_counts(call, op);
+}
 
 template <class F>
 Result<typename F::Reply> Locks::pass_with_counts(Call& call, F& op) {

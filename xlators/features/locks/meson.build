@@ -1,5 +1,5 @@
 locks_sources = files('abandoned.cc', 'clear.cc', 'contention.cc', 'counts.cc', 'domain_fops.cc', 'dump.cc', 'grace.cc',
-  'locks.cc',
+  'change_order.cc', 'locks.cc',
   'mandatory.cc', 'migration.cc', 'module.cc', 'posix_fops.cc', 'posix_locks.cc', 'removal.cc', 'trace.cc',
   'xattr_fops.cc', 'lock_history.cc', 'reclaim.cc', 'lock_receipts.cc', 'delegation.cc')
 locks_lib = static_library('locks', locks_sources,
