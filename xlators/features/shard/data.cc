@@ -208,7 +208,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   else
     record_write_time(caller, file);
   const std::int32_t flags = file.fd->flags() | static_cast<std::int32_t>(op.flag);
-  if (flags & sync_flags) TRY_VOID(sync_size(caller, file));
+  if (flags & sync_flags) TRY_VOID(sync_attributes(caller, file));
   if (flags & sync_flags)
     changed.set_synced();
   else

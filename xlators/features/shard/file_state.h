@@ -117,7 +117,8 @@ struct FileState {
   std::map<Gfid, WrittenShard> unsynced;
   /// Shards from this index on may have unsynced writes of which this client has no record.
   std::optional<std::uint64_t> unknown_from = 1;
-  /// Counts changes of the size and the reach; they are durable when the two numbers are equal.
+  /// Counts changes of the size and the reach, and the times of synchronous writes. They are
+  /// durable when the two numbers are equal.
   std::uint64_t size_changes = 1, synced_size_changes = 0;
   /// Counts detected losses of written data. Each open fd reports a loss once.
   std::uint64_t losses = 0;

@@ -178,6 +178,7 @@ class Shard final : public EveryFopXlator<Shard> {
                           bool is_data_only, const Dict& xdata = {});
   static Result<Void> run_durable_step(const File& file, const std::function<Result<Void>()>& step);
   Result<Void> sync_size(const Call& call, const File& file);
+  Result<Void> sync_attributes(const Call& call, const File& file);
   Result<Void> sync_written(const Call& call, const File& file, const Fsync& op);
   Result<Fsync::Reply> sync_base(Call call, const File& file, Fsync op);
   Result<Fsync::Reply> sync_all(const Call& call, const File& file, const Fsync& op);

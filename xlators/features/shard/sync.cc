@@ -99,6 +99,16 @@ Result<Void> Shard::sync_size(const Call& call, const File& file) {
   return Void{};
 }
 
+/// Ends a synchronous write: makes the size durable, and the times as an fdatasync would.
+/// Suspends; cost 0 to 2 round trips
+Result<Void> Shard::sync_attributes(const Call& call, const File& file) {
+  if (must_store_times(*file.state, true)) {
+    TRY_VOID(store_times(file.inode, file.state));
+    ++file.state->size_changes;
+  }
+  return sync_size(call, file);
+}
+
 /// Handles a missing shard that this client has written. Unless a truncation explains that, the
 /// brick has lost the shard, and the file records EIO. Suspends; cost 2 round trips
 Result<Void> Shard::check_truncated(const Call& call, const File& file, const WrittenShard& shard) {
@@ -218,7 +228,7 @@ Result<Fsync::Reply> Shard::sync_all(const Call& call, const File& file, const F
   if (is_base_last && !is_early) reply = sync_base(call, file, op);
   TRY_VOID(written);
   TRY_VOID(unknown);
-  if (!op.datasync) TRY_VOID(dated);
+  TRY_VOID(dated);
   return reply;
 }
 

@@ -300,5 +300,38 @@ TEST_F(ShardSync, AReplicaThatReturnsGetsTheNextChangeOfTheSize) {
   });
 }
 
+/// Other clients rely on the times of block 0 to notice that their cached data is old.
+TEST_F(ShardSync, ASynchronousWriteToAShardAfterAPauseSyncsTheNewTime) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    ASSERT_TRUE(one.send(Fsync{.fd = fd}));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    const Write op{
+        .fd = fd, .offset = block, .flag = O_DSYNC, .data = Payload(IoBuf::copy_of("x"))};
+    script.log.clear();
+    ASSERT_TRUE(one.send(op));
+    EXPECT_LT(when("fsync", fd->gfid(), when("fsetattr", fd->gfid())), script.log.size());
+    script.log.clear();
+    ASSERT_TRUE(one.send(op));
+    EXPECT_FALSE(is_synced(fd->gfid()));
+  });
+}
+
+TEST_F(ShardSync, FdatasyncFailsIfItCannotStoreTheNewTime) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    write(one, fd, block, "x");
+    script.fails = [](const Request& request) { return request.fop == "fsetattr"; };
+    EXPECT_FALSE(one.send(Fsync{.fd = fd, .datasync = true}));
+    script.fails = {};
+    EXPECT_TRUE(one.send(Fsync{.fd = fd, .datasync = true}));
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::shard
