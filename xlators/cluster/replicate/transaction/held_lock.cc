@@ -411,6 +411,8 @@ void HeldLock::post_op() {
     names_.pop_back();
   }
   if (!is_awaited) xdata.set_int(compound_keys::deferrable, 1);
+  // The file may have lost its last name since the change, and heal cannot clean it then.
+  if (!inode()->is_dir()) expect_unlinked();
   // A brick that fails stays dirty, so heal examines the object.
   const auto answers =
       names_.empty() ? send_last(targets, counters, xdata) : xattrop(targets, counters, xdata);

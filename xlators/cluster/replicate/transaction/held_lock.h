@@ -50,7 +50,7 @@ class HeldLock : public SharedLock {
   void adopt_first(ChildSet granted);
   /// As adopt_first(), for a directory that existed before the request.
   void adopt(ChildSet granted);
-  /// A change goes through an fd, so the file may be unlinked and reachable only through an fd.
+  /// The file may be unlinked, and reachable only through an fd.
   void expect_unlinked() { may_be_unlinked_ = true; }
   /// Sends the RMDIR of the locked directory. A brick that removes the directory also releases the
   /// lock, which is then closed.

@@ -188,5 +188,27 @@ TEST_F(HealTimesTest, HealDoesNotUndoAnMtimeThatAClientSetsMeanwhile) {
                             [&](SimGroup& group) { set_mtime_during_heal(group, is_directory); }));
 }
 
+/// Heal cannot reach an unlinked file, and shard cannot count in a file that stays dirty.
+TEST_F(HealTimesTest, AnOpenFileThatIsUnlinkedRightAfterAChangeByNameDoesNotStayDirty) {
+  REQUIRE_BRICKS(simulate(1, {.has_times = true}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    make_file(client, "f", "text");
+    const FdPtr fd = open_file(client, "f");
+    group.stop(0);
+    settle();
+    const Loc name = Loc::of(client.root(), "f", fd->inode());
+    EXPECT_TRUE(client.send(Setattr{.loc = name, .valid = setattr_valid::mtime}));
+    for (const std::size_t brick : {1U, 2U})
+      EXPECT_TRUE(send_to_brick(*graph, brick, Unlink{.loc = name}));
+    settle();
+    const std::string dirty = "trusted.afr.dirty";
+    const auto counters = send_to_brick(*graph, 1, Fgetxattr{.fd = fd, .name_ = dirty});
+    EXPECT_EQ(counters.value().dict.get_bytes(dirty), std::string(12, '\0'));
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
