@@ -360,7 +360,7 @@ Result<Void> HeldLock::prepare(ChangeType type) {
 /// Raises the members' version, which leaves all other bricks behind, and sets the dirty counter if
 /// needed. A member that fails may have raised its version, so another bump must follow.
 /// cost  1 round trip. Suspends.
-/// errors  notconn: too few members are left
+/// errors  notconn: too few members are left · stale: the directory has been removed
 Result<Void> HeldLock::bump_version(ChangeType type) {
   const bool had_quorum = group_.is_quorum(members());
   const std::lock_guard one_step(stepping);
@@ -396,8 +396,10 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   if (step.metadata != 0) behind_metadata_ = behind;
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
-  if (!group_.is_quorum(members())) return group_.raise(Errno::notconn);
-  return Void{};
+  if (group_.is_quorum(members())) return Void{};
+  // The lock does not keep this client's own rmdir out. No attribute is in doubt after that.
+  const bool is_removed = is_dir() && !group_.is_enough(group_.all() - without_object(answers));
+  return group_.raise(is_removed && type == ChangeType::metadata ? Errno::stale : Errno::notconn);
 }
 
 void HeldLock::exclude(ChildSet children) {

@@ -1082,5 +1082,31 @@ TEST_F(FaultTest, AChangeThatAnUnlinkOvertakesFindsTheFileGoneAlthoughABrickIsDo
     }));
 }
 
+/// The removal reaches the last brick before the change, and the other bricks after it.
+TEST_F(FaultTest, AChangeOfADirectoryThatIsRemovedMeanwhileReportsThatItIsGone) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    this_fiber::sleep_for(3s);
+    for (std::size_t brick = 0; brick < 3; ++brick) {
+      Gate& gate = SimGroup::gate(*graph, brick);
+      (brick == 2 ? gate.before : gate.after) = [&](std::string_view fop) {
+        if (fop != Setxattr::name) return Errno::ok;
+        Call call;
+        Rmdir rmdir{.loc = Loc::of(client.root(), "d", directory)};
+        EXPECT_TRUE(gate.next(call, rmdir));
+        return Errno::ok;
+      };
+    }
+    Setxattr change{.loc = Loc::of(directory)};
+    change.dict.set_text(DictKey("trusted.color"), "red");
+    const auto changed = client.send(change);
+    EXPECT_EQ(changed ? Errno::ok : changed.error().code, Errno::stale);
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
