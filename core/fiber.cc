@@ -15,6 +15,14 @@
 #include "core/sync.h"
 
 #if defined(__SANITIZE_ADDRESS__)
+#define ASHLAR_ASAN
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define ASHLAR_ASAN
+#endif
+#endif
+
+#if defined(ASHLAR_ASAN)
 #include <sanitizer/asan_interface.h>
 #include <sanitizer/common_interface_defs.h>
 #endif
@@ -37,13 +45,20 @@ struct Waiter {
 
 namespace {
 
+#if defined(ASHLAR_ASAN)
+/// The red zones around variables make frames several times larger.
+constexpr std::size_t mapped_stack_bytes = 8 * Fiber::stack_bytes;
+#else
+constexpr std::size_t mapped_stack_bytes = Fiber::stack_bytes;
+#endif
+
 /// Stack with an inaccessible page below it. Pages are touched as they are used, so a stack costs
 /// what it needs.
 class GuardedStack {
  public:
   boost::context::stack_context allocate() {
     const std::size_t page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
-    const std::size_t bytes = Fiber::stack_bytes + page;
+    const std::size_t bytes = mapped_stack_bytes + page;
     void* base = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
     if (base == MAP_FAILED) throw std::bad_alloc();
@@ -55,7 +70,7 @@ class GuardedStack {
   }
   void deallocate(boost::context::stack_context& stack) {
     void* base = static_cast<char*>(stack.sp) - stack.size;
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(ASHLAR_ASAN)
     // Its frames may not have been unwound normally, and another mapping may reuse these addresses.
     __asan_unpoison_memory_region(base, stack.size);
 #endif
@@ -83,7 +98,7 @@ struct Fiber::Impl {
   ExceptionGlobals exceptions{};
   Task on_left;  ///< Set when it leaves a thread that lost the lane; run once its stack is free.
   bool quit = false;
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(ASHLAR_ASAN)
   void* fake_stack = nullptr;         ///< Of the fiber, while it sleeps.
   void* caller_fake_stack = nullptr;  ///< Of the resumer, while the fiber runs.
   const void* stack_bottom = nullptr;
@@ -96,8 +111,8 @@ struct Fiber::Impl {
 #endif
 
   void before_resume() {
-#if defined(__SANITIZE_ADDRESS__)
-    __sanitizer_start_switch_fiber(&caller_fake_stack, stack_bottom, Fiber::stack_bytes);
+#if defined(ASHLAR_ASAN)
+    __sanitizer_start_switch_fiber(&caller_fake_stack, stack_bottom, mapped_stack_bytes);
 #endif
 #if defined(__SANITIZE_THREAD__)
     tsan_caller = __tsan_get_current_fiber();
@@ -105,17 +120,17 @@ struct Fiber::Impl {
 #endif
   }
   void after_resume() {
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(ASHLAR_ASAN)
     __sanitizer_finish_switch_fiber(caller_fake_stack, nullptr, nullptr);
 #endif
   }
   void entered() {
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(ASHLAR_ASAN)
     __sanitizer_finish_switch_fiber(fake_stack, &caller_bottom, &caller_size);
 #endif
   }
   void before_leave([[maybe_unused]] bool for_good = false) {
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(ASHLAR_ASAN)
     __sanitizer_start_switch_fiber(for_good ? nullptr : &fake_stack, caller_bottom, caller_size);
 #endif
 #if defined(__SANITIZE_THREAD__)
@@ -130,8 +145,8 @@ Fiber::Fiber(Lane& lane) : lane_(lane), impl_(std::make_unique<Impl>()) {
 #endif
   GuardedStack allocator;
   boost::context::stack_context stack = allocator.allocate();
-#if defined(__SANITIZE_ADDRESS__)
-  impl_->stack_bottom = static_cast<char*>(stack.sp) - Fiber::stack_bytes;
+#if defined(ASHLAR_ASAN)
+  impl_->stack_bottom = static_cast<char*>(stack.sp) - mapped_stack_bytes;
 #endif
   impl_->context = boost::context::fiber(std::allocator_arg,
                                          boost::context::preallocated(stack.sp, stack.size, stack),

@@ -1,5 +1,5 @@
-# The headers that nearly all sources include are read in precompiled form, from the build directory. The builds with clang
-# for fuzzing and sanitizers do without it.
+# The headers that nearly all sources include are read in precompiled form, from the build directory. The build for
+# fuzzing does without it.
 pch_args = []
 pch_files = []
 if cpp.get_id() == 'gcc' or is_development

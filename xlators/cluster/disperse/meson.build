@@ -7,7 +7,7 @@ endif
 foreach width, flags : disperse_kernel_flags
   disperse_kernels += static_library('disperse_kernel_' + width, 'coding/kernel.cc', include_directories: root_inc,
     cpp_args: xlator_cpp_args + flags + ['-DVECTOR_BYTES=' + width, '-DKERNEL=kernel_' + width],
-    override_options: ['optimization=3'])
+    override_options: get_option('b_sanitize') == 'none' ? ['optimization=3'] : simulated)
 endforeach
 disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', 'coding/payloads.cc',
   link_with: disperse_kernels,
