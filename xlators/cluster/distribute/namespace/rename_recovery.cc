@@ -5,7 +5,7 @@
 // that has stopped, and the subvolumes show whether it has reached its commit point:
 //
 // a file       The new name has a linkto file with its gfid, or the data has only the new name,
-//              or the data has the new name and the file to be replaced has lost it.
+//              or the data has taken the new name from the file to be replaced.
 // a directory  No copy with the record has the old name, or a copy with the new name has already
 //              lost the record. A rename that has replaced the copy of another directory on the
 //              hashed subvolume is first continued, because undoing it frees the name for a moment.
@@ -277,6 +277,22 @@ Result<Void> RenameRecovery::rename_back(const Call& caller, const RenameRecord&
 
 // --- Files --------------------------------------------------------------------------------------
 
+/// Whether the file to be replaced has lost its name to this rename. Off the hashed subvolume, that
+/// step leaves the file's linkto file behind, whereas an application's later unlink leaves nothing.
+/// errors  those of a subvolume that may still have the file
+Result<bool> RenameRecovery::has_replaced_victim(const RenameRecord& record,
+                                                 const Found& found) const {
+  if (record.victim.is_null()) return false;
+  bool has_linkto = false;
+  for (const Result<Lookup::Reply>& answer : found.to) {
+    if (!shows_object(answer, record.victim)) continue;
+    if (!is_linkto(answer)) return false;
+    has_linkto = true;
+  }
+  for (const Child child : all_) TRY_VOID(check_answered(found.to[child]));
+  return has_linkto || child_name(found.holders.front()) == record.hashed;
+}
+
 /// The subvolume on which the rename has reached its commit point, if it has.
 /// errors  those of a subvolume that may be the one
 Result<std::optional<Child>> RenameRecovery::commit_point(const RenameRecord& record,
@@ -290,11 +306,8 @@ Result<std::optional<Child>> RenameRecovery::commit_point(const RenameRecord& re
   if (!shows_object(found.from[source], record.gfid)) return source;
   // Heal gives a file both names after a rename that only some bricks have carried out. If that
   // rename has replaced a file, it cannot be undone.
-  const auto has_victim = [&](const Result<Lookup::Reply>& answer) {
-    return shows_object(answer, record.victim) && !is_linkto(answer);
-  };
-  if (!record.victim.is_null() && std::ranges::none_of(found.to, has_victim)) {
-    for (const Child child : all_) TRY_VOID(check_answered(found.to[child]));
+  TRY(const bool has_replaced, has_replaced_victim(record, found));
+  if (has_replaced) {
     reached("distribute: a rename that has left both names and replaced a file is completed");
     return source;
   }

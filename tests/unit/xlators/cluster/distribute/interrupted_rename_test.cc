@@ -539,5 +539,26 @@ TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
   });
 }
 
+/// The renaming client has lost its lock of the new name while its link is on the way.
+TEST_F(InterruptedRename, AnotherClientsRemovalOfTheFileToBeReplacedDoesNotCompleteIt) {
+  with(3, [&] {
+    PathClient user = client();
+    for (const int victim : {1, 2}) {
+      const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, victim, "old");
+      const Iatt file = user.stat(from).value();
+      EXPECT_TRUE(rename_and_die(from, to,
+                                 [](std::size_t, std::string_view fop) { return fop == "link"; }));
+      EXPECT_TRUE(user.unlink(to));
+      EXPECT_TRUE(user.make_file(to, "third"));
+      PathClient late = gated_client();
+      EXPECT_TRUE(send_to_brick(
+          0, Link{.from = Loc::of(late.inode(file)), .to = Loc::of(late.root(), to)}));
+      EXPECT_EQ(user.content(from).value_or("nothing"), "new");
+      EXPECT_EQ(user.content(to).value_or("nothing"), "third");
+      EXPECT_FALSE(is_on(0, to));
+    }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
