@@ -11,6 +11,7 @@
 #include "glusterd/georep/losses.h"
 #include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/peer.h"
+#include "glusterd/heal/deleted_files.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/safety.h"
@@ -162,6 +163,26 @@ Json warning_of_copies(const Services& services, Json done, const Brick& old) {
   return with_warning(std::move(done), stored_copies_warning(services.cluster.state(), {old}));
 }
 
+/// Refuses if programs would lose deleted files that they still have open. Suspends.
+Outcome<Void> check_deleted_files(Services& services, const Volume& volume, const Brick& old) {
+  if (!services.bricks.is_online(volume.name, old)) return Void{};
+  const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
+  const auto ask_if_online = [&](const Brick& brick, const Json& args) {
+    const bool is_online = services.bricks.is_online(volume.name, brick);
+    return is_online ? services.bricks.read_copy(brick, args) : answer_with(CopyState::unreachable);
+  };
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    if (std::ranges::none_of(set, is_old)) continue;
+    const std::string files = deleted_files_at_risk(volume, set, is_old, ask_if_online);
+    if (!files.empty())
+      return refuse(fmt::format(
+          "files that are deleted but still open would be lost with {}, including {}. {}. To give "
+          "the files up instead, end the brick's process first",
+          brick_name(old), files, deleted_files_remedy));
+  }
+  return Void{};
+}
+
 /// Returns a warning if changes are lost with the brick. A brick without redundancy that still has
 /// its files is only restarted.
 Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volume,
@@ -172,7 +193,9 @@ Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volu
       return LossWarning{};
   }
   const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
-  return check_may_give_up(services.bricks, volume, is_old, Occasion::command);
+  TRY(LossWarning loss, check_may_give_up(services.bricks, volume, is_old, Occasion::command));
+  TRY_VOID(check_deleted_files(services, volume, old));
+  return loss;
 }
 
 /// Calls put_in_place(), and returns all warnings about `loss`, that of check_may_be_emptied().

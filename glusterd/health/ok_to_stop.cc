@@ -12,6 +12,7 @@
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/named_node.h"
+#include "glusterd/heal/deleted_files.h"
 #include "glusterd/health/health.h"
 #include "glusterd/health/stop_verdict.h"
 #include "glusterd/health/volume_health.h"
@@ -68,8 +69,9 @@ class StopInquiry {
     SetFacts facts;
     facts.clients = parallel(set, [&](const Brick& brick) { return clients_of(volume, brick); });
     const Nanos until = services_.lane.now() + stop_survey_time;
+    const auto is_leaving = [&](const Brick& brick) { return brick.node == node_; };
     facts.survey = survey_set(
-        volume, set, [&](const Brick& brick) { return brick.node == node_; },
+        volume, set, is_leaving,
         [&](const Brick& brick, const Json& args) { return read_copy(volume, brick, args); },
         [&](const SetSurvey& so_far) {
           facts.is_survey_cut_short = services_.lane.now() > until;
@@ -77,6 +79,11 @@ class StopInquiry {
         });
     if (std::ranges::count(facts.survey.copies, CopyState::unknown, &SurveyedCopy::state) > 0)
       add_heal_info(volume, facts);
+    const auto ask_if_online = [&](const Brick& brick, const Json& args) {
+      const bool is_online = find_brick_report(members_, volume, brick).state == "online";
+      return is_online ? read_copy(volume, brick, args) : answer_with(CopyState::unreachable);
+    };
+    facts.deleted_files = deleted_files_at_risk(volume, set, is_leaving, ask_if_online);
     return facts;
   }
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/name_text.h"
+#include "glusterd/heal/deleted_files.h"
 #include "glusterd/health/thin_arbiter.h"
 #include "glusterd/health/volume_health.h"
 #include "glusterd/services/self_heal.h"
@@ -228,6 +229,11 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
         name + " may have changes that are only on bricks whose heal state cannot be read",
         "Start glusterd on the nodes of these bricks; see 'gluster health'");
   }
+  if (has_quorum && !facts.deleted_files.empty())
+    add("deleted-file-open",
+        fmt::format("{} would lose files that are deleted but still open, including {}", name,
+                    facts.deleted_files),
+        deleted_files_remedy);
   // While bricks are in the way, this names the clients that would be in the way afterwards.
   judge_clients(set, facts, [&](std::size_t i) {
     return has_quorum ? stays_current(facts, survey, i)

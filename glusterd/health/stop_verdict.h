@@ -32,6 +32,7 @@ struct SetFacts {
   SetSurvey survey = {};
   bool is_survey_cut_short = false;
   bool has_heal_info_entries = false;  ///< These do not show which copy is stale.
+  std::string deleted_files = {};      ///< See deleted_files_at_risk().
 };
 
 struct VolumeToCheck {

@@ -47,6 +47,8 @@ class StoredCopy {
       answer["is_unverified"] = is_unverified_brick(root_);
     } else if (question == copy_question::index) {
       TRY(answer["gfids"], index_after(text_in(args, "after")));
+    } else if (question == copy_question::deleted) {
+      TRY(answer["gfids"], deleted_files());
     }
     const std::vector<Json> names = list_in(args, "names");
     for (const Json& text : list_in(args, "gfids")) {
@@ -81,6 +83,19 @@ class StoredCopy {
       }
     }
     return std::vector<std::string>(gfids.begin(), gfids.end());
+  }
+
+  /// Omits the retired sources of migrations, which have the mode of a linkto file and no data.
+  Result<std::vector<std::string>> deleted_files() const {
+    const std::string directory = root_ + "/.glusterfs/unlink/";
+    TRY(std::vector<std::string> names, list_directory(directory));
+    std::erase_if(names, [&](const std::string& name) {
+      struct stat status{};
+      if (::lstat((directory + name).c_str(), &status) != 0) return errno == ENOENT;
+      return (status.st_mode & ALLPERMS) == S_ISVTX;
+    });
+    if (names.size() > copy_question::index_page) names.resize(copy_question::index_page);
+    return names;
   }
 
   /// Follows the handles up to the root. The kernel would stop after 40 symbolic links.

@@ -36,6 +36,8 @@ inline constexpr std::size_t index_page = 200'000;
 inline constexpr const char* counters = "counters";
 /// Answers `paths`, with an empty text for each of `gfids` whose path is not known.
 inline constexpr const char* paths = "paths";
+/// Answers `gfids`: the first page of the sorted files that are deleted but still open.
+inline constexpr const char* deleted = "deleted";
 }  // namespace copy_question
 
 nlohmann::json answer_with(CopyState state);

@@ -219,3 +219,32 @@ def test_a_pool_of_two_nodes_and_a_running_rebalance(box):
     wait_until_ok(second, second)
     volume.set("cluster.server-quorum-type", "server")
     assert obstacles(first, second, "wait", "1h") == {("server-quorum", "vol")}
+
+
+@timeout(400)
+def test_a_deleted_open_file_keeps_the_bricks_that_it_still_needs(box):
+    first, second, third = nodes = make_pool(box, 3)
+    user = box.node(glusterd=False)
+    for name, form in FORMS.items():
+        volume = PoolVolume.across(nodes, *form, name=name)
+        mount = user.mount(first, name)
+        volume.wait_for_bricks(mount, 3)
+        old = f"{second.address}:{volume.bricks[1]}"
+        replace = ("replace-brick", name, old, old + "-new", "commit", "force")
+        with open(mount / "scratch", "w+b", buffering=0) as file:
+            file.write(b"data")
+            os.fsync(file.fileno())
+            os.unlink(mount / "scratch")
+            wait_until_ok(third, first)
+            kill_brick(volume, 0)
+            first.gluster("volume", "start", name, "force")
+            await_obstacles(third, second, {("deleted-file-open", name)})
+            wait_until_ok(third, first)
+            for words in (replace, ("reset-brick", name, old, "start")):
+                refused = first.gluster("volume", *words, check=False)
+                assert refused.returncode != 0 and "lsof +L1" in refused.stderr, refused
+            file.write(b" and more")
+            os.fsync(file.fileno())
+            assert os.pread(file.fileno(), 99, 0) == b"data and more"
+        wait_until_ok(third, second)
+        first.gluster("volume", *replace)

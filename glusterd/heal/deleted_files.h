@@ -1,0 +1,26 @@
+// Finds the files that are deleted but still open, and that a set would lose with some of its bricks.
+//
+// A brick discards such a file when it loses its clients, and heal cannot restore a file without a
+// name. The file therefore has one copy less after each restart or replacement of a brick.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+
+#include "glusterd/heal/set_survey.h"
+
+namespace ashlar::glusterd {
+
+inline constexpr const char* deleted_files_remedy =
+    "Restart the programs that have these files open; 'lsof +L1' on the clients lists them";
+
+/// Names the first few of the files that have a quorum only with the leaving bricks, or returns an
+/// empty text. Suspends.
+/// ask   must report a brick that is offline as unreachable, because its files are leftovers
+/// cost  1 request to each brick; 2 and a short pause if a file seems to be at risk
+std::string deleted_files_at_risk(const Volume& volume, std::span<const Brick> set,
+                                  const std::function<bool(const Brick&)>& is_leaving,
+                                  const AskCopy& ask);
+
+}  // namespace ashlar::glusterd
