@@ -109,11 +109,13 @@ class LagSite {
     network_.refuse(link(brick, client), true);
     network_.black_hole(link(brick, client), true);
   }
-  void cut(std::size_t brick) {
-    network_.refuse(host(brick), true);
-    network_.cut(host(brick));
+  void cut(std::size_t brick, const std::string& client = "") {
+    network_.refuse(link(brick, client), true);
+    network_.cut(link(brick, client));
   }
-  void restore(std::size_t brick) { network_.refuse(host(brick), false); }
+  void restore(std::size_t brick, const std::string& client = "") {
+    network_.refuse(link(brick, client), false);
+  }
   static bool is_connected(Graph& client, std::size_t brick) {
     StateDump dump;
     client.find("leaf" + std::to_string(brick))->dump(dump);
@@ -415,6 +417,31 @@ TEST(VanishedClient, AClientThatAnswersKeepsALockForWhichOthersWait) {
                 takes_the_lag_timeout());
     later.join();
   });
+}
+
+/// The holder has locked bricks 0 and 1 and is then cut off. The rival locks bricks 0 and 2.
+void return_with_partial_lock(LagSite& site, bool has_rival) {
+  Graph &holder = site.connect("a"), &other = site.connect("b");
+  const FdPtr held = site.create(holder, "f"), fd = site.open(other, "f");
+  this_fiber::sleep_for(3s);
+  site.cut(2, "a");
+  site.cut(1, "b");
+  this_fiber::sleep_for(1s);
+  EXPECT_TRUE(SimClient(holder, 1).lock(held, Flock::write));
+  site.cut(0, "a");
+  site.cut(1, "a");
+  this_fiber::sleep_for(10s);
+  EXPECT_TRUE(!has_rival || SimClient(other, 2).lock(fd, Flock::write));
+  for (std::size_t brick = 0; brick < 3; ++brick) site.restore(brick, "a");
+  this_fiber::sleep_for(10s);
+  const auto written = SimClient(holder, 1).write(held, 0, "x");
+  EXPECT_EQ(written ? Errno::ok : written.error().code, has_rival ? Errno::badfd : Errno::ok);
+}
+
+TEST(VanishedClient, ABrickThatNeverHadItsLockDoesNotStandInForOneThatHasGivenItAway) {
+  for (const SetType& type : {replica3, arbiter, disperse3})
+    for (const bool has_rival : {false, true})
+      on_site(type, [&](LagSite& site) { return_with_partial_lock(site, has_rival); });
 }
 
 }  // namespace

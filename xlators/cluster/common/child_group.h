@@ -35,8 +35,8 @@ struct OpenFd final : Slot {
   std::int32_t flags = 0;  ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
-  /// Set while the fd has POSIX locks under client.strict-locks. Returns the children that still
-  /// have them all; none if those are too few to exclude other clients.
+  /// Set while the fd has POSIX locks that some children lack, or under client.strict-locks.
+  /// Returns the children that still have them; none if those are too few to exclude other clients.
   std::function<ChildSet()> lock_holders;
   bool has_locks = false;  ///< For stripe: the fd may hold POSIX locks on the first child.
   /// A directory entry that was returned, kept for resuming the listing on another child.

@@ -174,6 +174,12 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.op == lost_writes::known_crash_ipc) return report_known_crash(op);
   if constexpr (std::same_as<F, Fsync>) add_sync_receipt(call, op);
   if constexpr (std::same_as<F, Lk>) {
+    // This probe asks only whether a reclaim has been refused, and so needs no connection.
+    if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(keys::lock_reclaim)) {
+      if (const RemoteFd* known = remote(*op.fd); known && known->is_bad)
+        return raise(Errno::badfd);
+      return Lk::Reply{.flock = {.type = Flock::unlock}};
+    }
     if (op.xdata.erase(lock_keys::tentative) && has_lock_in(op.fd->gfid(), call.lk_owner, op.flock))
       return raise(Errno::busy);
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);

@@ -67,15 +67,34 @@ bool has_strict_locks(const ChildGroup& group) {
   return found != options.end() && option_text::parse_bool(found->second) == true;
 }
 
-/// With strict locks, a child does not reclaim a lock after a reconnect. The children that never
-/// had the lock must not stand in for it, because another client can take the lock by then.
-void watch_strict_lock(ChildGroup& group, Fd& fd, ChildSet holders, const IsEnough& is_enough) {
+/// Whether the child's brick has refused to give a lock of the fd back. Does not suspend.
+bool has_refused_reclaim(const ChildGroup& group, std::size_t child, const OpenFd& open) {
+  if (!open.fds[child]) return false;
+  Call call;
+  Lk probe{.fd = open.fds[child], .cmd = LockCmd::getlk};
+  probe.xdata.set_int(lock_keys::probe, 1);
+  probe.xdata.set_int(keys::lock_reclaim, 1);
+  const Result<Lk::Reply> reply = group[child].xlator->fop(call, probe);
+  return !reply && reply.error() == Errno::badfd;
+}
+
+/// A child loses a lock if its brick refuses the reclaim, and with strict locks at every reconnect.
+/// The children that never had the lock must not stand in for it, because they may have granted it
+/// to another client.
+void watch_lock(ChildGroup& group, Fd& fd, ChildSet holders, const IsEnough& is_enough) {
   OpenFd* open = group.open_fd(fd);
-  if (!open || !has_strict_locks(group)) return;
-  if (open->lock_holders) holders &= open->lock_holders();
-  open->lock_holders = [&group, holders, sessions = group.sessions(), is_enough] {
-    const ChildSet left = group.same_session(holders, sessions);
-    return is_enough(left) ? left : ChildSet();
+  const bool is_strict = has_strict_locks(group);
+  if (!open || (!is_strict && holders == group.all())) return;
+  // Without strict locks, only the latest lock counts. Locks that were granted during different
+  // outages need not have a quorum of children in common.
+  if (open->lock_holders && (is_strict || open->lock_holders().empty()))
+    holders &= open->lock_holders();
+  open->lock_holders = [&group, open, holders, sessions = group.sessions(), is_enough, is_strict] {
+    ChildSet left = group.same_session(holders, sessions);
+    if (!is_strict)
+      for (const std::size_t child : holders - left)
+        if (!has_refused_reclaim(group, child, *open)) left.add(child);
+    return left == holders || is_enough(left) ? left : ChildSet();
   };
 }
 
@@ -96,7 +115,7 @@ Result<Lk::Reply> reclaim_lock(ChildGroup& group, Call& call, const Lk& op,
   Answers<Lk> answers = group.wind_all(group.up(), call, op);
   const ChildSet granted = succeeded(answers), refused = failed_with(answers, Errno::again);
   if (granted.size() > refused.size() && is_enough(granted)) {
-    watch_strict_lock(group, *op.fd, granted, is_enough);
+    watch_lock(group, *op.fd, granted, is_enough);
     return std::move(*answers[granted.front()]);
   }
   Shield shield;
@@ -209,7 +228,7 @@ Result<Lk::Reply> take_lock(ChildGroup& group, Call& call, const Lk& op,
                                  : lock_in_order(group, call, op, group.up(), answers);
   const ChildSet granted = succeeded(answers);
   if (asked && !granted.empty() && is_enough(granted)) {
-    watch_strict_lock(group, *op.fd, granted, is_enough);
+    watch_lock(group, *op.fd, granted, is_enough);
     return merge_grants(group, answers);
   }
   undo_grants(group, call, op, granted);
