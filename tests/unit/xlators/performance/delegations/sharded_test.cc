@@ -75,8 +75,9 @@ TEST_P(ShardedTest, GrowthByAWriteToALaterShardRecallsTheDelegation) {
 }
 
 TEST_P(ShardedTest, AnOverwriteOfALaterShardIsSeenWithoutARecall) {
+  volume.options["performance.write-behind"] = "off";
   share([&](App& holder, App& other) {
-    const FdPtr fd = other.send(Open{.loc = other.at("d/f0"), .flags = O_WRONLY | O_SYNC}).fd;
+    const FdPtr fd = other.send(Open{.loc = other.at("d/f0"), .flags = O_WRONLY}).fd;
     write_at(other, "d/f0", block, "old", fd);
     acquire(holder);
     EXPECT_EQ(holder.read("d/f0").substr(block), "old");
