@@ -141,7 +141,7 @@ class Healer final : public HealWork {
   Result<Void> clear_unreadable(Call& call, HeldLock& held, ChildSet repaired);
 
   // recreated.cc
-  Result<bool> is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found);
+  Result<ChildSet> empty_copies(Call& call, const InodePtr& inode, const RecreatedObject& found);
   Result<Void> outvote(Call& call, const InodePtr& inode, ChildSet bricks, const Counters& old);
   Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
 

@@ -13,26 +13,32 @@ struct Healer::RecreatedObject {
   std::uint64_t size = 0;
 };
 
-/// Whether the object is empty in its latest version and where heal created it; heal may have begun
-/// to fill a directory. If all bricks answered, the latest version of a directory may have entries:
+/// Returns the fresh copies that are still empty, provided that the latest version is empty too.
+/// If all bricks answered, heal may have begun to fill other copies of a directory, which stay
+/// stale. The latest version may then have entries as well:
 /// a brick removes a directory only when it is empty there, so entries that too few other bricks
 /// have were never acknowledged, unless a disk was replaced (`unfilled_bit`). The heal of those
 /// names decides by which bricks have their objects.
-Result<bool> Healer::is_empty(Call& call, const InodePtr& inode, const RecreatedObject& found) {
+Result<ChildSet> Healer::empty_copies(Call& call, const InodePtr& inode,
+                                      const RecreatedObject& found) {
   // A brick that did not answer may have a later version.
-  if (inode->type() == S_IFREG) return found.size == 0 && found.answered == group_.all();
+  if (inode->type() == S_IFREG)
+    return found.size == 0 && found.answered == group_.all() ? found.fresh : ChildSet();
   const bool may_have_names = found.answered == group_.all();
   // So may the bricks that have since lost the object, and together they may have been a quorum.
   // Nothing removes the root.
   if (!may_have_names && !inode->is_root() &&
       group_.is_enough(found.fresh | (group_.all() - found.answered)))
-    return false;
-  if (!inode->is_dir()) return true;
+    return ChildSet();
+  if (!inode->is_dir()) return found.fresh;
+  ChildSet empty = found.fresh;
   for (const std::size_t child : may_have_names ? found.fresh : found.right | found.fresh) {
     TRY(const std::vector<std::string> names, names_on(group_, call, inode, child));
-    if (!names.empty()) return false;
+    if (names.empty()) continue;
+    if (!may_have_names) return ChildSet();
+    empty.remove(child);
   }
-  return true;
+  return empty;
 }
 
 /// Gives `bricks`, which have no version, one above `old`. cost  1 round trip. Suspends.
@@ -82,10 +88,10 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
     const bool can_help =
         !group_.is_enough(found.right) && group_.is_enough(found.right | found.fresh);
     if (!can_help || latest.is_healing()) return Void{};
-    TRY(const bool has_nothing, is_empty(call, inode, found));
-    if (!has_nothing) return Void{};
+    TRY(const ChildSet adopted, empty_copies(call, inode, found));
+    if (!group_.is_enough(found.right | adopted)) return Void{};
     const std::size_t source = found.right.front();
-    for (const std::size_t child : found.fresh) {
+    for (const std::size_t child : adopted) {
       Xattrop count{.loc = Loc::of(inode), .flags = XattropFlags::add64};
       count.dict.set_bytes(keys::version, encode(latest.version));
       // Nothing removes the root, so it is empty only on a new disk.

@@ -1108,5 +1108,44 @@ TEST_F(FaultTest, AChangeOfADirectoryThatIsRemovedMeanwhileReportsThatItIsGone) 
   }));
 }
 
+/// An interrupted heal has begun to fill the directory on brick 1, and a failed rmdir has then
+/// removed it from brick 0.
+TEST_F(FaultTest, ADirectoryWithOneCurrentCopyAndAPartlyHealedOneIsHealed) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "f", "text");
+    const Loc file = Loc::of(client.inode(client.lookup("f").value().stat));
+    this_fiber::sleep_for(3s);
+    group.stop(1);
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    const Link link{.from = file, .to = Loc::of(directory, "a")};
+    EXPECT_TRUE(client.send(link));
+    this_fiber::sleep_for(3s);
+    group.start(1);
+    this_fiber::sleep_for(8s);
+    const auto on_brick = [&](std::size_t brick, auto op) {
+      Call call;
+      EXPECT_TRUE(SimGroup::gate(*graph, brick).next(call, op));
+    };
+    Mkdir copy{.loc = Loc::of(client.root(), "d"), .mode = 0755};
+    copy.xdata.set_gfid(keys::gfid_req, directory->gfid());
+    copy.xdata.set_bytes(DictKey("trusted.ec.version"), std::string(16, '\0'));
+    on_brick(1, copy);
+    on_brick(1, link);
+    on_brick(0, Unlink{.loc = link.to});
+    on_brick(0, Rmdir{.loc = copy.loc});
+    auto daemon = start_daemon(group);
+    this_fiber::sleep_for(60s);
+    daemon->stop();
+    EXPECT_EQ(client.content(directory, "a").value_or("failed"), "text");
+    EXPECT_TRUE(client.create(directory, "b"));
+    for (std::size_t brick = 0; brick < 3; ++brick)
+      EXPECT_TRUE(std::filesystem::exists(group.path(brick) + "/d/b")) << brick;
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
