@@ -30,7 +30,7 @@ std::string shard_name(const Gfid& file, std::uint64_t index);
 struct Sizes {
   std::uint64_t size = 0;    ///< In bytes.
   std::uint64_t blocks = 0;  ///< In units of 512 bytes, over all shards.
-  /// Counts how often the file has shrunk, which may have removed shards. An Ashlar extension that
+  /// Rises before a truncation removes shards, and when the file shrinks. An Ashlar extension that
   /// GlusterFS leaves unchanged.
   std::uint64_t truncations = 0;
 

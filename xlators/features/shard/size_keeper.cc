@@ -149,14 +149,14 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
   return Void{};
 }
 
-/// Adds zero to the sizes. Before any addition, replicate makes differing replicas equal and
-/// returns EAGAIN, so the request is repeated.
-Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& file) {
+/// Adds a change that does not depend on the size. Before any addition, replicate makes differing
+/// replicas equal and returns EAGAIN, so the request is repeated.
+Result<Void> SizeKeeper::add_constant(const Call& caller, const File& file, const Sizes& change) {
   constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     Call call = as_root(caller);
     Fxattrop op{.fd = file.fd, .flags = XattropFlags::add64};
-    op.dict.set_bytes(sizes_key, Sizes{}.encode());
+    op.dict.set_bytes(sizes_key, change.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
     if (reply) break;
@@ -165,6 +165,15 @@ Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& fil
   }
   file.state->has_doubtful_sizes = false;
   return Void{};
+}
+
+Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& file) {
+  return add_constant(caller, file, {});
+}
+
+Result<Void> SizeKeeper::announce_truncation(const Call& caller, const File& file) {
+  TRY_VOID(add_constant(caller, file, {.truncations = 1}));
+  return refresh(caller, file);  // making the replicas equal may have changed the size
 }
 
 Result<Void> SizeKeeper::confirm(const Call& caller, const File& file, std::uint64_t end,

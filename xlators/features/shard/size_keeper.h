@@ -113,6 +113,9 @@ class SizeKeeper {
   /// Makes sure that no heal can reduce the size below `end`, up to which the caller has written.
   /// Suspends; cost 0, or 2 round trips for the first write within a size that another client set
   Result<Void> confirm(const Call& caller, const File& file, std::uint64_t end, const Hold* held);
+  /// Counts a truncation before it removes shards, so that other clients can tell why these are gone
+  /// even if it is interrupted. The caller holds the size lock. Suspends; cost 2 round trips
+  Result<Void> announce_truncation(const Call& caller, const File& file);
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
   /// the size.
   /// errors  notconn: the lock may be lost, and the update may have been applied
@@ -133,6 +136,7 @@ class SizeKeeper {
   void adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations);
   Result<Void> read_size(const Call& caller, const File& file, Fstat op);
   Result<Void> take(const Call& caller, const File& file);
+  Result<Void> add_constant(const Call& caller, const File& file, const Sizes& change);
   Result<Void> make_replicas_agree(const Call& caller, const File& file);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);
   Result<Void> commit_count(const Call& caller, const File& file, const Count& count);

@@ -93,7 +93,7 @@ Result<Void> Shard::clear_tail(const Call& call, const File& file) {
 /// Truncates block 0 first, because its brick checks the caller's permission. A file that grows is
 /// first truncated to its old size: a client that died before it updated the size may have left
 /// data beyond the end.
-/// cost  3 round trips; 1 for the lock; 2 for each removed shard, many in parallel
+/// cost  3 round trips; 1 for the lock; 2 if it removes shards, and 2 for each, many in parallel
 template <class F>
 Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
@@ -113,6 +113,8 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   base.offset = std::min(kept, file.block_size());
   if constexpr (FdFop<F>) base.fd = file.fd;
   TRY(const PrePostReply reply, next(call, base));
+  if (last_block(kept, file.block_size()) < last_block(before.size, file.block_size()))
+    TRY_VOID(sizes_.announce_truncation(call, file));
   const std::uint64_t last = std::max(
       state.reach, last_block(before.size, file.block_size()) + (op.offset > before.size ? 1 : 0));
   TRY(const std::int64_t gained, truncate_shards(call, file, kept, last));

@@ -208,7 +208,9 @@ TEST_F(ShardSync, ATruncationSyncsTheShardsBeforeItLowersTheSize) {
     write(one, fd, 0, pattern(8 * block));
     script.log.clear();
     ASSERT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
-    const std::size_t lowered = when("fxattrop", fd->gfid());
+    const std::size_t counted = when("fxattrop", fd->gfid());
+    const std::size_t lowered = when("fxattrop", fd->gfid(), counted + 1);
+    ASSERT_LT(lowered, script.log.size());
     EXPECT_LT(when("fsync", gfid_of_shard(fd, 1)), lowered);
     int removed = 0;
     for (std::size_t at = 0; at < script.log.size(); ++at) {
@@ -330,6 +332,22 @@ TEST_F(ShardSync, FdatasyncFailsIfItCannotStoreTheNewTime) {
     EXPECT_FALSE(one.send(Fsync{.fd = fd, .datasync = true}));
     script.fails = {};
     EXPECT_TRUE(one.send(Fsync{.fd = fd, .datasync = true}));
+  });
+}
+
+TEST_F(ShardSync, AShardThatAnInterruptedTruncationHasRemovedIsNoLoss) {
+  with_volume([&] {
+    SimClient one = client(), two = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 2 * block, "truncated");
+    script.log.clear();
+    script.fails = [&](const Request& request) {
+      return request.fop == Fxattrop::name &&
+             std::ranges::count(script.log, Unlink::name, &Request::fop) > 0;
+    };
+    EXPECT_FALSE(two.send(Ftruncate{.fd = open(two, "f"), .offset = 10}));
+    script.fails = {};
+    EXPECT_TRUE(one.send(Fsync{.fd = fd}));
   });
 }
 
