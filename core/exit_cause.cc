@@ -19,6 +19,7 @@ struct FatalSignal {
 FatalSignal fatal_signals[] = {{SIGSEGV, "SIGSEGV"}, {SIGABRT, "SIGABRT"}, {SIGBUS, "SIGBUS"},
                                {SIGILL, "SIGILL"},   {SIGFPE, "SIGFPE"},   {SIGTRAP, "SIGTRAP"}};
 std::atomic<const char*> record_path = nullptr;
+std::atomic<bool> is_recording = false;
 
 void on_fatal_signal(int number) {
   for (const FatalSignal& fatal : fatal_signals) {
@@ -35,6 +36,7 @@ void on_fatal_signal(int number) {
 void enable(const std::string& pid_file) {
   record_path = ::strdup(file_of(pid_file).c_str());  // never freed: a process can crash in exit()
   ::unlink(record_path);
+  is_recording = true;
   struct sigaction action = {};
   action.sa_handler = on_fatal_signal;
   action.sa_flags = SA_ONSTACK;
@@ -45,9 +47,9 @@ void enable(const std::string& pid_file) {
 // Several threads can crash at once, and the first to return ends the process. Each of them
 // therefore writes, and the file counts as the record of a crash even if it is empty.
 void record(const char* cause) {
-  const char* path = cause == nullptr ? record_path.exchange(nullptr) : record_path.load();
-  if (cause == nullptr || path == nullptr) return;
-  const int fd = ::open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  if (cause == nullptr) is_recording = false;
+  if (cause == nullptr || !is_recording) return;
+  const int fd = ::open(record_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
   if (fd < 0) return;
   [[maybe_unused]] const ssize_t written = ::write(fd, cause, std::strlen(cause));
   ::close(fd);
@@ -57,8 +59,7 @@ SignalStack::SignalStack() {
   constexpr std::size_t stack_bytes = std::size_t{64} << 10;
   stack_t stack = {};
   // A sanitizer has given the thread such a stack already.
-  if (record_path == nullptr || ::sigaltstack(nullptr, &stack) != 0 || stack.ss_flags != SS_DISABLE)
-    return;
+  if (!is_recording || ::sigaltstack(nullptr, &stack) != 0 || stack.ss_flags != SS_DISABLE) return;
   memory_ = std::make_unique_for_overwrite<char[]>(stack_bytes);
   stack = {.ss_sp = memory_.get(), .ss_flags = 0, .ss_size = stack_bytes};
   ::sigaltstack(&stack, nullptr);
