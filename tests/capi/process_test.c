@@ -10,6 +10,13 @@ static int lock_all(glfs_fd_t *fd) {
   return glfs_posix_lock(fd, F_SETLK, &range);
 }
 
+/* Null unless the program runs under AddressSanitizer. */
+extern void __asan_init(void) __attribute__((weak));
+
+/* LeakSanitizer calls this at exit. In a child it would report the memory of the parent's threads. */
+static int is_child;
+__attribute__((visibility("default"))) int __lsan_is_turned_off(void) { return is_child; }
+
 static void wait_well(pid_t child) {
   int status;
   assert_int_equal(waitpid(child, &status, 0), child);
@@ -77,6 +84,7 @@ static void what_was_answered_survives_exit(void **state) {
     glfs_t *own = begin();
     if (glfs_chdir(own, path) != 0) _exit(2);
     make_file(own, "left", "written before exit");
+    is_child = 1;
     exit(0);
   }
   wait_well(child);
@@ -135,7 +143,8 @@ static void instances_leave_nothing_behind(void **state) {
   assert_int_equal(count_entries("/proc/self/fd"), descriptors);
   assert_int_equal(count_entries("/proc/self/task"), threads);
   assert_true(count_ports() <= ports + ports_max);
-  assert_true(resident_kib() - memory < 4096 + rounds / 4);
+  /* AddressSanitizer holds freed memory back, and looks for leaks itself. */
+  if (!__asan_init) assert_true(resident_kib() - memory < 4096 + rounds / 4);
 }
 
 int process_tests(void) {

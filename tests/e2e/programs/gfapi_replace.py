@@ -75,6 +75,7 @@ def count(fs, path, client, target):
         if (numbers := read_counter(fs, handle)) is not None:
             assert numbers[client] in possible, f"client {client} finds {numbers} instead of one of {possible}"
             if numbers[client] == target:
+                lib.glfs_h_close(handle)
                 return
             possible = {number for number in possible if number >= numbers[client]}
             numbers[client] += 1
@@ -99,12 +100,13 @@ def main():
     call(lib.glfs_set_volfile_server, fs, b"tcp", server, 24007)
     call(lib.glfs_set_logging, fs, b"/dev/stderr", 4)
     call(lib.glfs_init, fs)
-    handles = {b"-": None}
+    handles, opened = {b"-": None}, []
     for line in sys.stdin.buffer:
         command, *words = line.split()
         try:
             if command == b"hold":
                 handles[words[0]] = look_up(fs, words[1])
+                opened.append(handles[words[0]])
             elif command == b"replace":
                 replace(fs, words[0], words[1], handles[words[2]])
             else:
@@ -112,6 +114,8 @@ def main():
             print("ok", flush=True)
         except OSError as error:
             print(errno.errorcode[error.errno], *([error.filename] if command == b"count" else []), flush=True)
+    for handle in opened:
+        lib.glfs_h_close(handle)
     call(lib.glfs_fini, fs)
 
 
