@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
-#include "glusterd/health/volume_health.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
 namespace {

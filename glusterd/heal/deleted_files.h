@@ -1,4 +1,4 @@
-// Finds the files that are deleted but still open, and that a set would lose with some of its bricks.
+// Finds the files that are deleted but still open, and that a set would lose with some bricks.
 //
 // A brick discards such a file when it loses its clients, and heal cannot restore a file without a
 // name. The file therefore has one copy less after each restart or replacement of a brick.

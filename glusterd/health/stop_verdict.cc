@@ -17,6 +17,7 @@
 #include "glusterd/health/volume_health.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/services/server_quorum.h"
+#include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -397,18 +397,6 @@ Json VolumeJudge::judge() {
 
 }  // namespace
 
-std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online) {
-  const auto size = static_cast<std::int64_t>(is_online.size());
-  const std::int64_t online = std::ranges::count(is_online, true);
-  std::int64_t left = online - write_quorum(volume);
-  if (volume.type == VolumeType::replicate) {
-    const bool is_auto = effective_value(volume, "cluster.quorum-type") == "auto";
-    if (is_auto && 2 * online == size && is_online.front()) left = 0;
-    if (volume.arbiter > 0 && is_online.back()) left = std::min(left, online - 2);
-  }
-  return std::max<std::int64_t>(left, -1);
-}
-
 BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volume& volume,
                               const Brick& brick) {
   const auto member = std::ranges::find(members, brick.node, &PoolMember::uuid);

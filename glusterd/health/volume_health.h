@@ -11,11 +11,6 @@
 
 namespace ashlar::glusterd {
 
-/// How many more bricks of the set may fail, whichever they are, while clients can still write.
-/// It is -1 if they cannot write now.
-/// volume  the part with the set's geometry
-std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online);
-
 /// The brick as its node reports it. Its state is "unknown" if that node does not report.
 BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volume& volume,
                               const Brick& brick);

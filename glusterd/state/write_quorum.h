@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "volfiles/option_value.h"
 #include "volfiles/volume.h"
@@ -25,6 +26,21 @@ inline std::int64_t write_quorum(const Volume& volume) {
   const std::string type = effective_value(volume, "cluster.quorum-type");
   if (type == "fixed") return std::max<std::int64_t>(count("cluster.quorum-count"), 1);
   return type == "auto" ? size / 2 + 1 : 1;
+}
+
+/// How many more bricks of the set may fail, whichever they are, while clients can still write.
+/// It is -1 if they cannot write now.
+/// volume  the part with the set's geometry
+inline std::int64_t redundancy_of_set(const Volume& volume, const std::vector<bool>& is_online) {
+  const auto size = static_cast<std::int64_t>(is_online.size());
+  const std::int64_t online = std::ranges::count(is_online, true);
+  std::int64_t left = online - write_quorum(volume);
+  if (volume.type == VolumeType::replicate) {
+    const bool is_auto = effective_value(volume, "cluster.quorum-type") == "auto";
+    if (is_auto && 2 * online == size && is_online.front()) left = 0;
+    if (volume.arbiter > 0 && is_online.back()) left = std::min(left, online - 2);
+  }
+  return std::max<std::int64_t>(left, -1);
 }
 
 }  // namespace ashlar::glusterd

@@ -113,7 +113,7 @@ class SizeKeeper {
   /// Makes sure that no heal can reduce the size below `end`, up to which the caller has written.
   /// Suspends; cost 0, or 2 round trips for the first write within a size that another client set
   Result<Void> confirm(const Call& caller, const File& file, std::uint64_t end, const Hold* held);
-  /// Counts a truncation before it removes shards, so that other clients can tell why these are gone
+  /// Counts a truncation before it removes shards, so that other clients know why these are gone
   /// even if it is interrupted. The caller holds the size lock. Suspends; cost 2 round trips
   Result<Void> announce_truncation(const Call& caller, const File& file);
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
