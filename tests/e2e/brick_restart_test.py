@@ -33,7 +33,7 @@ def await_problem(node, text, remedy="", among="problems"):
 
 def assert_stays_down(volume, index, witness=0, among="problems"):
     """glusterd has had its chance once it has restarted the brick `witness`, which crashes later."""
-    crash(volume, witness)
+    crash(volume, witness, signal.SIGABRT)  # a sanitizer would report SIGSEGV as a fault
     await_restart(volume, witness)
     await_problem(volume.node, f"{volume.brick_name(index)} of volume vol does not run", "start vol force", among)
     assert not volume.is_brick_up(index)

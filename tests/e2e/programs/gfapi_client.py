@@ -75,4 +75,6 @@ for line in sys.stdin:
         print((0, globals()[name](*words)), flush=True)
     except OSError as error:
         print((error.errno, error.strerror), flush=True)
+for handle in HANDLES.values():
+    call("h_close", handle)
 call("fini", VOLUME)
