@@ -70,6 +70,7 @@ struct FdState final : Slot {
   /// The file that `first` opened migrated off and came back; `others` has the new fd.
   bool is_first_old = false;
   bool has_locks = false;    ///< POSIX locks, which opening the file again would not bring back.
+  Child locked_on = 0;       ///< The subvolume that has granted them.
   ReadAhead ahead;           ///< Directories.
   std::vector<bool> absent;  ///< By child: the directory was not there when it was opened.
   /// The layout and the status of each subvolume when the listing began. They decide which

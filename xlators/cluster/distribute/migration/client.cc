@@ -81,6 +81,14 @@ Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
   if (!state.first || (*state.first == child && !state.is_first_old)) return fd;
   state.others.resize(all_.size());
   if (state.others[child]) return state.others[child];
+  // The file may have migrated only because the fd had lost its locks with a connection.
+  if (state.has_locks && state.locked_on != child) {
+    const FdPtr& other = state.others[state.locked_on];
+    Lk probe = lock_probe(other ? other : fd);
+    if (const Result<Lk::Reply> held = at(state.locked_on, call, probe); !held)
+      return raise(held.error() == Errno::notconn ? Errno::notconn : Errno::badfd,
+                   "the file has migrated, and the descriptor's POSIX locks may be lost");
+  }
   // The file is already open, so it does not matter whether the caller could open it again.
   Call own = as_root(call);
   Open open{.loc = Loc::of(fd->inode()), .flags = fd->flags() & ~(O_CREAT | O_EXCL | O_TRUNC)};
@@ -241,6 +249,8 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     Lk copy = op;
     Result<Lk::Reply> reply = send_to(child, call, copy);
+    if (FdState* state = op.fd->slots().get<FdState>(index()); state && reply)
+      state->locked_on = child;
     if (reply && reply->xdata.erase(lock_keys::not_sticky)) return reply;
     if (op.xdata.contains(lock_keys::probe) || (!reply && is_lock_lost(op.fd, reply.error())))
       return reply;

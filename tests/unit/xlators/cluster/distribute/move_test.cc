@@ -967,5 +967,32 @@ TEST_F(FileMove, AtTheEndOfGlusterFSsMoveNameAndGfidLeadToTheTarget) {
   });
 }
 
+TEST_F(FileMove, ADescriptorThatHasLostItsLockDoesNotFollowItsFile) {
+  for (const bool unlocks : {false, true})
+    with(2, [&] {
+      PathClient mover = client();
+      Graph& graph = graph_of_last_client();
+      link_suffix = "@far";
+      PathClient user = client();
+      link_suffix.clear();
+      const File file = make(mover, "old");
+      const FdPtr fd = open(user, file.name);
+      const auto lock = [&](std::uint32_t type) {
+        return user.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = type}}).has_value();
+      };
+      EXPECT_TRUE(lock(Flock::write) && (!unlocks || lock(Flock::unlock)));
+      network->refuse("host0@far", true);
+      network->cut("host0@far");
+      this_fiber::sleep_for(std::chrono::seconds(10));
+      EXPECT_TRUE(move(mover, graph, file.name));
+      EXPECT_TRUE(is_data_on(1, file.name));
+      network->refuse("host0@far", false);
+      this_fiber::sleep_for(std::chrono::seconds(10));
+      EXPECT_TRUE(user.stat(file.name));
+      const auto written = user.write(fd, 0, "new");
+      EXPECT_EQ(written ? Errno::ok : written.error().code, unlocks ? Errno::ok : Errno::badfd);
+    });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
