@@ -10,8 +10,6 @@
 
 namespace ashlar::distribute {
 
-/// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it,
-/// which is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
 Result<Void> Durability::commit_names(const Call& caller, const InodePtr& directory, Child child) {
   Call call = as_root(caller);
   Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY)};

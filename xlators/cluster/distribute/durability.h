@@ -34,8 +34,8 @@ class Durability : Component {
   /// Syncs the names that a migration has made or removed, and the layout. Suspends; cost 1 round
   /// trip
   Result<Void> sync_directory(const Call& call, const InodePtr& inode, Child child);
-
- private:
+  /// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it,
+  /// which is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
   Result<Void> commit_names(const Call& call, const InodePtr& directory, Child child);
 };
 

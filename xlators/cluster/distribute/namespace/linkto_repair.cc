@@ -213,8 +213,8 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
   for (Child child = 0; child < answers.size(); ++child) {
     if (!answers[child] || is_linkto(answers[child])) continue;
     const Iatt& found = answers[child]->stat;
-    if (!place.is_stray(child, found) && !place.is_origin(child, found) &&
-        !evaluator_.is_left_by_rename(answers, place, child))
+    const bool is_left_by_rename = evaluator_.is_left_by_rename(answers, place, child);
+    if (!place.is_stray(child, found) && !place.is_origin(child, found) && !is_left_by_rename)
       continue;
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
@@ -225,6 +225,8 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
     if (removed)
       if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
         removed = std::unexpected(gone.error());
+    // The repair goes on to remove the flag and the linkto file that tell the two files apart.
+    if (removed && is_left_by_rename) removed = durability_.commit_names(call, loc.parent, child);
     if (!removed) {
       log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc),
                    child_name(child), describe(removed.error()));

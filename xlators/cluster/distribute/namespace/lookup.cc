@@ -94,6 +94,8 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
     Lookup op{.loc = Loc::of(loc.parent, loc.name), .xdata = xdata};
     op.xdata.erase(keys::gfid_req);
     xattrs_.ask_for_rename(op.xdata);
+    // After a change of the layout, this subvolume may have a file that a rename has replaced.
+    if (!is_single()) op.xdata.set_int(DictKey(xattrs_.move), std::int64_t{64});
     if (range) op.xdata.set_bytes(keys::preop_parent_key, xattrs_.layout + '\0' + range->bytes());
     Result<Lookup::Reply> answer = at(hashed, call, op);
     if (!answer) {
@@ -108,7 +110,8 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
       TRY(Place place, follow(call, loc, hashed, xdata));
       if (place.is_consistent) return place;
     } else if (!answer->stat.is_dir() && phase_of(answer->stat) != Phase::migrating &&
-               !rename_at(answer)) {
+               !rename_at(answer) && migration_state(*answer).replaced_by.is_null()) {
+      answer->xdata.erase(xattrs_.move);
       return Place{.hashed = hashed,
                    .cached = hashed,
                    .stat = answer->stat,

@@ -71,10 +71,12 @@ struct RenameFops::FileRename {
   }
   Child victim() const { return *to.cached; }  ///< DC.
   bool replaces_elsewhere() const { return replaces() && victim() != source; }
+  /// Whether the replaced file keeps the new name beyond the commit point.
+  bool leaves_victim() const { return replaces_elsewhere() && victim() != hashed; }
   /// A subvolume on which another file has the new name after the commit point.
   std::optional<Child> rival() const {
     if (!to.hidden.empty()) return to.hidden.front();
-    return replaces_elsewhere() && victim() != hashed ? to.cached : std::nullopt;
+    return leaves_victim() ? to.cached : std::nullopt;
   }
   bool needs_linkto() const { return source != hashed && source_hashed != hashed; }
   /// Whether the data gets the new name as a second link, and a linkto file is the commit point.
@@ -400,11 +402,15 @@ Result<Void> RenameFops::record_rename(Call& call, const FileRename& job, Attemp
 }
 
 /// If the data stays off DH, gives DH a linkto file of the old name, and links the data to the new
-/// name unless it is to be renamed. No name leads elsewhere afterwards.
+/// name unless it is to be renamed. No name leads elsewhere afterwards. Meanwhile syncs the flag of a replaced file that outlasts the commit point.
 /// Suspends; cost 0 to 2 round trips
 Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
   Result<Iatt> linkto = Iatt{};
+  Result<Void> synced;
   Nursery nursery;
+  if (job.leaves_victim())
+    nursery.spawn(
+        [&] { synced = durability_.commit_names(call, job.new_name.parent, job.victim()); });
   if (job.needs_linkto())
     nursery.spawn([&] {
       linkto = linkto_.make_linkto(call, job.old_name, job.hashed, job.source, job.from.stat);
@@ -412,7 +418,7 @@ Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
   const Result<Void> linked = job.needs_link() ? link_new_name(call, job) : Void{};
   nursery.join();
   if (!linkto && linked) return std::unexpected(linkto.error());
-  return linked;
+  return linked ? synced : linked;
 }
 
 Result<Void> RenameFops::link_new_name(Call& call, const FileRename& job) {
@@ -471,13 +477,13 @@ Result<Void> RenameFops::drop_name(Call& call, const Loc& name, Child child) {
 
 /// Removes the replaced file, the old name and the record. If anything is left, the record stays.
 /// errors  those of a subvolume that keeps the old name, which must be gone when a rename succeeds
-/// Suspends; cost 0 to 2 round trips
+/// Suspends; cost 0 to 3 round trips
 Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& attempt) {
   Call root = as_root(call);
   // The new name already leads to the file, whatever happens to the replaced one or a linkto file.
   Result<Void> tidied;
   Nursery nursery;
-  if (job.replaces_elsewhere() && job.victim() != job.hashed) {
+  if (job.leaves_victim()) {
     nursery.spawn([&] { tidied = drop_name(call, job.new_name, job.victim()); });
   } else if (job.source != job.hashed && !job.needs_link()) {
     Rename linkto = job.linkto();
@@ -488,15 +494,22 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& at
   nursery.join();
   if (!removed) return removed;
   Nursery last;
+  if (tidied && job.leaves_victim()) {
+    // Until this sync, a power loss can bring the replaced file back. The linkto file on DH then shows that it was replaced. If there is none, the record must stay to show it.
+    last.spawn([&] { tidied = durability_.commit_names(call, job.new_name.parent, job.victim()); });
+    if (job.source == job.hashed) last.join();
+  }
   if (job.source_hashed != job.source && job.source_hashed != job.hashed)
     last.spawn(
         [&] { removed = linkto_.remove_final_linkto(call, job.old_name, job.source_hashed); });
   // A replaced file with other names lives on, and loses its flag.
   if (tidied && job.replaces_elsewhere() && job.to.stat.nlink > 1)
     last.spawn([&] { linkto_.unflag(call, job.new_name, job.to); });
+  Result<Void> erased;
   if (tidied && attempt.unfinished)
-    tidied = recovery_.erase(call, *attempt.unfinished, job.inode, {job.source});
+    erased = recovery_.erase(call, *attempt.unfinished, job.inode, {job.source});
   last.join();
+  if (tidied) tidied = erased;
   if (tidied || !removed) attempt.unfinished.reset();
   if (!tidied)
     log_.warning("{}: cannot clean up after a rename: {}; the next lookup does it",

@@ -345,6 +345,19 @@ Result<bool> RenameRecovery::remove_replaced(Call& call, const RenameRecord& rec
   return is_alone;
 }
 
+/// Keeps a power loss from bringing the replaced file back after the record is gone. If the client of the rename has removed that file, nothing shows any more which subvolume had it.
+Result<Void> RenameRecovery::sync_removal(Call& call, const RenameRecord& record,
+                                          const Found& found) {
+  if (record.victim.is_null()) return Void{};
+  std::vector<Child> others = others_than(found.holders.front());
+  std::erase_if(others, [&](Child child) { return !check_answered(found.to[child]); });
+  const InodePtr parent = loc_of(record.to).parent;
+  for (const Result<Void>& synced :
+       parallel(others, [&](Child child) { return durability_.commit_names(call, parent, child); }))
+    if (!synced && !is_absent(synced.error().code)) return synced;
+  return Void{};
+}
+
 /// Returns whether the rename has reached its commit point.
 Result<bool> RenameRecovery::resolve_file(Call& call, const RenameRecord& record,
                                           const Found& found) {
@@ -364,6 +377,7 @@ Result<bool> RenameRecovery::resolve_file(Call& call, const RenameRecord& record
   if (committed_on && found.to_hashed) {
     TRY(const bool is_alone, remove_replaced(call, record, *found.to_hashed));
     ended.has_flag = record.has_flag && is_alone;
+    TRY_VOID(sync_removal(call, record, found));
   }
   // This removes the linkto files of the old name that lead nowhere or are in the wrong place.
   if (found.from_hashed)

@@ -53,6 +53,7 @@ class RenameRecovery : NameComponent {
   Result<bool> resolve_file(Call& call, const RenameRecord& record, const Found& found);
   Result<bool> has_replaced_victim(const RenameRecord& record, const Found& found) const;
   Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
+  Result<Void> sync_removal(Call& call, const RenameRecord& record, const Found& found);
   Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);
   Result<Void> remove_name(Call& call, const RenameRecord::Name& name, Child child);
 };

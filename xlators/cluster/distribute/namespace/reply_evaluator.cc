@@ -111,7 +111,15 @@ bool ReplyEvaluator::is_of_earlier_file(const Result<Lookup::Reply>& answer,
   return !place.is_dir() && is_linkto(answer) && answer->stat.gfid != place.stat.gfid;
 }
 
-/// Chooses among several files with one name, none of which the hashed subvolume knows, because the
+/// Whether a rename may have replaced the file on `hashed` while the name hashed to another subvolume.
+bool ReplyEvaluator::may_be_replaced(const Answers<Lookup>& answers, Child hashed) const {
+  const std::optional<Child> successor = successor_of(answers, hashed);
+  if (!successor) return false;
+  const std::optional<RenameRecord> record = rename_at(answers[*successor]);
+  return !record || record->hashed != child_name(hashed);
+}
+
+/// Chooses among several files with one name if the hashed subvolume cannot decide, because the
 /// layout has changed.
 Child ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
                                   const std::vector<Child>& files) const {
@@ -181,7 +189,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.cached = *linked;
     place.has_linkto = true;
   }
-  if (files.size() > 1 && !place.has_linkto && place.cached != hashed)
+  if (files.size() > 1 && !place.has_linkto &&
+      (place.cached != hashed || may_be_replaced(answers, *hashed)))
     place.cached = choose_file(answers, files);
   for (const Child child : files)
     if (answers[child]->stat.gfid != answers[*place.cached]->stat.gfid)

@@ -523,18 +523,50 @@ TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
         EXPECT_TRUE(send_to_brick(brick, set));
       }
     };
-    for (const int hashed : {0, 1})
-      for (int changes = 0; changes < 6; ++changes) {
-        SCOPED_TRACE(testing::Message() << "hashed " << hashed << ", changes " << changes);
+    // The hashed brick of the new name during the rename, and afterwards.
+    for (const auto& [hashed, next] : {std::pair{0, 1}, {0, 2}, {1, 0}, {1, 2}, {2, 0}, {2, 1}})
+      for (int changes = 0; changes < 8; ++changes) {
+        SCOPED_TRACE(testing::Message() << hashed << " to " << next << ", changes " << changes);
         const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, hashed, 1, "old");
         rename_and_die(from, to, changes);
-        swap_ranges(hashed, 2);
+        swap_ranges(hashed, next);
         PathClient later = client();
         const std::string content = later.content(to).value_or("nothing");
         EXPECT_NE(content, "nothing");
         EXPECT_EQ(later.content(from).value_or("nothing"), content == "new" ? "nothing" : "new");
         EXPECT_NE(is_data_on(0, to), is_data_on(1, to));
-        swap_ranges(hashed, 2);
+        swap_ranges(hashed, next);
+      }
+  });
+}
+
+/// If a power loss undid these steps, nothing would show which of two files has replaced the other.
+TEST_F(InterruptedRename, TheFlagAndTheRemovalOfAFileOnAnotherSubvolumeAreSynced) {
+  with(3, [&] {
+    PathClient other = client();
+    for (const int hashed : {0, 2})
+      for (const bool is_interrupted : {false, true}) {
+        SCOPED_TRACE(testing::Message() << "hashed " << hashed << ", dies " << is_interrupted);
+        const std::string from = file_on(other, 0, 0, "new"), to = file_on(other, hashed, 1, "old");
+        ASSERT_TRUE(!is_interrupted || rename_and_die(from, to, [](std::size_t, auto fop) {
+          return fop == "unlink";
+        }));
+        PathClient user = gated_client();
+        bool is_synced = true;
+        gate(1).before = [&](std::string_view fop) {
+          if (fop == "setxattr" || fop == "unlink") is_synced = false;
+          if (fop == "fsyncdir") is_synced = true;
+          return Errno::ok;
+        };
+        gate(hashed).before = [&](std::string_view fop) {
+          EXPECT_TRUE(is_synced || (fop != "rename" && fop != "removexattr")) << fop;
+          return Errno::ok;
+        };
+        EXPECT_TRUE(is_interrupted || user.rename(from, to));
+        EXPECT_EQ(user.content(to), "new");
+        EXPECT_FALSE(is_on(1, to));
+        EXPECT_TRUE(is_synced);
+        gate(1).before = gate(hashed).before = {};
       }
   });
 }
