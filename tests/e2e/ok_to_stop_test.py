@@ -74,6 +74,7 @@ def test_the_forms_of_the_command_on_a_single_node(box):
 def test_a_brick_must_be_back_and_healed_while_clients_keep_writing(box):
     first, second, third = nodes = make_pool(box, 3)
     volumes = [PoolVolume.across(nodes, *form, name=name) for name, form in FORMS.items()]
+    first.gluster("volume", "set", "coded", "disperse.background-heals", "0")  # or the client heals the brick
     user = box.node(glusterd=False)
     mounts = [user.mount(first, volume.name) for volume in volumes]
     writers = [subprocess.Popen(["python3", "-c", WRITER, mount.path]) for mount in mounts]
