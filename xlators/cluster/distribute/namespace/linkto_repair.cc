@@ -13,6 +13,7 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/file_lock.h"
+#include "protocol/entry_keys.h"
 #include "protocol/inode_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -108,6 +109,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     TRY_VOID(lookup_.check_partial_miss(place, layout[hashed].range));
   }
   remove_strays(call, loc, place, answers);
+  // A replaced file there would regain the name once the former linkto file is gone.
+  if (place.stray_at == hashed && answers[hashed]) TRY_VOID(check_no_stray(loc, place));
   if (place.exists()) TRY_VOID(update_flag(call, loc, place, answers));
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
@@ -218,15 +221,15 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
       continue;
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
+    // The repair goes on to remove the flag and the linkto file that tell the two files apart.
+    if (is_left_by_rename) op.xdata.set_int(unlink_keys::durable_unlink, 1);
     // The migrator may have died before it synced the copy that stays.
     Result<Void> removed = place.is_origin(child, found)
                                ? durability_.sync_directory(call, loc.parent, *place.cached)
                                : Void{};
     if (removed)
-      if (const Result<Unlink::Reply> gone = at(child, call, op); !gone)
+      if (const Result<Unlink::Reply> gone = durability_.unlink_on(child, call, op); !gone)
         removed = std::unexpected(gone.error());
-    // The repair goes on to remove the flag and the linkto file that tell the two files apart.
-    if (removed && is_left_by_rename) removed = durability_.commit_names(call, loc.parent, child);
     if (!removed) {
       log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc),
                    child_name(child), describe(removed.error()));

@@ -494,6 +494,9 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& at
   nursery.join();
   if (!removed) return removed;
   Nursery last;
+  // A replaced file with other names lives on, and loses its flag.
+  if (tidied && job.replaces_elsewhere() && job.to.stat.nlink > 1)
+    last.spawn([&] { linkto_.unflag(call, job.new_name, job.to); });
   if (tidied && job.leaves_victim()) {
     // Until this sync, a power loss can bring the replaced file back. The linkto file on DH then shows that it was replaced. If there is none, the record must stay to show it.
     last.spawn([&] { tidied = durability_.commit_names(call, job.new_name.parent, job.victim()); });
@@ -502,9 +505,6 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& at
   if (job.source_hashed != job.source && job.source_hashed != job.hashed)
     last.spawn(
         [&] { removed = linkto_.remove_final_linkto(call, job.old_name, job.source_hashed); });
-  // A replaced file with other names lives on, and loses its flag.
-  if (tidied && job.replaces_elsewhere() && job.to.stat.nlink > 1)
-    last.spawn([&] { linkto_.unflag(call, job.new_name, job.to); });
   Result<Void> erased;
   if (tidied && attempt.unfinished)
     erased = recovery_.erase(call, *attempt.unfinished, job.inode, {job.source});

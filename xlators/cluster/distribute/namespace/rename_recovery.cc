@@ -337,24 +337,30 @@ Result<bool> RenameRecovery::remove_replaced(Call& call, const RenameRecord& rec
   for (const Child child : place.hidden) {
     Lookup look{.loc = loc};
     TRY(const Lookup::Reply hidden, at(child, call, look));
-    if (hidden.stat.gfid == record.victim)
-      TRY_VOID(remove_name(call, record.to, child));
-    else
+    if (hidden.stat.gfid != record.victim) {
       is_alone = false;
+      continue;
+    }
+    TRY_VOID(remove_name(call, record.to, child));
+    TRY_VOID(durability_.commit_names(call, loc.parent, child));
   }
   return is_alone;
 }
 
-/// Keeps a power loss from bringing the replaced file back after the record is gone. If the client of the rename has removed that file, nothing shows any more which subvolume had it.
+/// The client of the rename may have removed the replaced file without syncing that. This sync precedes the repair, which therefore finds the file if a power loss has brought it back.
 Result<Void> RenameRecovery::sync_removal(Call& call, const RenameRecord& record,
                                           const Found& found) {
   if (record.victim.is_null()) return Void{};
-  std::vector<Child> others = others_than(found.holders.front());
-  std::erase_if(others, [&](Child child) { return !check_answered(found.to[child]); });
+  const Child source = found.holders.front();
+  const MigrationState flag = migration_state(*found.to[source]);
+  // Only the flag of the renamed file shows which subvolume had the replaced one.
+  const bool is_known = record.has_flag && flag.role == MigrationState::Role::replaced;
   const InodePtr parent = loc_of(record.to).parent;
-  for (const Result<Void>& synced :
-       parallel(others, [&](Child child) { return durability_.commit_names(call, parent, child); }))
+  for (const Child child : others_than(source)) {
+    if ((is_known && child != flag.peer) || !check_answered(found.to[child])) continue;
+    Result<Void> synced = durability_.commit_names(call, parent, child);
     if (!synced && !is_absent(synced.error().code)) return synced;
+  }
   return Void{};
 }
 
@@ -375,9 +381,9 @@ Result<bool> RenameRecovery::resolve_file(Call& call, const RenameRecord& record
   }
   RenameRecord ended = record;
   if (committed_on && found.to_hashed) {
+    TRY_VOID(sync_removal(call, record, found));
     TRY(const bool is_alone, remove_replaced(call, record, *found.to_hashed));
     ended.has_flag = record.has_flag && is_alone;
-    TRY_VOID(sync_removal(call, record, found));
   }
   // This removes the linkto files of the old name that lead nowhere or are in the wrong place.
   if (found.from_hashed)

@@ -77,6 +77,16 @@ class InterruptedRename : public GatedVolumeTest {
       }
     EXPECT_EQ(records_under(name), 0U) << name;
   }
+  void swap_ranges(std::size_t one, std::size_t other) {
+    constexpr const char* key = "trusted.glusterfs.dht";
+    const std::array ranges = {xattr_on(other, "", key), xattr_on(one, "", key)};
+    PathClient fixer = gated_client();
+    for (const std::size_t brick : {one, other}) {
+      Setxattr set{.loc = Loc::of(fixer.root())};
+      set.dict.set_bytes(DictKey(key), ranges[brick == one ? 0 : 1]);
+      EXPECT_TRUE(send_to_brick(brick, set));
+    }
+  }
   /// How many requests of `work` follow the reply to another one, plus one.
   int round_trips(const std::function<void()>& work) {
     const auto answered = std::make_shared<int>(0);
@@ -513,16 +523,6 @@ TEST_F(InterruptedRename, ARenameThatHasReplacedAFileIsNotUndone) {
 TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
   with(3, [&] {
     PathClient user = client();
-    const auto swap_ranges = [&](std::size_t one, std::size_t other) {
-      constexpr const char* key = "trusted.glusterfs.dht";
-      const std::array ranges = {xattr_on(other, "", key), xattr_on(one, "", key)};
-      PathClient fixer = gated_client();
-      for (const std::size_t brick : {one, other}) {
-        Setxattr set{.loc = Loc::of(fixer.root())};
-        set.dict.set_bytes(DictKey(key), ranges[brick == one ? 0 : 1]);
-        EXPECT_TRUE(send_to_brick(brick, set));
-      }
-    };
     // The hashed brick of the new name during the rename, and afterwards.
     for (const auto& [hashed, next] : {std::pair{0, 1}, {0, 2}, {1, 0}, {1, 2}, {2, 0}, {2, 1}})
       for (int changes = 0; changes < 8; ++changes) {
@@ -540,19 +540,35 @@ TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
   });
 }
 
+TEST_F(InterruptedRename, TheLinktoFileStaysWhileTheReplacedFileCannotBeRemoved) {
+  with(3, [&] {
+    PathClient other = client();
+    const std::string from = file_on(other, 0, 0, "new"), to = file_on(other, 2, 1, "old");
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
+    swap_ranges(2, 1);
+    PathClient user = gated_client();
+    gate(1).before = [](std::string_view fop) { return fop == "unlink" ? Errno::io : Errno::ok; };
+    EXPECT_NE(user.content(to).value_or("nothing"), "old");
+    EXPECT_TRUE(is_on(2, to));
+    gate(1).before = {};
+    EXPECT_EQ(user.content(to), "new");
+  });
+}
+
 /// If a power loss undid these steps, nothing would show which of two files has replaced the other.
 TEST_F(InterruptedRename, TheFlagAndTheRemovalOfAFileOnAnotherSubvolumeAreSynced) {
   with(3, [&] {
     PathClient other = client();
     for (const int hashed : {0, 2})
-      for (const bool is_interrupted : {false, true}) {
-        SCOPED_TRACE(testing::Message() << "hashed " << hashed << ", dies " << is_interrupted);
+      for (const std::string_view dies_at : {"", "unlink", "removexattr"}) {
+        const bool is_interrupted = !dies_at.empty();
+        SCOPED_TRACE(testing::Message() << "hashed " << hashed << ", dies at " << dies_at);
         const std::string from = file_on(other, 0, 0, "new"), to = file_on(other, hashed, 1, "old");
-        ASSERT_TRUE(!is_interrupted || rename_and_die(from, to, [](std::size_t, auto fop) {
-          return fop == "unlink";
+        ASSERT_TRUE(!is_interrupted || rename_and_die(from, to, [&](std::size_t, auto fop) {
+          return fop == dies_at;
         }));
         PathClient user = gated_client();
-        bool is_synced = true;
+        bool is_synced = !is_interrupted;
         gate(1).before = [&](std::string_view fop) {
           if (fop == "setxattr" || fop == "unlink") is_synced = false;
           if (fop == "fsyncdir") is_synced = true;
