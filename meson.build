@@ -93,7 +93,7 @@ boost_context_dep = dependency('boost', modules: ['context'])
 jumbo = get_option('jumbo') ? ['unity=on', 'unity_size=24'] : []
 # For code that is not on the data path: -O1 compiles in two thirds of the time. Do not use it for code that is linked into
 # the glusterfs program or libgfapi, because the linker could choose its copies of inline functions for the data path too.
-# The quick build of the demo (tools/build --quick) has -O1 on the data path, and -Og here.
+# The quick build (tools/build --quick) has -O1 on the data path, and -Og here.
 is_optimized = get_option('optimization') in ['1', '3']
 off_data_path = jumbo + {'3': ['optimization=1'], '1': ['optimization=g']}.get(get_option('optimization'), [])
 # For the code in which the simulators spend their time.
