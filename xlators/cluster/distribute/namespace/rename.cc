@@ -402,7 +402,8 @@ Result<Void> RenameFops::record_rename(Call& call, const FileRename& job, Attemp
 }
 
 /// If the data stays off DH, gives DH a linkto file of the old name, and links the data to the new
-/// name unless it is to be renamed. No name leads elsewhere afterwards. Meanwhile syncs the flag of a replaced file that outlasts the commit point.
+/// name unless it is to be renamed. No name leads elsewhere afterwards. Meanwhile syncs the flag of
+/// a replaced file that outlasts the commit point.
 /// Suspends; cost 0 to 2 round trips
 Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
   Result<Iatt> linkto = Iatt{};
@@ -498,7 +499,8 @@ Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& at
   if (tidied && job.replaces_elsewhere() && job.to.stat.nlink > 1)
     last.spawn([&] { linkto_.unflag(call, job.new_name, job.to); });
   if (tidied && job.leaves_victim()) {
-    // Until this sync, a power loss can bring the replaced file back. The linkto file on DH then shows that it was replaced. If there is none, the record must stay to show it.
+    // Until this sync, a power loss can bring the replaced file back. The linkto file on DH then
+    // shows that it was replaced. If there is none, the record must stay to show it.
     last.spawn([&] { tidied = durability_.commit_names(call, job.new_name.parent, job.victim()); });
     if (job.source == job.hashed) last.join();
   }

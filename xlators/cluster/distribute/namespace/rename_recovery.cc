@@ -347,7 +347,8 @@ Result<bool> RenameRecovery::remove_replaced(Call& call, const RenameRecord& rec
   return is_alone;
 }
 
-/// The client of the rename may have removed the replaced file without syncing that. This sync precedes the repair, which therefore finds the file if a power loss has brought it back.
+/// The client of the rename may have removed the replaced file without syncing that. This sync
+/// precedes the repair, which therefore finds the file if a power loss has brought it back.
 Result<Void> RenameRecovery::sync_removal(Call& call, const RenameRecord& record,
                                           const Found& found) {
   if (record.victim.is_null()) return Void{};

@@ -111,12 +111,15 @@ bool ReplyEvaluator::is_of_earlier_file(const Result<Lookup::Reply>& answer,
   return !place.is_dir() && is_linkto(answer) && answer->stat.gfid != place.stat.gfid;
 }
 
-/// Whether a rename may have replaced the file on `hashed` while the name hashed to another subvolume.
-bool ReplyEvaluator::may_be_replaced(const Answers<Lookup>& answers, Child hashed) const {
-  const std::optional<Child> successor = successor_of(answers, hashed);
-  if (!successor) return false;
+/// Whether the file on `child` holds the name by being on its hashed subvolume. It does not if a
+/// rename may have replaced it while the name hashed to another subvolume.
+bool ReplyEvaluator::is_held_by_hashed(const Answers<Lookup>& answers, Child child,
+                                       std::optional<Child> hashed) const {
+  if (child != hashed) return false;
+  const std::optional<Child> successor = successor_of(answers, child);
+  if (!successor) return true;
   const std::optional<RenameRecord> record = rename_at(answers[*successor]);
-  return !record || record->hashed != child_name(hashed);
+  return record && record->hashed == child_name(child);
 }
 
 /// Chooses among several files with one name if the hashed subvolume cannot decide, because the
@@ -189,8 +192,7 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.cached = *linked;
     place.has_linkto = true;
   }
-  if (files.size() > 1 && !place.has_linkto &&
-      (place.cached != hashed || may_be_replaced(answers, *hashed)))
+  if (files.size() > 1 && !place.has_linkto && !is_held_by_hashed(answers, *place.cached, hashed))
     place.cached = choose_file(answers, files);
   for (const Child child : files)
     if (answers[child]->stat.gfid != answers[*place.cached]->stat.gfid)

@@ -43,7 +43,8 @@ class ReplyEvaluator : Component {
 
  private:
   bool is_of_earlier_file(const Result<Lookup::Reply>& answer, const Place& place) const;
-  bool may_be_replaced(const Answers<Lookup>& answers, Child hashed) const;
+  bool is_held_by_hashed(const Answers<Lookup>& answers, Child child,
+                         std::optional<Child> hashed) const;
   Child choose_file(const Answers<Lookup>& answers, const std::vector<Child>& files) const;
   std::optional<Child> successor_of(const Answers<Lookup>& answers, Child child) const;
   bool has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const;
