@@ -222,6 +222,7 @@ class HeldLock : public SharedLock {
   // recovery.cc
   ChildSet sound() const;
   ChildSet unknown() const;
+  ChildSet without_earlier_state() const;
   std::uint64_t highest_data_version() const;
   bool roll_forward();
   std::optional<SyncPoint> choose_rollback() const;

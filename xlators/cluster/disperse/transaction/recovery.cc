@@ -27,6 +27,16 @@ ChildSet HeldLock::unknown() const {
   return children;
 }
 
+/// The bricks on which heal has created the object although their disks have lost nothing, so that
+/// it never had a state there. Heal does not create the root.
+ChildSet HeldLock::without_earlier_state() const {
+  ChildSet children;
+  if (lock_.inode->is_root()) return children;
+  for (const std::size_t child : answered_)
+    if (seen_[child].version.is_zero() && !seen_[child].is_unfilled()) children.add(child);
+  return children;
+}
+
 std::uint64_t HeldLock::highest_data_version() const {
   std::uint64_t highest = 0;
   for (const std::size_t child : answered_ - healing_)
@@ -96,10 +106,7 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
     return point_of(seen_[child].version.data, seen_[child].size);
   };
   std::set<SyncPoint, std::greater<>> points;
-  ChildSet unharmed, complete, ahead = unknown();
-  // Heal has created these fragments on disks that have lost nothing, so they never had a state.
-  for (const std::size_t child : answered_)
-    if (seen_[child].version.is_zero() && !seen_[child].is_unfilled()) ahead.remove(child);
+  ChildSet unharmed, complete, ahead = unknown() - without_earlier_state();
   for (const std::size_t child : known) {
     const Fragment& one = fragments_[child];
     for (const std::optional<SyncPoint>& point : {one.durable, one.base})
@@ -243,8 +250,9 @@ bool HeldLock::align_versions() {
     common.metadata = std::max(common.metadata, highest.first);
     common.data = std::max(common.data, highest.second);
   }
-  // The higher version may have been synced, and then the others are truly behind.
-  if (group_.is_enough(ahead | unknown())) return false;
+  // The higher version may have been synced, and then the others are truly behind. A brick that
+  // is being healed has no part in that, because enough others agreed when its heal began.
+  if (group_.is_enough(ahead | (unknown() - without_earlier_state() - healing_))) return false;
   common.metadata += group_.random_step();
   if (is_dir()) common.data += group_.random_step();
   parallel(chosen, [&](std::size_t child) {

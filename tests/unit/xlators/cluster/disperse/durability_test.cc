@@ -426,6 +426,41 @@ TEST_F(DurabilityTest, ADirectoryWhoseVersionHalfOfTheBricksLostStaysUsable) {
   }));
 }
 
+/// Heal has begun on brick 0 when brick 1 loses power, and with it the last change of the version.
+TEST_F(DurabilityTest, ABrickThatAwaitsHealDoesNotKeepTheOthersFromAgreeingAgain) {
+  for (const auto& [object, is_healing] : {std::pair{"d", false}, {"f", false}, {"f", true}})
+    REQUIRE_BRICKS(simulate(9, small_group, [&](SimGroup& group) {
+      SCOPED_TRACE(fmt::format("{}, marked as healing: {}", object, is_healing));
+      Scene scene(group, {{"background-heals", "0"}});
+      const InodePtr directory = make_directory(scene.client, scene.client.root(), "d");
+      make_file(scene.client, directory, "entry", "");
+      this_fiber::sleep_for(3s);
+      Image before = Image::of(scene.path(1, object));
+      group.stop(0);
+      Setattr change{.loc = Loc::of(scene.client.inode(scene.client.lookup(object).value().stat)),
+                     .valid = setattr_valid::mode};
+      change.stbuf.mode = 0700;
+      ASSERT_TRUE(scene.client.send(change));
+      this_fiber::sleep_for(3s);
+      group.cut_power(1);
+      scene.stop_client();
+      before.restore_xattrs(scene.path(1, object));
+      std::string& version = before.xattrs["trusted.ec.version"];
+      if (is_healing)
+        version[0] = '\x40';
+      else
+        version.assign(version.size(), '\0');
+      before.restore_xattrs(scene.path(0, object));
+      group.start_all();
+      verify_and_heal(group);
+      EXPECT_TRUE(read_anew(group) == scene.content);
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        EXPECT_EQ(std::filesystem::status(scene.path(brick, object)).permissions(),
+                  std::filesystem::perms(0700))
+            << brick;
+    }));
+}
+
 // --- Failed syncs -------------------------------------------------------------------------------
 
 TEST_F(DurabilityTest, ABrickThatFailsASyncIsBehind) {
