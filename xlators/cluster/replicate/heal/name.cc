@@ -312,15 +312,14 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
   return removed.has_value();
 }
 
-/// Removes an empty directory that has a gfid nowhere, if only some bricks have it and a change of
-/// its parent was interrupted there. No client would assign the gfid, because a listing may come
-/// from a brick that lacks the name. Returns false if a brick keeps the directory.
+/// Removes an empty directory without a gfid, if only some bricks have it and a change of its
+/// parent was interrupted there. No client would assign the gfid, because a listing may come from a
+/// brick that lacks the name or has a gfid for it. Returns false if a brick keeps the directory.
 /// cost  0, or 1 round trip for each brick that has it. Suspends.
 Result<bool> Healer::undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
                                             const Inspection& directory) {
-  const ChildSet having = succeeded(found.answers);
-  if (directory.present != group_.all() || having == group_.all() || !found.with_gfid().empty())
-    return false;
+  const ChildSet having = succeeded(found.answers) - found.with_gfid();
+  if (directory.present != group_.all() || having == group_.all()) return false;
   for (const std::size_t child : having)
     if (!found.seen[child]->stat.is_dir() ||
         directory.witnesses[child]->dirty[ChangeType::entry] == 0)
@@ -388,9 +387,24 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
   return Void{};
 }
 
-/// Removes an object that has a gfid on no brick, or assigns one. Suspends.
+/// Removes an object that has a gfid on no source, or assigns one. Suspends.
 Result<Void> Healer::resolve_gfidless(Call& call, const Loc& place, const Inspection& found,
                                       const Inspection& directory, const HealRequest& request) {
+  // A directory that blames the child for entries was not removed there, and must keep them.
+  const ChildSet made = found.with_gfid();
+  for (const std::size_t child : succeeded(found.answers) - made) {
+    if (made.empty() || !accused(found.witnesses, ChangeType::entry).contains(child)) continue;
+    const Iatt& other = found.seen[made.front()]->stat;
+    if (other.is_dir() && found.seen[child]->stat.is_dir() &&
+        is_gone(group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(other))})))
+      return resolve_stray(call, child, place, found, made)
+                 ? Result<Void>()
+                 : group_.raise(
+                       Errno::io,
+                       fmt::format(
+                           "{}: a brick's copy of this directory has no gfid and cannot get one",
+                           describe(place)));
+  }
   TRY(const bool is_undone, undo_interrupted_mkdir(call, place, found, directory));
   return is_undone ? Void{} : give_gfid(call, place, found, request);
 }

@@ -158,6 +158,30 @@ TEST_F(DisputeTest, HealRemovesADirectoryWhoseMkdirAPowerLossHasInterrupted) {
   });
 }
 
+TEST_F(DisputeTest, AMkdirIsHealedIfOnlyTheBlamedBrickHasKeptItsGfid) {
+  for (const bool has_entry : {false, true})
+    with({.bricks = 2}, [&](Dispute& d) {
+      const InodePtr made = make_directory(d.client, d.directory, "x");
+      if (has_entry) make_file(d.client, made, "inner", "precious");
+      GroupTest::settle();
+      Call call;
+      Xlator& source = SimGroup::gate(*d.graph, 0);
+      Unlink entry{.loc = Loc::of(made, "inner")};
+      Rmdir directory{.loc = Loc::of(d.directory, "x")};
+      ASSERT_TRUE((!has_entry || source.fop(call, entry)) && source.fop(call, directory));
+      std::filesystem::create_directory(d.group.path(0) + "/d/x");
+      for (const std::size_t word : {0U, 2U}) {
+        d.blame(0, 1, d.directory, word);
+        if (has_entry) d.blame(1, 0, made, word);
+        for (const std::size_t brick : {0U, 1U}) d.raise_counter(brick, "dirty", d.directory, word);
+      }
+      d.expect_clean();
+      if (has_entry) {
+        EXPECT_EQ(d.on_brick(0, "x/inner"), "precious");
+      }
+    });
+}
+
 /// Creates an empty file for each combination of three bricks' states. The name has a letter for
 /// each brick: "n" for nothing, "f" for a complete file, and "u" for a file without a gfid.
 void plant_unfinished_files(Dispute& d) {
