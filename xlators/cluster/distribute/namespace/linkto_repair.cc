@@ -253,6 +253,17 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
 /// Suspends; cost 0 or 1 round trip
 Result<Void> LinktoRepair::update_flag(Call& call, const Loc& loc, Place& place,
                                        const Answers<Lookup>& answers) {
+  // Clients go on using this file, so no later layout may make it count as replaced.
+  if (const auto successor =
+          place.cached.and_then([&](Child own) { return evaluator_.successor_of(answers, own); });
+      successor && successor != place.stray_at &&
+      std::ranges::count(place.hidden, *successor) > 0) {
+    log_.warning(
+        "{}: the outcome of an interrupted rename is unknown, and the renamed file stays "
+        "hidden on {}; `gluster volume check VOLNAME repair` moves it to /lost+found",
+        describe(loc), child_name(*successor));
+    return flag_rival(call, place, *successor, Gfid::null());
+  }
   const MigrationState state = migration_state(place.stat, place.xdata);
   const auto with_content = std::ranges::find_if(
       place.hidden, [&](Child child) { return answers[child]->stat.size > 0; });

@@ -29,7 +29,6 @@ bool is_unused_target(const ReplyEvaluator& evaluator, const Answers<Lookup>& an
 
 }  // namespace
 
-/// The subvolume with the file that replaces, or was to replace, the one on `child`.
 std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
                                                   Child child) const {
   if (!answers[child]) return std::nullopt;
@@ -63,7 +62,7 @@ bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Pla
   if (successor_of(answers, child) == place.cached) return true;
   const bool is_agreed = place.cached == place.hashed || place.has_linkto;
   return is_agreed && successor_of(answers, *place.cached) == child &&
-         !has_linkto_to(answers, answers[child]->stat.gfid);
+         answers[child]->stat.nlink > 1 && !has_linkto_to(answers, answers[child]->stat.gfid);
 }
 
 bool ReplyEvaluator::depends_on(const RenameRecord& record, const Loc& loc,
@@ -122,26 +121,55 @@ bool ReplyEvaluator::is_held_by_hashed(const Answers<Lookup>& answers, Child chi
   return record && record->hashed == child_name(child);
 }
 
+/// Whether the rename of the file on `successor` is known to have replaced the one on `victim`.
+/// The linkto file on the former hashed subvolume shows that. A file whose data is on that
+/// subvolume needs none, and got the name only at the commit point.
+/// errors  that of a subvolume which may have the linkto file, if the rename has no record
+Result<bool> ReplyEvaluator::is_committed(const Answers<Lookup>& answers, Child victim,
+                                          Child successor) const {
+  const Iatt &renamed = answers[successor]->stat, &replaced = answers[victim]->stat;
+  if (has_linkto_to(answers, renamed.gfid)) return true;
+  if (const std::optional<RenameRecord> record = rename_at(answers[successor]))
+    return record->victim == replaced.gfid &&
+           (record->hashed == child_name(successor) || renamed.nlink == 1);
+  if (has_linkto_to(answers, replaced.gfid)) return false;
+  for (const Result<Lookup::Reply>& answer : answers)
+    if (!answer && !is_absent(answer.error().code)) return raise(answer.error().code);
+  // A rename without a record flags its file only if the replaced one has a linkto file.
+  const MigrationState flag = migration_state(*answers[successor]);
+  return flag.role == MigrationState::Role::replaced && flag.replaced_by.is_null() &&
+         flag.peer == victim;
+}
+
 /// Chooses among several files with one name if the hashed subvolume cannot decide, because the
 /// layout has changed.
-Child ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
-                                  const std::vector<Child>& files) const {
-  // The linkto file on the former hashed subvolume shows whether an interrupted rename took effect.
-  // A file whose data is on that subvolume needs none, and got the name only at the commit point.
+Result<Child> ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
+                                          const std::vector<Child>& files) const {
   for (const Child child : files)
     if (const auto successor = successor_of(answers, child)) {
-      const Iatt& renamed = answers[*successor]->stat;
-      const std::optional<RenameRecord> record = rename_at(answers[*successor]);
-      const bool is_committed = has_linkto_to(answers, renamed.gfid) ||
-                                (record && record->victim == answers[child]->stat.gfid &&
-                                 (record->hashed == child_name(*successor) || renamed.nlink == 1));
-      return is_committed ? *successor : child;
+      TRY(const bool is_replaced, is_committed(answers, child, *successor));
+      return is_replaced ? *successor : child;
     }
   // A create that failed leaves an empty file, so that is the last choice.
   return std::ranges::max(files, {}, [&](Child child) {
     const Iatt& file = answers[child]->stat;
     return std::pair(has_linkto_to(answers, file.gfid), file.size > 0);
   });
+}
+
+/// Whether the name of a file lacks its linkto file or has a leftover. The hashed subvolume has
+/// answered, and `files` are the subvolumes with data.
+bool ReplyEvaluator::needs_repair(const Answers<Lookup>& answers, const Place& place,
+                                  const std::vector<Child>& files) const {
+  if (place.is_dir()) return false;
+  if (place.cached != place.hashed && !place.has_linkto) return true;
+  for (const Child child : files)
+    if (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child) ||
+        is_unused_target(*this, answers, place, child) ||
+        (child == place.cached && successor_of(answers, child)))
+      return true;
+  return std::ranges::any_of(answers,
+                             [&](const auto& answer) { return is_of_earlier_file(answer, place); });
 }
 
 Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hashed,
@@ -192,8 +220,9 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.cached = *linked;
     place.has_linkto = true;
   }
-  if (files.size() > 1 && !place.has_linkto && !is_held_by_hashed(answers, *place.cached, hashed))
-    place.cached = choose_file(answers, files);
+  if (files.size() > 1 && !place.has_linkto && !is_held_by_hashed(answers, *place.cached, hashed)) {
+    TRY(place.cached, choose_file(answers, files));
+  }
   for (const Child child : files)
     if (answers[child]->stat.gfid != answers[*place.cached]->stat.gfid)
       place.hidden.push_back(child);
@@ -204,15 +233,8 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
   place.xdata = answers[*place.cached]->xdata;
   place.postparent = answers[*place.cached]->postparent;
   place.is_consistent =
-      !directories.empty() || !hashed_knows || place.cached == hashed || place.has_linkto;
-  for (const Child child : files)
-    if (hashed_knows &&
-        (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child) ||
-         is_unused_target(*this, answers, place, child)))
-      place.is_consistent = false;
-  for (const Child child : all_)
-    if (is_abandoned(answers, child) || (hashed_knows && is_of_earlier_file(answers[child], place)))
-      place.is_consistent = false;
+      std::ranges::none_of(all_, [&](Child child) { return is_abandoned(answers, child); }) &&
+      (!hashed_knows || !needs_repair(answers, place, files));
   return place;
 }
 

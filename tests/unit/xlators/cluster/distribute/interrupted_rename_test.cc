@@ -1,4 +1,6 @@
 // A client dies at each step of a rename. Other clients must find the rename done or not done.
+#include <sys/xattr.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -86,6 +88,14 @@ class InterruptedRename : public GatedVolumeTest {
       set.dict.set_bytes(DictKey(key), ranges[brick == one ? 0 : 1]);
       EXPECT_TRUE(send_to_brick(brick, set));
     }
+  }
+  /// Leaves the file as a client leaves it that has no room for the record, or as one of 0.2.0,
+  /// which does not flag the renamed file either.
+  void drop_record(std::size_t brick, const std::string& name, bool is_old_client) const {
+    ASSERT_EQ(::lremovexattr(on_brick(brick, name).c_str(), record), 0);
+    if (!is_old_client) return;
+    for (const char* flag : {"trusted.glusterfs.dht.move", "trusted.glusterfs.dht.linkto"})
+      ASSERT_EQ(::lremovexattr(on_brick(brick, name).c_str(), flag), 0);
   }
   /// How many requests of `work` follow the reply to another one, plus one.
   int round_trips(const std::function<void()>& work) {
@@ -537,6 +547,72 @@ TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
         EXPECT_NE(is_data_on(0, to), is_data_on(1, to));
         swap_ranges(hashed, next);
       }
+  });
+}
+
+TEST_F(InterruptedRename, TheFlagsShowItsOutcomeIfThereWasNoRoomForTheRecord) {
+  with(3, [&] {
+    PathClient user = client();
+    for (const bool is_committed : {false, true})
+      for (const bool has_other_name : {false, true}) {
+        SCOPED_TRACE(testing::Message() << is_committed << ", other name " << has_other_name);
+        const int hashed = is_committed ? 0 : 2;
+        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, hashed, 1, "old");
+        ASSERT_TRUE(!has_other_name || user.link(from, new_name(0)));
+        ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t, std::string_view fop) {
+          return fop == (is_committed ? "unlink" : "rename");
+        }));
+        drop_record(0, to, false);
+        swap_ranges(hashed, 1);
+        EXPECT_EQ(client().content(to).value_or("nothing"), is_committed ? "new" : "old");
+        EXPECT_FALSE(is_data_on(is_committed ? 1 : 0, to));
+        swap_ranges(hashed, 1);
+      }
+  });
+}
+
+/// The bricks look the same as after a rename that did not commit, whose file was then removed.
+TEST_F(InterruptedRename, BothFilesAreKeptIfNothingShowsItsOutcome) {
+  for (const int next : {1, 2})
+    for (const bool changes_back : {false, true})
+      with(3, [&] {
+        SCOPED_TRACE(testing::Message() << "hashes to " << next << ", and back " << changes_back);
+        PathClient user = client();
+        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 0, 1, "old");
+        const Gfid hidden = user.stat(changes_back ? to : from).value().gfid;
+        ASSERT_TRUE(
+            rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
+        drop_record(0, to, true);
+        swap_ranges(0, next);
+        EXPECT_TRUE(client().stat(to) && client().stat(to));
+        ASSERT_TRUE(is_data_on(0, to) && is_data_on(1, to));
+        if (changes_back) swap_ranges(0, next);
+        PathClient later = client();
+        const fsck::Examination request{{.parent = Gfid::root(), .name = to, .path = "/" + to},
+                                        fsck::Mode::repair};
+        EXPECT_TRUE(fsck::ask<fsck::Verdict>(*graph_of_last_client().find(dht), {},
+                                             fsck::examine_name_ipc, request));
+        EXPECT_EQ(later.content(to).value_or("nothing"), changes_back ? "new" : "old");
+        EXPECT_EQ(later.content("lost+found/" + hidden.text()).value_or("nothing"),
+                  changes_back ? "old" : "new");
+      });
+}
+
+TEST_F(InterruptedRename, WithoutARecordALookupFailsWhileABrickThatMayShowTheOutcomeIsDown) {
+  with(3, [&] {
+    PathClient other = client();
+    const std::string from = file_on(other, 0, 0, "new"), to = file_on(other, 2, 1, "old");
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
+    drop_record(0, to, true);
+    swap_ranges(2, 1);
+    PathClient user = client();
+    bricks[2]->stop();
+    this_fiber::sleep_for(1s);
+    const Result<Iatt> found = user.stat(to);
+    EXPECT_EQ(found ? Errno::ok : found.error().code, Errno::notconn);
+    bricks[2]->start();
+    this_fiber::sleep_for(20s);
+    EXPECT_EQ(user.content(to).value_or("nothing"), "new");
   });
 }
 
