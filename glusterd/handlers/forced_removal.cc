@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "glusterd/georep/losses.h"
+#include "glusterd/heal/deleted_files.h"
 #include "glusterd/heal/giving_up.h"
 
 namespace ashlar::glusterd {
@@ -19,6 +20,8 @@ Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBric
   if (std::ranges::none_of(brick_sets(volume), leaves_whole)) {
     TRY(const LossWarning loss,
         check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+    TRY(const ClusterState next, services.cluster.preview(command));
+    TRY_VOID(check_deleted_files(services.bricks, volume, next.find(command.volume)->volume));
     warning = loss.text;
     if (!loss.is_evident) return warning;
   }

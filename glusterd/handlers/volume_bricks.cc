@@ -123,6 +123,8 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY(const ClusterState next, services.cluster.preview(command));
   TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
   TRY_VOID(check_bricks_encrypted(services, before, command.bricks));
+  if (is_raise)
+    TRY_VOID(check_deleted_files(services.bricks, before, next.find(command.volume)->volume));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("add-brick", arguments);
@@ -163,26 +165,6 @@ Json warning_of_copies(const Services& services, Json done, const Brick& old) {
   return with_warning(std::move(done), stored_copies_warning(services.cluster.state(), {old}));
 }
 
-/// Refuses if programs would lose deleted files that they still have open. Suspends.
-Outcome<Void> check_deleted_files(Services& services, const Volume& volume, const Brick& old) {
-  if (!services.bricks.is_online(volume.name, old)) return Void{};
-  const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
-  const auto ask_if_online = [&](const Brick& brick, const Json& args) {
-    const bool is_online = services.bricks.is_online(volume.name, brick);
-    return is_online ? services.bricks.read_copy(brick, args) : answer_with(CopyState::unreachable);
-  };
-  for (const std::span<const Brick> set : brick_sets(volume)) {
-    if (std::ranges::none_of(set, is_old)) continue;
-    const std::string files = deleted_files_at_risk(volume, set, is_old, ask_if_online);
-    if (!files.empty())
-      return refuse(fmt::format(
-          "files that are deleted but still open would be lost with {}, including {}. {}. To give "
-          "the files up instead, end the brick's process first",
-          brick_name(old), files, deleted_files_remedy));
-  }
-  return Void{};
-}
-
 /// Returns a warning if changes are lost with the brick. A brick without redundancy that still has
 /// its files is only restarted.
 Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volume,
@@ -194,7 +176,7 @@ Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volu
   }
   const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
   TRY(LossWarning loss, check_may_give_up(services.bricks, volume, is_old, Occasion::command));
-  TRY_VOID(check_deleted_files(services, volume, old));
+  TRY_VOID(check_deleted_files(services.bricks, volume, old));
   return loss;
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <set>
@@ -18,7 +19,7 @@ namespace {
 /// Returns the gfids of the files that are at risk at this moment. Suspends.
 std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const Brick> set,
                                            const std::function<bool(const Brick&)>& is_leaving,
-                                           const AskCopy& ask) {
+                                           const AskCopy& ask, const Volume* next) {
   const std::vector<nlohmann::json> answers = parallel(
       set, [&](const Brick& brick) { return ask(brick, {{"question", copy_question::deleted}}); });
   // A node of an earlier release cannot tell, so its brick is assumed to have every file.
@@ -32,29 +33,74 @@ std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const
         holders.try_emplace(gfid.get<std::string>(), assumed).first->second[i] = true;
   const Volume part = part_with(volume, geometry_of(volume, set.front()));
   std::set<std::string> at_risk;
-  for (auto& [gfid, has_it] : holders) {
+  for (const auto& [gfid, has_it] : holders) {
     const bool is_usable = redundancy_of_set(part, has_it) >= 0;
-    for (std::size_t i = 0; i < set.size(); ++i) has_it[i] = has_it[i] && !is_leaving(set[i]);
-    if (is_usable && redundancy_of_set(part, has_it) < 0) at_risk.insert(gfid);
+    std::vector<bool> keeps_it;
+    for (std::size_t i = 0; i < set.size(); ++i)
+      if (next == nullptr || !is_leaving(set[i]))
+        keeps_it.push_back(has_it[i] && !is_leaving(set[i]));
+    const Volume& after = next == nullptr ? part : *next;
+    keeps_it.resize(next == nullptr ? set.size() : set_size(after));  // new bricks come last
+    if (is_usable && redundancy_of_set(after, keeps_it) < 0) at_risk.insert(gfid);
   }
   return at_risk;
+}
+
+AskCopy ask_if_online(Bricks& bricks, const Volume& volume) {
+  return [&](const Brick& brick, const nlohmann::json& args) {
+    const bool is_online = bricks.is_online(volume.name, brick);
+    return is_online ? bricks.read_copy(brick, args) : answer_with(CopyState::unreachable);
+  };
 }
 
 }  // namespace
 
 std::string deleted_files_at_risk(const Volume& volume, std::span<const Brick> set,
                                   const std::function<bool(const Brick&)>& is_leaving,
-                                  const AskCopy& ask) {
+                                  const AskCopy& ask, const Volume* next) {
   constexpr std::size_t named_max = 5;
-  const std::set<std::string> suspects = sample_deleted_files(volume, set, is_leaving, ask);
+  const std::set<std::string> suspects = sample_deleted_files(volume, set, is_leaving, ask, next);
   if (suspects.empty()) return "";
   // An unlink or a close in progress has reached only some bricks.
   this_fiber::sleep_for(std::chrono::milliseconds(250));
   std::vector<std::string> names;
-  for (const std::string& gfid : sample_deleted_files(volume, set, is_leaving, ask))
+  for (const std::string& gfid : sample_deleted_files(volume, set, is_leaving, ask, next))
     if (suspects.contains(gfid) && names.size() < named_max)
       names.push_back(fmt::format("<gfid:{}>", gfid));
   return fmt::format("{}", fmt::join(names, ", "));
+}
+
+Outcome<Void> check_deleted_files(Bricks& bricks, const Volume& volume, const Brick& old) {
+  if (!bricks.is_online(volume.name, old)) return Void{};
+  const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
+  for (const std::span<const Brick> set : brick_sets(volume)) {
+    if (std::ranges::none_of(set, is_old)) continue;
+    const std::string files =
+        deleted_files_at_risk(volume, set, is_old, ask_if_online(bricks, volume));
+    if (!files.empty())
+      return refuse(fmt::format(
+          "files that are deleted but still open would be lost with {}, including {}. {}. To give "
+          "the files up instead, end the brick's process first",
+          brick_name(old), files, deleted_files_remedy));
+  }
+  return Void{};
+}
+
+Outcome<Void> check_deleted_files(Bricks& bricks, const Volume& volume, const Volume& next) {
+  if (volume.status != VolumeStatus::started) return Void{};
+  const auto is_leaving = [&](const Brick& brick) {
+    return find_brick(next, brick_name(brick)) == nullptr;
+  };
+  const auto at_risk_in = [&](std::span<const Brick> set) {
+    return deleted_files_at_risk(volume, set, is_leaving, ask_if_online(bricks, volume), &next);
+  };
+  for (const std::string& files : parallel(brick_sets(volume), at_risk_in))
+    if (!files.empty())
+      return refuse(fmt::format(
+          "files that are deleted but still open are not healed, and would have too few copies "
+          "for the new replica count, including {}. {}",
+          files, deleted_files_remedy));
+  return Void{};
 }
 
 }  // namespace ashlar::glusterd

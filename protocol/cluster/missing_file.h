@@ -1,6 +1,8 @@
 // How protocol/client tells its parent why a descriptor is bad. The key never leaves the client.
 #pragma once
 
+#include <chrono>
+
 #include "core/keys.h"
 
 namespace ashlar::missing_file {
@@ -8,5 +10,9 @@ namespace ashlar::missing_file {
 /// In an EBADFD: the descriptor cannot be reopened because the brick lacks the file. Without this
 /// key, the descriptor has lost a lock on that brick.
 inline constexpr KeyName key{"ashlar.file-is-missing"};
+
+/// The pauses between a client's attempts to open an idle file on a brick that lacks it.
+inline constexpr std::chrono::nanoseconds retry_pause_min = std::chrono::seconds(2);
+inline constexpr std::chrono::nanoseconds retry_pause_max = std::chrono::seconds(30);
 
 }  // namespace ashlar::missing_file

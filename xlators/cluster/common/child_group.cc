@@ -85,22 +85,27 @@ Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {
   if (!open) return raise(Errno::badf, "the fd was not opened through this graph");
   if (open->fds[child]) return open->fds[child];
   const FdPtr keep = fd;
-  Call own = caller_flags::for_housekeeping({.pid = fd->pid()});
-  const Loc loc = Loc::of(fd->inode());
-  if (fd->inode()->is_dir()) {
+  TRY(FdPtr opened, open_on(child, *keep));
+  // An fd that another fiber has opened meanwhile may already hold locks.
+  if (!open->fds[child]) open->fds[child] = std::move(opened);
+  return open->fds[child];
+}
+
+Result<FdPtr> ChildGroup::open_on(std::size_t child, Fd& fd) {
+  Call own = caller_flags::for_housekeeping({.pid = fd.pid()});
+  const Loc loc = Loc::of(fd.inode());
+  if (fd.inode()->is_dir()) {
     Opendir op{.loc = loc};
     TRY(const Opendir::Reply reply, children_[child].xlator->fop(own, op));
-    open->fds[child] = reply.fd;
-  } else {
-    Open op{.loc = loc, .flags = open->flags & ~flags_of_first_open};
-    const Result<Open::Reply> reply = children_[child].xlator->fop(own, op);
-    // The caller's permission has been checked, so this is a fault of the child's copy.
-    if (!reply && reply.error() == Errno::perm)
-      return raise(Errno::badf, "the brick refuses to open its copy; is the file immutable there?");
-    if (!reply) return std::unexpected(reply.error());
-    open->fds[child] = reply->fd;
+    return reply.fd;
   }
-  return open->fds[child];
+  Open op{.loc = loc, .flags = open_fd(fd)->flags & ~flags_of_first_open};
+  const Result<Open::Reply> reply = children_[child].xlator->fop(own, op);
+  // The caller's permission has been checked, so this is a fault of the child's copy.
+  if (!reply && reply.error() == Errno::perm)
+    return raise(Errno::badf, "the brick refuses to open its copy; is the file immutable there?");
+  if (!reply) return std::unexpected(reply.error());
+  return reply->fd;
 }
 
 void ChildGroup::log_disk_error(std::size_t child, std::string_view fop, const Error& error) const {
@@ -115,6 +120,7 @@ FdPtr ChildGroup::make_fd(const InodePtr& inode, std::int32_t flags, std::int32_
   open->fds = std::move(fds);
   open->flags = flags;
   fd->slots().put(index(), std::move(open));
+  if (on_new_fd) on_new_fd(*fd);
   return fd;
 }
 

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_set>
@@ -32,7 +33,8 @@ struct OpenFd final : Slot {
 
   std::function<void()> on_release;  ///< Must not suspend.
   std::array<FdPtr, children_max> fds;
-  std::int32_t flags = 0;  ///< The flags with which the children open the file.
+  std::shared_ptr<void> partial_open;  ///< The entry of PartialOpens, which ends with the fd.
+  std::int32_t flags = 0;              ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
   /// Set while the fd has POSIX locks that some children lack, or under client.strict-locks.
@@ -242,6 +244,8 @@ class ChildGroup {
   }
   /// Returns the child's own fd. Opens the file on a child that was down at open time. May suspend.
   Result<FdPtr> child_fd(std::size_t child, const FdPtr& fd);
+  /// Opens the object of an fd of this group on the child. Suspends; `fd` may end meanwhile.
+  Result<FdPtr> open_on(std::size_t child, Fd& fd);
   /// The child's own fd if data may be read through it right now, and otherwise null.
   FdPtr opened_fd(std::size_t child, const FdPtr& fd) const {
     if (!children_[child].is_up || has_lost_locks(*fd)) return {};
@@ -253,6 +257,8 @@ class ChildGroup {
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                 std::array<FdPtr, children_max> fds) const;
 
+  /// If it is set, make_fd() calls it. Must not suspend.
+  std::function<void(Fd&)> on_new_fd;
   /// After contention, no change is sent together with its lock before this time.
   Nanos lock_first_after{0};
 

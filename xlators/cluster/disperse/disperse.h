@@ -6,6 +6,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/lagging_children.h"
+#include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/group_commit.h"
 #include "xlators/cluster/disperse/heal/healer.h"
@@ -229,6 +230,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
                       Read op) { return group_.wind_opened(child, call, op); },
        .report_damage = [this](std::size_t child, const Call&,
                                const InodePtr& file) { report_unreadable(child, file); }}};
+  cluster::PartialOpens partial_opens_{group_, nursery_};
   LaggingChildren lagging_{
       group_,
       nursery_,

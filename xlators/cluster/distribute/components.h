@@ -10,6 +10,7 @@
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/layout/placement.h"
 #include "xlators/cluster/distribute/migration/client.h"
+#include "xlators/cluster/distribute/migration/open_files.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/migration/unsynced_writes.h"
 #include "xlators/cluster/distribute/namespace/create.h"
@@ -43,10 +44,11 @@ struct Components {
   MigrationSteps steps{context, durability};
   RenameRecovery recovery{*this};
   UnsyncedWrites unsynced{context};
+  OpenFiles open_files{context, steps};
   TrashDirectories trash{context, directories};
 
   // The fops.
-  MigrationClient migration{context, durability, lookup, steps, unsynced};
+  MigrationClient migration{context, durability, lookup, steps, unsynced, open_files};
   CreateFops create{*this, placement, migration};
   RemoveFops remove{*this};
   RenameFops rename{*this, remove, recovery};

@@ -8,6 +8,7 @@
 #include "core/graph.h"
 #include "protocol/classes/keys.h"
 #include "protocol/cluster/rebalance_progress.h"
+#include "protocol/cluster/retired_source.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {
@@ -113,6 +114,9 @@ Result<Void> Distribute::reconfigure(const OptionMap& map) {
 /// fop would treat a subvolume as down that is only slow to connect. Subvolumes that come up later
 /// cause no event.
 void Distribute::notify(Xlator& from, const Event& event) {
+  if (const auto* report = std::get_if<CacheInvalidation>(&event);
+      report && report->xdata.contains(retired_source::key))
+    return parts_.open_files.follow(report->gfid);
   const bool is_up = std::holds_alternative<ChildUp>(event);
   const bool is_down = std::holds_alternative<ChildDown>(event);
   const auto child = static_cast<Child>(std::ranges::find(children(), &from) - children().begin());
@@ -129,6 +133,7 @@ void Distribute::notify(Xlator& from, const Event& event) {
   if (child < context_.is_up.size() && (is_up || is_down)) {
     context_.is_up[child] = is_up;
     has_reported_[child] = true;
+    if (is_up) parts_.open_files.subvolume_up(child);
   }
   if (is_single() || (!is_up && !is_down)) {
     // A subvolume that tries to connect does not make the volume wait.

@@ -11,7 +11,7 @@ distribute_sources = files(
   'migration/client.cc', 'migration/duplicates.cc', 'migration/hard_links.cc', 'migration/migrator.cc',
   'migration/small_files.cc', 'migration/special_files.cc', 'migration/state.cc', 'migration/steps.cc',
   'rebalance/decommission.cc', 'rebalance/new_layouts.cc', 'rebalance/node_job.cc', 'rebalance/rebalance.cc',
-  'quota.cc',
+  'migration/open_files.cc', 'quota.cc',
   'clones.cc',
   'locations.cc',
   'layout/classes.cc', 'rebalance/class_run.cc', 'rebalance/destinations.cc',

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -13,6 +14,8 @@
 #include "xlators/cluster/distribute/layout/layout.h"
 
 namespace ashlar::distribute {
+
+struct OpenFile;
 
 /// Cached facts about an inode. They can be out of date; code that finds them wrong reads them
 /// again.
@@ -65,8 +68,9 @@ struct InodeState final : Slot {
 
 /// An open file or directory on the subvolumes that it is open on.
 struct FdState final : Slot {
-  std::optional<Child> first;  ///< The subvolume that created the fd itself.
-  std::vector<FdPtr> others;   ///< By child; null where it is not open, and for `first`.
+  std::optional<Child> first;      ///< The subvolume that created the fd itself.
+  std::vector<FdPtr> others;       ///< By child; null where it is not open, and for `first`.
+  std::shared_ptr<OpenFile> file;  ///< See migration/open_files.h.
   /// The file that `first` opened migrated off and came back; `others` has the new fd.
   bool is_first_old = false;
   bool has_locks = false;    ///< POSIX locks, which opening the file again would not bring back.

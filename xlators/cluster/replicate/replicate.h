@@ -9,6 +9,7 @@
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/common/lagging_children.h"
+#include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
@@ -266,6 +267,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
        .report_damage = [this](std::size_t, const Call& call, const InodePtr& file) {
          report_unreadable(call, file);
        }}};
+  cluster::PartialOpens partial_opens_{group_, nursery_};
   LaggingChildren lagging_{
       group_,
       nursery_,

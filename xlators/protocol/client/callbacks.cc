@@ -1,5 +1,6 @@
 // Turns the brick's callbacks into events for the translators above.
 #include "protocol/cluster/lock_delegation.h"
+#include "protocol/cluster/retired_source.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -17,7 +18,8 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
       return set_child_up(false);
     case msg::cache_invalidation:
       if (auto m = xdr::read<msg::CacheInvalidationBody>(body); m)
-        if (const auto gfid = Gfid::parse(m->gfid); gfid && m->flags != 0)
+        if (const auto gfid = Gfid::parse(m->gfid);
+            gfid && (m->flags != 0 || m->xdata.dict.contains(retired_source::key)))
           notify_parents(CacheInvalidation{.gfid = *gfid,
                                            .flags = m->flags,
                                            .expire_time_s = m->expire_time_attr,

@@ -18,7 +18,6 @@ constexpr std::uint32_t proc_release = 41, proc_releasedir = 42;
 constexpr std::int32_t flags_of_first_open = O_CREAT | O_EXCL | O_TRUNC;
 /// The maximum number of concurrent reopens.
 constexpr std::size_t reopens_max = 32;
-constexpr Nanos locked_file_retry = std::chrono::seconds(2);
 
 /// For requests that name objects by gfid only.
 class NoNumbers final : public glfs4::FdNumbers {
@@ -222,20 +221,29 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
   }
   nursery.join();
   return_lost_delegations(*connection);
-  nursery_.spawn([this, connection, open] { await_locked_files(connection, open); });
+  nursery_.spawn([this, connection, open] { await_missing_files(connection, open); });
 }
 
-/// Retries the files that hold locks and could not be reopened, so that a brick gets the locks of
-/// an idle file too once heal has created it. Suspends.
-void ProtocolClient::await_locked_files(const ConnectionPtr& connection,
-                                        std::vector<RemoteFdPtr> files) {
+/// Retries the files that could not be reopened. Once heal has created an idle file, the brick thus
+/// gets its locks, and keeps it if it is deleted. Files without locks get longer pauses. Suspends.
+void ProtocolClient::await_missing_files(const ConnectionPtr& connection,
+                                         std::vector<RemoteFdPtr> files) {
+  Nanos pause = missing_file::retry_pause_min, due_at(0);
   while (connection->is_open()) {
     std::erase_if(files, [](const RemoteFdPtr& fd) {
-      return fd->number != glfs4::no_fd || fd->is_bad || fd->is_closed || fd->locks.empty();
+      return fd->number != glfs4::no_fd || fd->is_bad || fd->is_closed ||
+             (fd->is_dir && fd->locks.empty());
     });
-    if (files.empty() || this_fiber::sleep_for(locked_file_retry) == Wake::canceled) return;
+    if (files.empty() || this_fiber::sleep_for(missing_file::retry_pause_min) == Wake::canceled)
+      return;
+    const bool are_all_due = lane().now() >= due_at;
     // reopen() logs a failure.
-    for (const RemoteFdPtr& fd : files) static_cast<void>(reopen(connection, fd));
+    for (const RemoteFdPtr& fd : files)
+      if (!fd->locks.empty() || (are_all_due && fd->is_missing))
+        static_cast<void>(reopen(connection, fd));
+    if (!are_all_due) continue;
+    pause = std::min(2 * pause, missing_file::retry_pause_max);
+    due_at = lane().now() + pause;
   }
 }
 

@@ -4,6 +4,7 @@
 #include "protocol/all_groups.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/retired_source.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/compound/sync_keys.h"
@@ -331,6 +332,16 @@ void release_fd_of(Session& session, std::span<const std::byte> arguments, const
     session.fds.remove(number);
 }
 
+/// Most files are open only in their migrator, and need no report.
+template <class F>
+void report_if_retired(Server& server, const F& op, const PrePostReply& changed) {
+  if (!retired_source::is_retired(changed.prestat, changed.poststat)) return;
+  std::uint32_t own_fds = 0;
+  if constexpr (FdFop<F>) own_fds = op.fd && !op.fd->is_anonymous() ? 1 : 0;
+  if (const Inode* file = target_inode(op); file && file->open_fds() > own_fds)
+    server.report_retired_source(*file);
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -367,6 +378,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if constexpr (std::same_as<F, Fxattrop>)
     if (outcome && outcome->xdata.contains(compound_keys::then_release))
       release_fd_of(session, call.arguments(), op->fd);
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (outcome) report_if_retired(server, *op, *outcome);
   // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;

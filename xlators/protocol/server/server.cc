@@ -5,6 +5,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/retired_source.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar::server {
@@ -287,6 +288,18 @@ msg::EntrylkContentionBody body_of(const EntrylkContention& event) {
 }
 
 }  // namespace
+
+void Server::report_retired_source(const Inode& file) {
+  if (!rpc_) return;
+  CacheInvalidation event{.gfid = file.gfid()};
+  event.xdata.set_int(retired_source::key, 1);
+  rpc_->for_each([&](Connection& connection) {
+    const auto* session = connection.state<Session>();
+    const bool is_ashlar = session && session->knows_translator_pid;
+    if (is_ashlar && !session->is_lost && session->fds.has_open(file))
+      connection.post_message(msg::programs::callback, msg::cache_invalidation, body_of(event));
+  });
+}
 
 void Server::notify(Xlator&, const Event& event) {
   std::visit(

@@ -98,6 +98,9 @@ class Server final : public Xlator, public ClientSource {
   RequestLog& request_log() { return request_log_; }
   Relay& relay() { return relay_; }
   std::uint64_t new_call_id() { return ++last_call_id_; }
+  /// Tells the clients that have the file open that it has got the mode of a linkto file.
+  /// cost  a pass over all open files
+  void report_retired_source(const Inode& file);
 
  private:
   Result<Endpoint> endpoint_from_options() const;

@@ -23,6 +23,11 @@ FdPtr FdTable::find(std::int64_t number) const {
   return is_known ? fds_[static_cast<std::size_t>(number)] : FdPtr();
 }
 
+bool FdTable::has_open(const Inode& inode) const {
+  return std::ranges::any_of(fds_,
+                             [&](const FdPtr& fd) { return fd && fd->inode().get() == &inode; });
+}
+
 FdPtr FdTable::remove(std::int64_t number) {
   FdPtr fd = find(number);
   if (!fd) return fd;

@@ -25,6 +25,8 @@ class FdTable {
   Result<std::int64_t> add(FdPtr fd);
   /// Null when there is no such number.
   FdPtr find(std::int64_t number) const;
+  /// Whether any of the files is open on this inode.
+  bool has_open(const Inode& inode) const;
   /// Removes and returns the file; null when there is no such number.
   FdPtr remove(std::int64_t number);
   /// Empties the table.

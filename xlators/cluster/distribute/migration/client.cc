@@ -9,6 +9,7 @@
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
+#include "xlators/cluster/distribute/migration/open_files.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -94,6 +95,7 @@ Result<FdPtr> MigrationClient::fd_on(Child child, Call& call, const FdPtr& fd) {
   Open open{.loc = Loc::of(fd->inode()), .flags = fd->flags() & ~(O_CREAT | O_EXCL | O_TRUNC)};
   TRY(const Open::Reply opened, at(child, own, open));
   if (!state.others[child]) state.others[child] = opened.fd;
+  open_files_.add(*fd, child);
   return state.others[child];
 }
 
@@ -113,7 +115,9 @@ bool MigrationClient::drop_old_fd(Call& call, const FdPtr& fd, Child child) {
 }
 
 void MigrationClient::record_first_fd(const FdPtr& fd, Child child) {
-  if (fd && !fd->is_anonymous()) fd->slots().get_or_make<FdState>(index()).first = child;
+  if (!fd || fd->is_anonymous()) return;
+  fd->slots().get_or_make<FdState>(index()).first = child;
+  open_files_.add(*fd, child);
 }
 
 void MigrationClient::record_write(Inode& file, Child child) {
@@ -135,14 +139,41 @@ Result<bool> MigrationClient::is_suspect_refusal(Call& call, const InodePtr& ino
 }
 
 /// Whether the file has migrated off `child`; its new location is then cached. False for a removed
-/// file. A file that `was_missing` may have left and come back, which counts as true.
+/// file, unless it is still open. A file that `was_missing` may have left and come back, which
+/// counts as true.
 /// errors  those of subvolumes that may have the file; the reply of the old one is then useless
-/// Suspends; cost 1 round trip
+/// Suspends; cost 1 round trip, more for a removed file
 Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Child child,
                                            bool was_missing) {
   const Result<Child> now = lookup_.relocate(call, inode);
   if (!now && !is_absent(now.error().code)) return std::unexpected(now.error());
-  return now && (was_missing || *now != child);
+  if (now) return was_missing || *now != child;
+  if (!open_files_.contains(inode->gfid())) return false;
+  Call own = as_root(call);
+  Lookup deleted{.loc = Loc::of(inode)};
+  deleted.xdata.set_int(keys::unlinked_lookup, 1);
+  TRY(const auto found, unless_gone(lookup_.discover(own, deleted)));
+  return found && state_of(*inode).cached != child;
+}
+
+/// A reply through `fd`, the descriptor for `child`, suggests a migration, but no other subvolume
+/// has the file. A retired source must not stand in for it, because it lacks all later changes.
+/// errors  stale: it is such a source · those of the subvolume. Suspends; cost 1 or 2 round trips
+Result<Void> MigrationClient::check_not_retired(Call& call, const FdPtr& fd, Child child) {
+  Call own = as_root(call);
+  Fgetxattr get{.fd = fd, .name_ = xattrs_.move};
+  const Result<Fgetxattr::Reply> state = at(child, own, get);
+  if (!state && state.error() != Errno::nodata) return std::unexpected(state.error());
+  if (!state || state->dict.get_text(xattrs_.move) != MigrationState::encode_disposable())
+    return Void{};
+  // The xattr can outlast an interrupted migration on a file that is in use.
+  TRY(const bool is_retired, has_left(call, get, child));
+  if (!is_retired) return Void{};
+  log_.warning(
+      "<gfid:{}> has migrated, and was deleted before this client could open it again; "
+      "its descriptors fail with ESTALE",
+      fd->gfid().text());
+  return raise(Errno::stale, "the file has migrated, and was then deleted");
 }
 
 /// A chown clears set-group-id on an executable, even if that bit was part of S+T. This cancels the

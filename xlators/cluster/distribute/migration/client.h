@@ -11,6 +11,7 @@ namespace ashlar::distribute {
 class Durability;
 class MigrationSteps;
 class NameLookup;
+class OpenFiles;
 class UnsyncedWrites;
 
 /// Bytes of a file.
@@ -46,12 +47,13 @@ struct AppendRecord {
 class MigrationClient : Component {
  public:
   MigrationClient(Context& context, Durability& durability, NameLookup& lookup,
-                  MigrationSteps& steps, UnsyncedWrites& unsynced)
+                  MigrationSteps& steps, UnsyncedWrites& unsynced, OpenFiles& open_files)
       : Component(context),
         durability_(durability),
         lookup_(lookup),
         steps_(steps),
-        unsynced_(unsynced) {}
+        unsynced_(unsynced),
+        open_files_(open_files) {}
 
   /// Performs any fop on a file's inode or fd. Suspends
   /// cost  1 round trip if the file's location is cached; 3 more if the file has migrated; 5 to 7
@@ -111,6 +113,7 @@ class MigrationClient : Component {
                             const Dict& sums);
   template <class F>
   Result<Void> undo_chmod(Call& call, F op, Child child);
+  Result<Void> check_not_retired(Call& call, const FdPtr& fd, Child child);
   bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
   Result<bool> is_append_kept(Call& call, const FdPtr& fd,
                               const std::vector<AppendRecord>& appends);
@@ -137,6 +140,7 @@ class MigrationClient : Component {
   NameLookup& lookup_;
   MigrationSteps& steps_;
   UnsyncedWrites& unsynced_;
+  OpenFiles& open_files_;
   /// The subvolumes whose bricks know setattr_keys::no_sticky, with their Context::connections.
   std::map<Child, std::uint64_t> knows_no_sticky_;
 };

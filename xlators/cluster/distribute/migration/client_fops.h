@@ -166,6 +166,8 @@ Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent
       if (!is_in_file) forget_appends(appends, child);
       return true;
     }
+  if constexpr (FdFop<F>)
+    if (reply) TRY_VOID(check_not_retired(call, sent.fd, child));
   return is_refused;
 }
 

@@ -6,6 +6,7 @@ test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc',
   'heal_while_away_test.cc', 'power_loss_test.cc', 'interrupted_heal_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
 test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
+  '../common/healed_open_files_test.cc',
   'heal_times_test.cc', 'thin_arbiter_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test.cc', 'relay_test.cc',

@@ -1,0 +1,83 @@
+"""Files stay open while the bricks change, and are deleted before or afterwards."""
+
+import contextlib
+import os
+import time
+
+from lib import rebalance
+from lib.case import timeout
+from lib.pool import PoolVolume, make_pool
+from lib.shell import wait_for
+from lib.volume import Volume
+
+MIB = 1 << 20
+
+
+def read_from_bricks(file):
+    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    return os.pread(file.fileno(), 8 * MIB, 0)
+
+
+def migrate_and_delete(box, form, bricks, size=5000, options=()):
+    volume = Volume.create(box.node(), form=form, bricks=bricks)
+    for key, value in options:
+        volume.set(key, value)
+    mount, other = (volume.node.mount(volume.node, "vol") for _ in range(2))
+    with contextlib.ExitStack() as stack:
+        files = []
+        for number in range(16):
+            (mount / f"a{number}").write_bytes(b"old")
+            os.rename(mount / f"a{number}", mount / f"b{number}")
+            files.append(stack.enter_context(open(mount / f"b{number}", "r+b" if number % 2 else "rb", buffering=0)))
+        before = set(rebalance.data_files(volume.bricks[0]))
+        volume.node.gluster("volume", "rebalance", "vol", "start", "force")
+        rebalance.wait_until_done(volume, "rebalance", "vol")
+        assert set(rebalance.data_files(volume.bricks[0])) != before, "no file has migrated"
+        content = os.urandom(size)
+        for number in range(16):
+            (other / f"b{number}").write_bytes(content)
+            os.unlink((other if number % 3 else mount) / f"b{number}")
+        time.sleep(3)  # the cached attributes expire
+        for file in files:
+            status = os.fstat(file.fileno())
+            assert (status.st_mode & 0o7700, status.st_size) == (0o600, size), (file.name, status)
+            assert read_from_bricks(file) == content, file.name
+
+
+@timeout(200)
+def test_idle_descriptors_keep_migrated_files_on_replicas(box):
+    migrate_and_delete(box, ("replica", "3", "arbiter", "1"), 6)
+
+
+@timeout(200)
+def test_idle_descriptors_keep_migrated_files_on_stripes(box):
+    migrate_and_delete(box, ("stripe", "2"), 4, MIB)
+
+
+@timeout(200)
+def test_idle_descriptors_keep_migrated_files_and_their_shards(box):
+    migrate_and_delete(box, (), 2, 5 * MIB, [("features.shard", "on"), ("features.shard-block-size", "4MB")])
+
+
+@timeout(300)
+def test_the_replica_count_changes_only_if_deleted_files_keep_a_quorum(box):
+    first, second, third = make_pool(box, 3)
+    volume = PoolVolume.across([first])
+    old, *new = (f"{node.address}:{volume.bricks[0]}{end}" for node, end in ((first, ""), (second, "2"), (third, "3")))
+    mount = box.node(glusterd=False).mount(first, "vol")
+
+    def attempt(command, count, *bricks):
+        return first.gluster("volume", command, "vol", "replica", str(count), *bricks, "force", check=False)
+
+    with open(mount / "scratch", "w+b", buffering=0) as file:
+        file.write(b"data")
+        os.fsync(file.fileno())
+        os.unlink(mount / "scratch")
+        assert "lsof +L1" in attempt("add-brick", 3, *new).stderr
+        assert attempt("add-brick", 2, new[0]).returncode == 0
+        volume.wait_for_bricks(mount, 2)
+        wait_for("the end of heal", lambda: "lsof +L1" in attempt("remove-brick", 1, old).stderr, 60)
+        file.write(b" and more")
+        os.fsync(file.fileno())
+        assert read_from_bricks(file) == b"data and more"
+    wait_for("the bricks to close the file", lambda: attempt("add-brick", 3, new[1]).returncode == 0)

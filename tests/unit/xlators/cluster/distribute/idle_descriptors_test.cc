@@ -1,0 +1,144 @@
+// A descriptor stays unused while its file migrates, and the file is then deleted.
+#include <chrono>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "tests/unit/xlators/cluster/distribute/move_test.h"
+
+namespace ashlar::distribute {
+namespace {
+
+using namespace std::chrono_literals;
+
+class IdleDescriptors : public MoveTest {
+ public:
+  /// Runs `body` on two subvolumes of each type.
+  void with_each_type(const std::function<void()>& body) {
+    for (const std::string_view type : {"", "cluster/replicate", "cluster/disperse"}) {
+      SCOPED_TRACE(type);
+      replicas = type.empty() ? 1 : 3;
+      group_type = type;
+      group_options = {{"quorum-type", "auto"}};
+      if (type == "cluster/disperse") group_options = {{"redundancy", "1"}};
+      with(2 * replicas, body);
+    }
+  }
+  PathClient far_client() {
+    link_suffix = "@far";
+    PathClient made = client();
+    link_suffix.clear();
+    return made;
+  }
+  /// Cuts the far client off from one subvolume, or lets it connect again.
+  void set_cut_off(std::size_t subvolume, bool is_cut_off) {
+    for (std::size_t i = 0; i < replicas; ++i) {
+      const std::string link = "host" + std::to_string(subvolume * replicas + i) + "@far";
+      network->refuse(link, is_cut_off);
+      if (is_cut_off) network->cut(link);
+    }
+    this_fiber::sleep_for(60s);
+  }
+  void migrate_and_overwrite(const std::string& name, std::string_view content) {
+    PathClient other = client();
+    const auto outcome = move(other, graph_of_last_client(), name);
+    EXPECT_TRUE(outcome && outcome->verdict == Verdict::moved);
+    EXPECT_TRUE(other.write(open(other, name), 0, content));
+    this_fiber::sleep_for(3s);
+  }
+  static void expect_deleted_file(PathClient& user, const FdPtr& fd, const std::string& content) {
+    this_fiber::sleep_for(3s);
+    const Result<std::string> read = user.read(fd, 0, 100);
+    EXPECT_EQ(read ? *read : describe(read.error()), content);
+    EXPECT_TRUE(user.write(fd, content.size(), "!") && user.send(Fsync{.fd = fd}));
+    EXPECT_TRUE(user.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+    const Iatt stat = user.send(Fstat{.fd = fd}).value_or(Fstat::Reply{}).stat;
+    EXPECT_EQ(stat.mode, S_IFREG | 0644U);
+    EXPECT_EQ(stat.size, content.size() + 1);
+    EXPECT_TRUE(user.send(Flush{.fd = fd}));
+  }
+  void expect_no_deleted_files() {
+    this_fiber::sleep_for(5s);
+    for (std::size_t brick = 0; brick < bricks.size(); ++brick)
+      EXPECT_TRUE(std::filesystem::is_empty(on_brick(brick, ".glusterfs/unlink"))) << brick;
+  }
+};
+
+TEST_F(IdleDescriptors, KeepAFileThatIsDeletedAfterItsMigration) {
+  with_each_type([&] {
+    PathClient user = client(), other = client();
+    for (const std::string_view how : {"own unlink", "unlink", "rename"}) {
+      SCOPED_TRACE(how);
+      const File file = make(other, "old", 0, replicas);
+      const FdPtr fd = open(user, file.name);
+      migrate_and_overwrite(file.name, "newer");
+      if (how == "rename")
+        EXPECT_TRUE(other.make_file("next", "x") && other.rename("next", file.name));
+      else
+        EXPECT_TRUE((how == "unlink" ? other : user).unlink(file.name));
+      expect_deleted_file(user, fd, "newer");
+    }
+    expect_no_deleted_files();
+  });
+}
+
+TEST_F(IdleDescriptors, KeepAFileThatHasMigratedAwayAndBack) {
+  with_each_type([&] {
+    PathClient user = client(), other = client();
+    const File file = make(other, "old", 0, replicas);
+    const std::string back = name_on(0, "", "back");
+    FdPtr fd = open(user, file.name);
+    migrate_and_overwrite(file.name, "newer");
+    ASSERT_TRUE(other.rename(file.name, back));
+    migrate_and_overwrite(back, "newest");
+    ASSERT_TRUE(other.unlink(back));
+    expect_deleted_file(user, fd, "newest");
+    fd = {};
+    expect_no_deleted_files();
+  });
+}
+
+TEST_F(IdleDescriptors, KeepAFileThatHasMigratedWhileTheirClientWasCutOff) {
+  with_each_type([&] {
+    PathClient user = far_client(), other = client();
+    for (const std::size_t subvolume : {0U, 1U}) {
+      SCOPED_TRACE(subvolume);
+      const File file = make(other, "old", 0, replicas);
+      const FdPtr fd = open(user, file.name);
+      set_cut_off(subvolume, true);
+      migrate_and_overwrite(file.name, "newer");
+      set_cut_off(subvolume, false);
+      ASSERT_TRUE(other.unlink(file.name));
+      expect_deleted_file(user, fd, "newer");
+    }
+  });
+}
+
+TEST_F(IdleDescriptors, NeverUseTheRetiredSourceOfAFileThatIsGone) {
+  with_each_type([&] {
+    PathClient user = far_client(), other = client();
+    const File file = make(other, "old", 0, replicas);
+    const FdPtr fd = open(user, file.name);
+    set_cut_off(1, true);
+    migrate_and_overwrite(file.name, "newer");
+    ASSERT_TRUE(other.unlink(file.name));
+    set_cut_off(1, false);
+    const auto is_stale = [](const auto& reply) { return !reply && reply.error() == Errno::stale; };
+    EXPECT_TRUE(is_stale(user.read(fd, 0, 100)));
+    EXPECT_TRUE(is_stale(user.write(fd, 0, "x")));
+    EXPECT_TRUE(is_stale(user.send(Fstat{.fd = fd})));
+  });
+}
+
+TEST_F(IdleDescriptors, KeepADeletedFileWhoseOwnModeIsThatOfALinktoFile) {
+  with_each_type([&] {
+    PathClient user = client();
+    ASSERT_TRUE(user.make_file("f", "data"));
+    const FdPtr fd = open(user, "f");
+    ASSERT_TRUE(chmod(user, fd, S_ISVTX) && user.unlink("f"));
+    EXPECT_EQ(user.read(fd, 0, 100).value_or("error"), "data");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::distribute
