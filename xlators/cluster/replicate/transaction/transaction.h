@@ -389,18 +389,20 @@ class Transaction {
       }
       const ChildSet behind = members() - *good - group_.arbiters();
       if (!behind.empty()) TRY_VOID(leave_out(behind));
-      if (needs_stale_arbiter(directory)) TRY_VOID(check_alike_empty(directory));
+      if (may_differ(directory)) TRY_VOID(check_alike_empty(directory));
     }
     return Void{};
   }
 
-  /// Whether the quorum depends on an arbiter that may have missed changes of the directory.
-  /// cost  0, or 1 round trip if the quorum depends on the arbiter
-  bool needs_stale_arbiter(const InodePtr& directory) {
-    const ChildSet arbiter = members() & group_.arbiters();
-    if (arbiter.empty() || is_quorum(members() - arbiter)) return false;
+  /// While a child takes no part: whether the others may have different entries, because a change
+  /// was interrupted or the quorum depends on a stale arbiter.
+  /// cost  0, or 1 round trip if a child takes no part
+  bool may_differ(const InodePtr& directory) {
+    if (members() == group_.all() || members().size() < 2) return false;
     const Result<ReplicaStates> seen = replicas_.look(call_, directory);
-    return !seen || accused(witnesses_of(*seen), ChangeType::entry).contains(arbiter);
+    if (!seen || has_dirty(witnesses_of(*seen), ChangeType::entry)) return true;
+    const ChildSet stale = accused(witnesses_of(*seen), ChangeType::entry) & group_.arbiters();
+    return !is_quorum(members() - stale);
   }
 
   /// Blames the children for the change, and excludes them from it.
@@ -414,7 +416,7 @@ class Transaction {
     return Void{};
   }
 
-  /// For a directory without a quorum of good replicas: the empty replicas must not be removed
+  /// For a directory without a quorum of equal replicas: the empty replicas must not be removed
   /// while others have entries.
   /// cost  2 round trips for each child.
   /// errors  notconn: they differ · a child's

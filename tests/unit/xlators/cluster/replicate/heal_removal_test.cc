@@ -255,6 +255,19 @@ TEST_F(HealRemovalTest, AStaleArbiterDoesNotCostTheOnlyGoodReplicaOfADirectory) 
   });
 }
 
+/// The removed replica would take its blame of the absent brick with it.
+TEST_F(HealRemovalTest, ReplicasThatAnInterruptedChangeHasLeftDifferentKeepTheirDirectory) {
+  with_three_bricks([&](GroupClient& client) {
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    make_file(client, directory, "last", "");
+    while_away(2, [&] {
+      cut_short(client, Unlink{.loc = Loc::of(directory, "last")}, {1});
+      EXPECT_FALSE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+      EXPECT_TRUE(std::filesystem::exists(group->path(0) + "/d"));
+    });
+  });
+}
+
 TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
   with_three_bricks([&](GroupClient& client) {
     const InodePtr directory = make_directory(client, client.root(), "d");
