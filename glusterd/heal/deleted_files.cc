@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <ranges>
 #include <set>
 #include <vector>
 
@@ -15,6 +16,19 @@
 
 namespace ashlar::glusterd {
 namespace {
+
+struct DeletedCopy {
+  bool exists = false, has_data = false;
+};
+
+/// A stale replica still counts for the quorum, but a stale fragment does not.
+bool is_usable(const Volume& volume, const std::vector<DeletedCopy>& copies) {
+  std::vector<bool> counts(copies.size());
+  for (std::size_t i = 0; i < copies.size(); ++i)
+    counts[i] = volume.type == VolumeType::disperse ? copies[i].has_data : copies[i].exists;
+  return redundancy_of_set(volume, counts) >= 0 &&
+         std::ranges::any_of(copies, &DeletedCopy::has_data);
+}
 
 /// Returns the gfids of the files that are at risk at this moment. Suspends.
 std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const Brick> set,
@@ -31,17 +45,27 @@ std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const
     for (const nlohmann::json& gfid : list_in(answers[i], "gfids"))
       if (gfid.is_string())
         holders.try_emplace(gfid.get<std::string>(), assumed).first->second[i] = true;
+  if (holders.empty()) return {};
+  const auto keys = std::views::keys(holders);
+  const std::vector<nlohmann::json> gfids(keys.begin(), keys.end());
+  const std::vector<std::vector<bool>> stale = find_stale_deleted(volume, set, gfids, ask);
   const Volume part = part_with(volume, geometry_of(volume, set.front()));
   std::set<std::string> at_risk;
-  for (const auto& [gfid, has_it] : holders) {
-    const bool is_usable = redundancy_of_set(part, has_it) >= 0;
-    std::vector<bool> keeps_it;
-    for (std::size_t i = 0; i < set.size(); ++i)
-      if (next == nullptr || !is_leaving(set[i]))
-        keeps_it.push_back(has_it[i] && !is_leaving(set[i]));
-    const Volume& after = next == nullptr ? part : *next;
-    keeps_it.resize(next == nullptr ? set.size() : set_size(after));  // new bricks come last
-    if (is_usable && redundancy_of_set(after, keeps_it) < 0) at_risk.insert(gfid);
+  for (std::size_t file = 0; const auto& [gfid, has_it] : holders) {
+    std::vector<DeletedCopy> before, after;
+    for (std::size_t i = 0; i < set.size(); ++i) {
+      const bool has_data =
+          has_it[i] && (assumed[i] || !stale[file][i]) && !is_arbiter(volume, set[i]);
+      before.push_back({.exists = has_it[i], .has_data = has_data});
+      if (!is_leaving(set[i]))
+        after.push_back(before.back());
+      else if (next == nullptr)
+        after.emplace_back();
+    }
+    if (next != nullptr) after.resize(set_size(*next));  // new bricks come last
+    if (is_usable(part, before) && !is_usable(next == nullptr ? part : *next, after))
+      at_risk.insert(gfid);
+    ++file;
   }
   return at_risk;
 }

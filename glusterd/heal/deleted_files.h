@@ -20,7 +20,7 @@ inline constexpr const char* deleted_files_remedy =
 /// empty text. Suspends.
 /// ask   must report a brick that is offline as unreachable, because its files are leftovers
 /// next  the volume with a new replica count, if the set grows or its leaving bricks do not return
-/// cost  1 request to each brick; 2 and a short pause if a file seems to be at risk
+/// cost  up to 3 requests to each brick; twice that and a pause if a file seems to be at risk
 std::string deleted_files_at_risk(const Volume& volume, std::span<const Brick> set,
                                   const std::function<bool(const Brick&)>& is_leaving,
                                   const AskCopy& ask, const Volume* next = nullptr);

@@ -48,6 +48,16 @@ class Surveyor {
     }
   }
 
+  std::vector<std::vector<bool>> find_stale_deleted(std::span<const Json> gfids) {
+    are_deleted_ = true;
+    for (SurveyedCopy& copy : survey.copies) copy.state = CopyState::present;
+    const auto [first, latest] = read_twice(gfids);
+    std::vector<Behind> stale(gfids.size());
+    for (std::size_t i = 0; i < gfids.size(); ++i)
+      stale[i] = find_behind(first[i], latest[i]).front();
+    return stale;
+  }
+
   SetSurvey survey;
 
  private:
@@ -89,7 +99,8 @@ class Surveyor {
   std::vector<Sample> read(std::span<const Json> gfids) {
     const Json args = {{"question", copy_question::counters},
                        {"gfids", std::vector<Json>(gfids.begin(), gfids.end())},
-                       {"names", names_}};
+                       {"names", names_},
+                       {"are_deleted", are_deleted_}};
     const auto answers = parallel(
         survey.copies, [&](SurveyedCopy& copy) { return list_in(ask(copy, args), "objects"); });
     std::vector<Sample> samples(gfids.size(), Sample(answers.size()));
@@ -104,21 +115,22 @@ class Surveyor {
 
   // The copies are read without a lock, so the versions of fragments differ while a client writes.
   // A fragment is stale only if it still has not reached, a moment later, what the others had.
-  void examine(std::span<const Json> gfids) {
+  std::pair<std::vector<Sample>, std::vector<Sample>> read_twice(std::span<const Json> gfids) {
     const std::vector<Sample> first = read(gfids);
     const auto differs = [&](const Sample& sample) {
       return std::ranges::any_of(find_behind(sample, sample), [](const Behind& behind) {
         return std::ranges::count(behind, true) > 0;
       });
     };
-    std::optional<std::vector<Sample>> second;
-    if (is_dispersed() && std::ranges::any_of(first, differs)) {
-      this_fiber::sleep_for(std::chrono::milliseconds(250));
-      second = read(gfids);
-    }
+    if (!is_dispersed() || std::ranges::none_of(first, differs)) return {first, first};
+    this_fiber::sleep_for(std::chrono::milliseconds(250));
+    return {first, read(gfids)};
+  }
+
+  void examine(std::span<const Json> gfids) {
+    const auto [first, latest] = read_twice(gfids);
     for (std::size_t i = 0; i < gfids.size(); ++i)
-      if (!suffices(first[i], second ? (*second)[i] : first[i], gfids[i]))
-        name_object(gfids[i], at_risk_, survey.at_risk);
+      if (!suffices(first[i], latest[i], gfids[i])) name_object(gfids[i], at_risk_, survey.at_risk);
   }
 
   /// Returns one result for each kind of change: data, metadata and entries.
@@ -209,6 +221,7 @@ class Surveyor {
   const Geometry geometry_;
   const AskCopy& ask_;
   std::vector<std::string> names_;
+  bool are_deleted_ = false;  ///< The objects are files that are deleted but still open.
   std::vector<Json> at_risk_, awaiting_heal_;
 };
 
@@ -221,6 +234,12 @@ SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
   for (SurveyedCopy& copy : surveyor.survey.copies) copy.is_leaving = is_leaving(copy.brick);
   surveyor.run(is_decided);
   return std::move(surveyor.survey);
+}
+
+std::vector<std::vector<bool>> find_stale_deleted(const Volume& volume, std::span<const Brick> set,
+                                                  std::span<const nlohmann::json> gfids,
+                                                  const AskCopy& ask) {
+  return Surveyor(volume, set, ask).find_stale_deleted(gfids);
 }
 
 }  // namespace ashlar::glusterd

@@ -45,4 +45,10 @@ SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
                      const std::function<bool(const Brick&)>& is_leaving, const AskCopy& ask,
                      const std::function<bool(const SetSurvey&)>& is_decided);
 
+/// For each of the files, which are deleted but still open, and for each brick: whether its copy is
+/// known to lack data. Suspends.
+std::vector<std::vector<bool>> find_stale_deleted(const Volume& volume, std::span<const Brick> set,
+                                                  std::span<const nlohmann::json> gfids,
+                                                  const AskCopy& ask);
+
 }  // namespace ashlar::glusterd

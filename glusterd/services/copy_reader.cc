@@ -57,7 +57,7 @@ class StoredCopy {
         answer["paths"].push_back(path_of(gfid));
         continue;
       }
-      Result<Json> counters = counters_of(gfid, names);
+      Result<Json> counters = counters_of(gfid, names, flag_in(args, "are_deleted"));
       if (!counters && counters.error() != Errno::noent && counters.error() != Errno::notdir)
         return counters;
       answer["objects"].push_back(std::move(counters).value_or(nullptr));
@@ -68,6 +68,7 @@ class StoredCopy {
  private:
   using Components = std::deque<std::string>;
 
+  std::string deleted_directory() const { return root_ + "/.glusterfs/unlink/"; }
   std::string handle_of(const Gfid& gfid) const {
     return fmt::format("{}/.glusterfs/{:02x}/{:02x}/{}", root_, gfid.bytes[0], gfid.bytes[1],
                        gfid.text());
@@ -87,7 +88,7 @@ class StoredCopy {
 
   /// Omits the retired sources of migrations, which have the mode of a linkto file and no data.
   Result<std::vector<std::string>> deleted_files() const {
-    const std::string directory = root_ + "/.glusterfs/unlink/";
+    const std::string directory = deleted_directory();
     TRY(std::vector<std::string> names, list_directory(directory));
     std::erase_if(names, [&](const std::string& name) {
       struct stat status{};
@@ -142,9 +143,10 @@ class StoredCopy {
   }
 
   /// Replicate's xattrs have three big-endian counters of 32 bits, and disperse's have 64 bits.
-  Result<Json> counters_of(const Gfid& gfid, const std::vector<Json>& names) const {
-    const std::string handle = handle_of(gfid);
-    TRY(const bool is_directory, is_directory_handle(gfid));
+  Result<Json> counters_of(const Gfid& gfid, const std::vector<Json>& names,
+                           bool is_deleted) const {
+    const std::string handle = is_deleted ? deleted_directory() + gfid.text() : handle_of(gfid);
+    TRY(const bool is_directory, is_deleted ? false : is_directory_handle(gfid));
     Descriptor directory;
     if (is_directory) {
       TRY(directory, open_directory(gfid));

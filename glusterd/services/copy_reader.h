@@ -32,7 +32,8 @@ inline constexpr const char* state = "state";
 inline constexpr const char* index = "index";
 inline constexpr std::size_t index_page = 200'000;
 /// Answers `objects`, with null for each of `gfids` that the copy lacks. Each other element has,
-/// for each of the xattrs in `names`, the list of its counters.
+/// for each of the xattrs in `names`, the list of its counters. With `are_deleted`, the objects
+/// are files that are deleted but still open.
 inline constexpr const char* counters = "counters";
 /// Answers `paths`, with an empty text for each of `gfids` whose path is not known.
 inline constexpr const char* paths = "paths";

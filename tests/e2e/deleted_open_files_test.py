@@ -6,6 +6,7 @@ import time
 
 from lib import rebalance
 from lib.case import timeout
+from lib.ok_to_stop import obstacles
 from lib.pool import PoolVolume, make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
@@ -76,8 +77,30 @@ def test_the_replica_count_changes_only_if_deleted_files_keep_a_quorum(box):
         assert "lsof +L1" in attempt("add-brick", 3, *new).stderr
         assert attempt("add-brick", 2, new[0]).returncode == 0
         volume.wait_for_bricks(mount, 2)
-        wait_for("the end of heal", lambda: "lsof +L1" in attempt("remove-brick", 1, old).stderr, 60)
+        wait_for("the end of heal", lambda: "lsof +L1" in attempt("remove-brick", 1, old).stderr)
         file.write(b" and more")
         os.fsync(file.fileno())
         assert read_from_bricks(file) == b"data and more"
     wait_for("the bricks to close the file", lambda: attempt("add-brick", 3, new[1]).returncode == 0)
+
+
+@timeout(300)
+def test_a_copy_that_heal_had_not_finished_does_not_count_for_a_deleted_file(box):
+    first, second, third = nodes = make_pool(box, 3)
+    user = box.node(glusterd=False)
+    for name, form in (("arbitrated", ("replica", "3", "arbiter", "1")), ("coded", ("disperse", "3"))):
+        volume = PoolVolume.across(nodes, *form, name=name)
+        volume.set("disperse.background-heals" if name == "coded" else "cluster.data-self-heal", "0")
+        first.gluster("volume", "heal", name, "disable")
+        mount = user.mount(first, name)
+        volume.wait_for_bricks(mount, 3)
+        with open(mount / "scratch", "w+b", buffering=0) as file:
+            os.fsync(file.fileno())
+            Volume(first, name, volume.bricks[0]).kill_brick()
+            file.write(b"data")
+            os.fsync(file.fileno())
+            first.gluster("volume", "start", name, "force")
+            volume.wait_for_bricks(mount, 3)
+            os.unlink(mount / "scratch")
+            assert ("deleted-file-open", name) in obstacles(third, second)
+            assert ("deleted-file-open", name) not in obstacles(third, first)
