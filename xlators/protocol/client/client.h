@@ -122,7 +122,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<Void> reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd);
   void reopen_all(const ConnectionPtr& connection);
   void forget_numbers();
-  void await_missing_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files);
+  void await_missing_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files,
+                           Nanos pause_max);
   /// The open fds of the file. cost  a pass over all fds
   std::vector<RemoteFdPtr> fds_of(const Gfid& gfid) const;
   /// Sends a lock that a program holds already, or an unlock, with the key `reason`. Suspends.

@@ -221,29 +221,29 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
   }
   nursery.join();
   return_lost_delegations(*connection);
-  nursery_.spawn([this, connection, open] { await_missing_files(connection, open); });
+  std::vector<RemoteFdPtr> locked, others;
+  for (const RemoteFdPtr& fd : open)
+    if (!fd->is_dir || !fd->locks.empty()) (fd->locks.empty() ? others : locked).push_back(fd);
+  nursery_.spawn([this, connection, locked] {
+    await_missing_files(connection, locked, missing_file::retry_pause_min);
+  });
+  nursery_.spawn([this, connection, others] {
+    await_missing_files(connection, others, missing_file::retry_pause_max);
+  });
 }
 
 /// Retries the files that could not be reopened. Once heal has created an idle file, the brick thus
-/// gets its locks, and keeps it if it is deleted. Files without locks get longer pauses. Suspends.
+/// gets its locks, and keeps it if it is deleted. Suspends.
 void ProtocolClient::await_missing_files(const ConnectionPtr& connection,
-                                         std::vector<RemoteFdPtr> files) {
-  Nanos pause = missing_file::retry_pause_min, due_at(0);
-  while (connection->is_open()) {
+                                         std::vector<RemoteFdPtr> files, Nanos pause_max) {
+  for (Nanos pause = missing_file::retry_pause_min; connection->is_open();
+       pause = std::min(2 * pause, pause_max)) {
     std::erase_if(files, [](const RemoteFdPtr& fd) {
-      return fd->number != glfs4::no_fd || fd->is_bad || fd->is_closed ||
-             (fd->is_dir && fd->locks.empty());
+      return fd->number != glfs4::no_fd || fd->is_bad || fd->is_closed;
     });
-    if (files.empty() || this_fiber::sleep_for(missing_file::retry_pause_min) == Wake::canceled)
-      return;
-    const bool are_all_due = lane().now() >= due_at;
+    if (files.empty() || this_fiber::sleep_for(pause) == Wake::canceled) return;
     // reopen() logs a failure.
-    for (const RemoteFdPtr& fd : files)
-      if (!fd->locks.empty() || (are_all_due && fd->is_missing))
-        static_cast<void>(reopen(connection, fd));
-    if (!are_all_due) continue;
-    pause = std::min(2 * pause, missing_file::retry_pause_max);
-    due_at = lane().now() + pause;
+    for (const RemoteFdPtr& fd : files) static_cast<void>(reopen(connection, fd));
   }
 }
 

@@ -19,6 +19,8 @@ namespace ashlar::distribute {
 
 Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
   if (!op.loc.inode) return raise(Errno::inval);
+  // One brick of a set can report a migration before another has answered the open.
+  const std::shared_ptr<OpenFile> opening = open_files_.track(op.loc.inode);
   for (int attempt = 1;; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, op.loc.inode));
     Open copy = op;
@@ -158,16 +160,23 @@ Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Ch
 
 /// A reply through `fd`, the descriptor for `child`, suggests a migration, but no other subvolume
 /// has the file. A retired source must not stand in for it, because it lacks all later changes.
-/// errors  stale: it is such a source · those of the subvolume. Suspends; cost 1 or 2 round trips
+/// errors  stale: it is such a source · those of the subvolume. Suspends; cost 1 or 3 round trips
 Result<Void> MigrationClient::check_not_retired(Call& call, const FdPtr& fd, Child child) {
   Call own = as_root(call);
-  Fgetxattr get{.fd = fd, .name_ = xattrs_.move};
-  const Result<Fgetxattr::Reply> state = at(child, own, get);
-  if (!state && state.error() != Errno::nodata) return std::unexpected(state.error());
-  if (!state || state->dict.get_text(xattrs_.move) != MigrationState::encode_disposable())
-    return Void{};
-  // The xattr can outlast an interrupted migration on a file that is in use.
-  TRY(const bool is_retired, has_left(call, get, child));
+  Fstat look{.fd = fd};
+  TRY(const Fstat::Reply now, at(child, own, look));
+  if (phase_of(now.stat) != Phase::linkto) return Void{};
+  Dict xattrs;
+  for (const std::string& key : {xattrs_.linkto, xattrs_.move}) {
+    Fgetxattr get{.fd = fd, .name_ = key};
+    const Result<Fgetxattr::Reply> read = at(child, own, get);
+    if (!read && read.error() != Errno::nodata) return std::unexpected(read.error());
+    if (read)
+      for (const auto& [name, value] : read->dict) xattrs.set(name, value);
+  }
+  // A source that was deleted just before the commit point keeps its role, and is still the file.
+  const MigrationState state = migration_state(now.stat, xattrs);
+  const bool is_retired = state.is_linkto() && state.role != MigrationState::Role::source;
   if (!is_retired) return Void{};
   log_.warning(
       "<gfid:{}> has migrated, and was deleted before this client could open it again; "

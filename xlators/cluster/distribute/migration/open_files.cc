@@ -16,13 +16,18 @@ std::shared_ptr<OpenFile> OpenFiles::find(const Gfid& gfid) const {
   return found == files_.end() ? nullptr : found->second.lock();
 }
 
-void OpenFiles::add(Fd& fd, Child child) {
+std::shared_ptr<OpenFile> OpenFiles::track(const InodePtr& inode) {
   if (files_.size() >= prune_at_) {
     std::erase_if(files_, [](const auto& one) { return one.second.expired(); });
     prune_at_ = 2 * files_.size() + prune_at_min;
   }
-  std::shared_ptr<OpenFile> file = find(fd.gfid());
-  if (!file) files_[fd.gfid()] = file = std::make_shared<OpenFile>(OpenFile{.inode = fd.inode()});
+  std::shared_ptr<OpenFile> file = find(inode->gfid());
+  if (!file) files_[inode->gfid()] = file = std::make_shared<OpenFile>(OpenFile{.inode = inode});
+  return file;
+}
+
+void OpenFiles::add(Fd& fd, Child child) {
+  std::shared_ptr<OpenFile> file = track(fd.inode());
   file->places.try_emplace(child);
   fd.slots().get_or_make<FdState>(index()).file = std::move(file);
 }

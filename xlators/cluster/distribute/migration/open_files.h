@@ -28,6 +28,8 @@ class OpenFiles : Component {
  public:
   OpenFiles(Context& context, MigrationSteps& steps) : Component(context), steps_(steps) {}
 
+  /// The file counts as open for as long as the caller keeps the result.
+  std::shared_ptr<OpenFile> track(const InodePtr& inode);
   /// Records that the descriptor is open on `child`.
   void add(Fd& fd, Child child);
   bool contains(const Gfid& gfid) const { return find(gfid) != nullptr; }

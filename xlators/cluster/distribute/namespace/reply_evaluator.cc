@@ -135,10 +135,7 @@ Result<bool> ReplyEvaluator::is_committed(const Answers<Lookup>& answers, Child 
   if (has_linkto_to(answers, replaced.gfid)) return false;
   for (const Result<Lookup::Reply>& answer : answers)
     if (!answer && !is_absent(answer.error().code)) return raise(answer.error().code);
-  // A rename without a record flags its file only if the replaced one has a linkto file.
-  const MigrationState flag = migration_state(*answers[successor]);
-  return flag.role == MigrationState::Role::replaced && flag.replaced_by.is_null() &&
-         flag.peer == victim;
+  return false;
 }
 
 /// Chooses among several files with one name if the hashed subvolume cannot decide, because the

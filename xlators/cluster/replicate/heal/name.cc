@@ -390,10 +390,12 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
 /// Removes an object that has a gfid on no source, or assigns one. Suspends.
 Result<Void> Healer::resolve_gfidless(Call& call, const Loc& place, const Inspection& found,
                                       const Inspection& directory, const HealRequest& request) {
-  // A directory that blames the child for entries was not removed there, and must keep them.
+  // A directory that blames all other children has the only copy of some entries. They cannot have
+  // been healed without it, and so cannot have removed it.
   const ChildSet made = found.with_gfid();
-  for (const std::size_t child : succeeded(found.answers) - made) {
-    if (made.empty() || !accused(found.witnesses, ChangeType::entry).contains(child)) continue;
+  const bool is_only_source =
+      !made.empty() && accused(found.witnesses, ChangeType::entry).contains(group_.all() - made);
+  for (const std::size_t child : is_only_source ? succeeded(found.answers) - made : ChildSet()) {
     const Iatt& other = found.seen[made.front()]->stat;
     if (other.is_dir() && found.seen[child]->stat.is_dir() &&
         is_gone(group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(other))})))

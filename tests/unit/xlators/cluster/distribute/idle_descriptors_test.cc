@@ -130,6 +130,21 @@ TEST_F(IdleDescriptors, NeverUseTheRetiredSourceOfAFileThatIsGone) {
   });
 }
 
+/// GlusterFS's migrator sets no move xattr.
+TEST_F(IdleDescriptors, NeverUseASourceThatGlusterFSHasRetired) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "old");
+    const FdPtr fd = open(user, file.name);
+    const std::string source = on_brick(0, file.name), target = "vol-client-1";
+    ASSERT_EQ(::setxattr(source.c_str(), "trusted.glusterfs.dht.linkto", target.c_str(),
+                         target.size() + 1, 0),
+              0);
+    ASSERT_EQ(::chmod(source.c_str(), S_ISVTX), 0);
+    EXPECT_FALSE(user.read(fd, 0, 100));
+  });
+}
+
 TEST_F(IdleDescriptors, KeepADeletedFileWhoseOwnModeIsThatOfALinktoFile) {
   with_each_type([&] {
     PathClient user = client();

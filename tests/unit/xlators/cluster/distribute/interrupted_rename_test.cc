@@ -550,24 +550,17 @@ TEST_F(InterruptedRename, AChangeOfTheLayoutDoesNotChangeItsOutcome) {
   });
 }
 
-TEST_F(InterruptedRename, TheFlagsShowItsOutcomeIfThereWasNoRoomForTheRecord) {
+/// A repair can remove that linkto file while the subvolume of the renamed file is down.
+TEST_F(InterruptedRename, AFileDoesNotCountAsReplacedBecauseItHasLostItsLinktoFile) {
   with(3, [&] {
     PathClient user = client();
-    for (const bool is_committed : {false, true})
-      for (const bool has_other_name : {false, true}) {
-        SCOPED_TRACE(testing::Message() << is_committed << ", other name " << has_other_name);
-        const int hashed = is_committed ? 0 : 2;
-        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, hashed, 1, "old");
-        ASSERT_TRUE(!has_other_name || user.link(from, new_name(0)));
-        ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t, std::string_view fop) {
-          return fop == (is_committed ? "unlink" : "rename");
-        }));
-        drop_record(0, to, false);
-        swap_ranges(hashed, 1);
-        EXPECT_EQ(client().content(to).value_or("nothing"), is_committed ? "new" : "old");
-        EXPECT_FALSE(is_data_on(is_committed ? 1 : 0, to));
-        swap_ranges(hashed, 1);
-      }
+    const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 2, 1, "old");
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "rename"; }));
+    drop_record(0, to, false);
+    swap_ranges(2, 1);
+    ASSERT_TRUE(std::filesystem::remove(on_brick(2, to)));
+    EXPECT_EQ(client().content(to).value_or("nothing"), "old");
+    EXPECT_EQ(client().content(from).value_or("nothing"), "new");
   });
 }
 
@@ -582,7 +575,7 @@ TEST_F(InterruptedRename, BothFilesAreKeptIfNothingShowsItsOutcome) {
         const Gfid hidden = user.stat(changes_back ? to : from).value().gfid;
         ASSERT_TRUE(
             rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
-        drop_record(0, to, true);
+        drop_record(0, to, (next == 1) == changes_back);
         swap_ranges(0, next);
         EXPECT_TRUE(client().stat(to) && client().stat(to));
         ASSERT_TRUE(is_data_on(0, to) && is_data_on(1, to));
