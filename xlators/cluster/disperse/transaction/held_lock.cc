@@ -397,9 +397,9 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
   if (group_.is_quorum(members())) return Void{};
-  // The lock does not keep this client's own rmdir out. No attribute is in doubt after that.
+  // The lock does not keep this client's own rmdir out.
   const bool is_removed = is_dir() && !group_.is_enough(group_.all() - without_object(answers));
-  return group_.raise(is_removed && type == ChangeType::metadata ? Errno::stale : Errno::notconn);
+  return group_.raise(is_removed ? Errno::stale : Errno::notconn);
 }
 
 void HeldLock::exclude(ChildSet children) {
@@ -412,7 +412,13 @@ Result<Void> HeldLock::confirm(ChildSet done, ChangeType type) {
   exclude(members() - done);
   if (done == group_.all()) return Void{};
   std::lock_guard turn(xattrop_mutex_);
-  while (needs_version_bump(type)) TRY_VOID(bump_version(type));
+  while (needs_version_bump(type)) {
+    const Result<Void> raised = bump_version(type);
+    // The removal of a directory leaves no attribute in doubt, but a name may have moved out of it.
+    if (!raised && raised.error() == Errno::stale && type != ChangeType::metadata)
+      return group_.raise(Errno::notconn);
+    TRY_VOID(raised);
+  }
   if (!group_.is_quorum(done & members())) return group_.raise(Errno::notconn);
   return Void{};
 }

@@ -14,6 +14,7 @@
 #include "xlators/cluster/replicate/good_replicas.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/transaction/removal.h"
+#include "xlators/cluster/replicate/transaction/removed_directory.h"
 #include "xlators/cluster/replicate/transaction/reply_sources.h"
 #include "xlators/cluster/replicate/transaction/verdict.h"
 #include "xlators/cluster/replicate/transaction/write_sender.h"
@@ -384,25 +385,15 @@ class Transaction {
       if (members() != group_.all() || !seems_whole) replicas_.forget(*directory);
       const auto good = replicas_.good_now(ChangeType::entry, call_, directory);
       if (!good) {
-        TRY_VOID(check_alike_empty(directory));
+        TRY_VOID(check_alike_empty(group_, call_, directory, members()));
         continue;
       }
       const ChildSet behind = members() - *good - group_.arbiters();
       if (!behind.empty()) TRY_VOID(leave_out(behind));
-      if (may_differ(directory)) TRY_VOID(check_alike_empty(directory));
+      if (may_have_different_entries(group_, replicas_, call_, directory, members()))
+        TRY_VOID(check_alike_empty(group_, call_, directory, members()));
     }
     return Void{};
-  }
-
-  /// While a child takes no part: whether the others may have different entries, because a change
-  /// was interrupted or the quorum depends on a stale arbiter.
-  /// cost  0, or 1 round trip if a child takes no part
-  bool may_differ(const InodePtr& directory) {
-    if (members() == group_.all() || members().size() < 2) return false;
-    const Result<ReplicaStates> seen = replicas_.look(call_, directory);
-    if (!seen || has_dirty(witnesses_of(*seen), ChangeType::entry)) return true;
-    const ChildSet stale = accused(witnesses_of(*seen), ChangeType::entry) & group_.arbiters();
-    return !is_quorum(members() - stale);
   }
 
   /// Blames the children for the change, and excludes them from it.
@@ -414,25 +405,6 @@ class Transaction {
     for (const auto& ref : refs_)
       if (ref.uses_changelog) TRY_VOID(ref.held->fail(children));
     return Void{};
-  }
-
-  /// For a directory without a quorum of equal replicas: the empty replicas must not be removed
-  /// while others have entries.
-  /// cost  2 round trips for each child.
-  /// errors  notconn: they differ · a child's
-  Result<Void> check_alike_empty(const InodePtr& directory) {
-    Call own{.pid = call_.pid};
-    ChildSet empty, filled;
-    for (const std::size_t child : members()) {
-      const auto names = names_on(group_, own, directory, child);
-      if (!names && names.error() != Errno::noent && names.error() != Errno::stale)
-        return std::unexpected(names.error());
-      (names && !names->empty() ? filled : empty).add(child);
-    }
-    if (empty.empty() || filled.empty()) return Void{};
-    return group_.raise(
-        Errno::notconn,
-        "the reachable replicas disagree on whether the directory is empty; it needs heal");
   }
 
   /// If too few children are known to be good, checks that a quorum has the name. Otherwise the
@@ -524,7 +496,7 @@ class Transaction {
     }
     if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
       if (const ChildSet refused = refused_by_most<F>(answers, voters());
-          is_quorum(refused) && !((good() - behind_) & refused).empty() &&
+          is_quorum(refused) && has_good_replica(refused) &&
           give_up(answers, (ok | behind) - refused, refused))
         return std::unexpected(answers[refused.front()]->error());
     const ChildSet denied = failed_with(answers, Errno::acces) | failed_with(answers, Errno::perm);
@@ -555,6 +527,18 @@ class Transaction {
     if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>)
       if (reply) report_layout_refusals<F>(answers, *reply);
     return reply;
+  }
+
+  /// A child that was stale at the last assessment may have been healed long ago.
+  /// cost  0, or 1 round trip for each locked inode if the answer depends on such a child
+  bool has_good_replica(ChildSet children) {
+    children &= good();
+    if (children.empty() || !behind_.contains(children)) return !children.empty();
+    forget_what_is_readable();
+    for (const auto& ref : refs_)
+      if (ref.uses_changelog)
+        children &= replicas_.good_now(type, call_, ref.held->inode()).value_or(ChildSet());
+    return !children.empty();
   }
 
   /// Records which children could not restore the change if the others lost it before a sync.

@@ -1147,5 +1147,28 @@ TEST_F(FaultTest, ADirectoryWithOneCurrentCopyAndAPartlyHealedOneIsHealed) {
   }));
 }
 
+TEST_F(FaultTest, ACreateInADirectoryThatIsRemovedMeanwhileReportsThatAlthoughABrickIsDown) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    settle();
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    group.stop(2);
+    settle();
+    Nursery creation;
+    SimGroup::gate(*graph, 0).before = [&](std::string_view fop) {
+      if (fop != Rmdir::name) return Errno::ok;
+      creation.spawn([&] {
+        const auto made = client.create(directory, "f");
+        EXPECT_TRUE(!made && is_gone(made.error()));
+      });
+      return Errno::ok;
+    };
+    EXPECT_TRUE(client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)}));
+    creation.join();
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -268,6 +268,23 @@ TEST_F(HealRemovalTest, ReplicasThatAnInterruptedChangeHasLeftDifferentKeepTheir
   });
 }
 
+TEST_F(HealRemovalTest, TheRefusalOfAReplicaCountsOnceAnotherProcessHasHealedIt) {
+  plan.has_arbiter = true;
+  with_three_bricks([&](GroupClient& client) {
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    make_file(client, directory, "entry", "");
+    while_away(0, [&] { make_file(client, "missed-by-0", ""); });
+    make_file(client, "after-its-return", "");
+    settle();
+    heal_all(*group);
+    SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+      return fop == Rmdir::name ? Errno::notconn : Errno::ok;
+    };
+    const auto removed = client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)});
+    EXPECT_EQ(removed ? Errno::ok : removed.error().code, Errno::notempty);
+  });
+}
+
 TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
   with_three_bricks([&](GroupClient& client) {
     const InodePtr directory = make_directory(client, client.root(), "d");
