@@ -243,8 +243,11 @@ Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call&
 /// undoes the change on those if they have carried it out.
 template <class A>
 bool is_impossible(const Group& group, const A& answers, ChildSet targets, Errno code) {
-  if (code != Errno::notempty && code != Errno::exist && code != Errno::noent) return false;
-  const ChildSet refusing = refused_as(answers, code);
+  const bool is_of_state = code == Errno::notempty || code == Errno::exist || code == Errno::noent;
+  ChildSet refusing;
+  for (const std::size_t child : refused_as(answers, code))
+    if (is_of_state || answers[child]->error().xdata.contains(ashlar::keys::preop_check_failed))
+      refusing.add(child);
   return group.is_quorum(refusing) && refused_as(answers, Errno::notconn) == targets - refusing;
 }
 

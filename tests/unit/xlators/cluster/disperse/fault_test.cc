@@ -1170,5 +1170,28 @@ TEST_F(FaultTest, ACreateInADirectoryThatIsRemovedMeanwhileReportsThatAlthoughAB
   }));
 }
 
+/// Distribute repeats the request only if it learns the reason.
+TEST_F(FaultTest, AQuorumsRefusalOfAnOldLayoutCountsAlthoughAnotherBrickDoesNotAnswer) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    settle();
+    const std::string layout = "trusted.glusterfs.dht";
+    Setxattr change{.loc = Loc::of(client.root())};
+    change.dict.set_bytes(DictKey(layout), std::string(16, 'n'));
+    EXPECT_TRUE(client.send(change));
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == Mknod::name ? Errno::notconn : Errno::ok;
+    };
+    Mknod make{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, graph->lane().new_gfid());
+    make.xdata.set_text(keys::preop_parent_key, layout);
+    make.xdata.set_bytes(DictKey(layout), std::string(16, 'o'));
+    const auto made = client.send(make);
+    EXPECT_TRUE(!made && made.error().xdata.contains(keys::preop_check_failed));
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
