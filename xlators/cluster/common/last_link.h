@@ -1,6 +1,9 @@
 // Protects a file with several names on the children that know only the name being removed.
 #pragma once
 
+#include <functional>
+#include <map>
+
 #include "protocol/entry_keys.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 
@@ -42,33 +45,61 @@ inline Lookup lookup_of_removed(const Rename& op) {
   return {.loc = Loc::of(op.to.parent, op.to.name)};
 }
 
+/// The files under the name in `found`, each with those of `targets` that would lose it although it
+/// has another name elsewhere. That is a hard link, or the other name of a rename.
+/// trusted  as for with_last_link()
+/// cost  0, or 1 round trip for each file that only a minority has under the name. Suspends.
+inline std::map<Gfid, ChildSet> files_to_keep(ChildGroup& group, ChildSet targets,
+                                              const Answers<Lookup>& found, ChildSet trusted) {
+  const auto stat = [&](std::size_t child) -> const Iatt& { return (*found[child])->stat; };
+  std::map<Gfid, ChildSet> holders, keepers;
+  for (const std::size_t child : succeeded(found)) {
+    const Iatt& file = stat(child);
+    holders[file.gfid].add(child);
+    if (targets.contains(child) && file.nlink <= 1 && file.is_regular() &&
+        (file.mode & 07777) != S_ISVTX)
+      keepers[file.gfid].add(child);
+  }
+  Gfid linked;
+  if (const ChildSet last_holders = with_last_link(found, trusted); !last_holders.empty()) {
+    const ChildSet others = succeeded(found) - last_holders;
+    linked = stat(((others & trusted).empty() ? others : others & trusted).front()).gfid;
+  }
+  const auto is_renamed = [&](const Gfid& file) {
+    // Heal does not undo the rename of a majority.
+    if (holders[file].size() * 2 > group.size()) return false;
+    const ChildSet others = (succeeded(found) | without_object(found)) - holders[file];
+    Call call{.pid = pids::self_heal};
+    const Lookup look{.loc = Loc::of(group.inodes().intern(file, S_IFREG))};
+    return !others.empty() && without_object(group.wind_all(others, call, look)) != others;
+  };
+  std::erase_if(keepers,
+                [&](const auto& one) { return one.first != linked && !is_renamed(one.first); });
+  return keepers;
+}
+
 /// Calls `send`, which removes a name on all `targets`. Children on which it is the last link first
 /// keep the file as an anonymous inode, until heal gives it the name that they lack. If that fails,
 /// `send` is not called and all targets get the same error.
 /// trusted  as for with_last_link()
-/// cost  that of `send`, and of AnonymousInodes::keep_during if needed. Suspends.
-template <class F, class Send>
+/// cost  that of `send`, of files_to_keep(), and of AnonymousInodes::keep_during. Suspends.
+template <class F>
 Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<Lookup>& found,
-                             Send send, ChildSet trusted = {}) {
-  const auto stat = [&](std::size_t child) -> const Iatt& { return (*found[child])->stat; };
-  const ChildSet last_holders = with_last_link(found, trusted);
+                             std::function<Answers<F>()> send, ChildSet trusted = {}) {
   AnonymousInodes anonymous(group);
-  if (last_holders.empty() || !anonymous.are_used()) return send();
-  const ChildSet others = succeeded(found) - last_holders;
-  const Iatt& file = stat(((others & trusted).empty() ? others : others & trusted).front());
-  ChildSet keepers;
-  for (const std::size_t child : last_holders& targets)
-    if (stat(child).gfid == file.gfid && file.is_regular() && (stat(child).mode & 07777) != S_ISVTX)
-      keepers.add(child);
-  if (keepers.empty()) return send();
-  Answers<F> answers(group.size());
-  const Result<Void> kept =
-      anonymous.keep_during(keepers, group.inodes().intern(file), [&] { answers = send(); });
-  if (kept) return answers;
-  // Nothing is left to keep.
-  if (kept.error() == Errno::noent || kept.error() == Errno::stale) return send();
-  for (const std::size_t child : targets) answers[child] = std::unexpected(kept.error());
-  return answers;
+  if (!anonymous.are_used()) return send();
+  for (const auto& file : files_to_keep(group, targets, found, trusted))
+    send = [&, gfid = file.first, keepers = file.second, inner = send] {
+      Answers<F> answers(group.size());
+      const Result<Void> kept = anonymous.keep_during(keepers, group.inodes().intern(gfid, S_IFREG),
+                                                      [&] { answers = inner(); });
+      if (kept) return answers;
+      // Nothing is left to keep.
+      if (kept.error() == Errno::noent || kept.error() == Errno::stale) return inner();
+      for (const std::size_t child : targets) answers[child] = std::unexpected(kept.error());
+      return answers;
+    };
+  return send();
 }
 
 }  // namespace ashlar::cluster

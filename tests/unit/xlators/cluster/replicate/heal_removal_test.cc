@@ -39,6 +39,14 @@ class HealRemovalTest : public GroupTest {
     for (const std::size_t brick : lost) SimGroup::gate(*graph, brick).before = {};
   }
 
+  /// As if heal had repaired the accused brick while brick 2 was down.
+  void blame_on_last_brick(const InodePtr& directory, std::size_t accused) const {
+    Call call;
+    Xattrop op{.loc = Loc::of(directory)};
+    op.dict.set_bytes(DictKey("trusted.afr." + SimGroup::child(accused)),
+                      std::string(11, '\0') + '\1');
+    ASSERT_TRUE(SimGroup::gate(*graph, 2).fop(call, op));
+  }
   static void set_mode(GroupClient& client, std::uint32_t mode) {
     Setattr change{.loc = Loc::of(named(client, "f").inode), .valid = setattr_valid::mode};
     change.stbuf.mode = S_IFREG | mode;
@@ -283,6 +291,32 @@ TEST_F(HealRemovalTest, TheRefusalOfAReplicaCountsOnceAnotherProcessHasHealedIt)
     const auto removed = client.send(Rmdir{.loc = Loc::of(client.root(), "d", directory)});
     EXPECT_EQ(removed ? Errno::ok : removed.error().code, Errno::notempty);
   });
+}
+
+/// Both changes reach only brick 1. That brick is the source of the file's directory, while brick 0
+/// is the source of the other one, so heal undoes them there.
+TEST_F(HealRemovalTest, AFileSurvivesAFailedRenameAndAFailedRemovalOfItsNewName) {
+  for (const bool unlinks : {false, true})
+    with_three_bricks([&](GroupClient& client) {
+      const InodePtr home = make_directory(client, client.root(), "home");
+      const InodePtr other = make_directory(client, client.root(), "other");
+      make_file(client, home, "f", "precious");
+      make_file(client, other, "target", "old");
+      make_file(client, "next", "next");
+      const Loc target = Loc::of(other, "target");
+      while_away(2, [&] {
+        cut_short(client, Rename{.from = Loc::of(home, "f"), .to = target}, {0});
+        if (unlinks)
+          cut_short(client, Unlink{.loc = target}, {0});
+        else
+          cut_short(client, Rename{.from = named(client, "next"), .to = target}, {0});
+      });
+      blame_on_last_brick(home, 0);
+      blame_on_last_brick(other, 1);
+      heal_all(*group);
+      EXPECT_EQ(outcome_of(client.content(other, "target")), "old") << unlinks;
+      EXPECT_EQ(outcome_of(client.content(home, "f")), "precious") << unlinks;
+    });
 }
 
 TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
