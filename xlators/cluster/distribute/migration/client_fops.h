@@ -167,7 +167,7 @@ Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent
       return true;
     }
   if constexpr (FdFop<F>)
-    if (reply) TRY_VOID(check_not_retired(call, sent.fd, child));
+    if (reply || is_refused) TRY_VOID(check_not_retired(call, sent.fd, child));
   return is_refused;
 }
 

@@ -127,6 +127,7 @@ TEST_F(IdleDescriptors, NeverUseTheRetiredSourceOfAFileThatIsGone) {
     EXPECT_TRUE(is_stale(user.read(fd, 0, 100)));
     EXPECT_TRUE(is_stale(user.write(fd, 0, "x")));
     EXPECT_TRUE(is_stale(user.send(Fstat{.fd = fd})));
+    EXPECT_TRUE(is_stale(user.send(Fgetxattr{.fd = fd, .name_ = "user.absent"})));
   });
 }
 
