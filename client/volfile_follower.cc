@@ -203,6 +203,9 @@ void VolfileFollower::reapply() {
 void VolfileFollower::on_new_volfile(const std::string& volfile) {
   constexpr Nanos pause_first = std::chrono::milliseconds(100),
                   pause_max = std::chrono::seconds(10);
+  // glusterd answers a brick that has left its volume with the volfile of the clients.
+  if (arguments_.is_brick() && !volfile.contains("protocol/server"))
+    return log_.info("the new volfile is not that of a brick; this one may have left its volume");
   newest_volfile_ = volfile;
   changing_.lock();
   for (Nanos pause = pause_first; newest_volfile_ == volfile;

@@ -125,6 +125,7 @@ Result<Void> Glusterd::bring_up() {
   services_.cluster.on_change([this](const Change& change) {
     choose_log_time(settings_, services_.cluster.state());
     portmap_program_.expect_new_bricks();
+    services_.bricks.record_leaving(change.volumes);
     services_.handshake.announce_change(change);
     services_.webhooks.follow_settings();
     services_.feature<ConsoleListener>().wake();

@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <chrono>
 #include <mutex>
 #include <utility>
 
@@ -12,6 +14,7 @@
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/cluster/generation.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -241,7 +244,46 @@ void Bricks::interrupt(const Volume& volume, const Brick& brick) {
   end(volume, {brick});
 }
 
+void Bricks::record_leaving(const std::vector<std::string>& volumes) {
+  for (const std::string& name : volumes)
+    if (const VolumeRecord* record = cluster_.state().find(name))
+      for (const Brick& brick : local_bricks(record->volume)) {
+        leaving_.erase(key_of(name, brick));
+        if (brick.is_decommissioned) leaving_.insert(key_of(name, brick));
+      }
+}
+
+/// A client delivers its buffered changes through its old graph, and those may need locks or
+/// directories on a subvolume that has no files left. Suspends.
+void Bricks::await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks) {
+  const VolumeRecord* record = cluster_.state().find(volume.name);
+  std::vector<Brick> removed;
+  for (const Brick& brick : bricks)
+    if (record != nullptr && find_brick(record->volume, brick_name(brick)) == nullptr &&
+        leaving_.erase(key_of(volume.name, brick)) > 0)
+      removed.push_back(brick);
+  if (removed.empty()) return;
+  const auto has_clients = [](const Result<nlohmann::json>& status) {
+    return status && !list_in(*status, "clients").empty();
+  };
+  bool are_unused = false;
+  Condition changed;
+  Nursery polling;  // a brick that hangs must not delay its stop
+  polling.spawn([&] {
+    while (std::ranges::any_of(ask(volume, removed, msg::brick_status, {{"what", "clients"}}),
+                               has_clients))
+      if (this_fiber::sleep_for(std::chrono::milliseconds(100)) == Wake::canceled) return;
+    are_unused = true;
+    changed.notify_all();
+  });
+  if (changed.wait_until([&] { return are_unused; }, lane_.now() + generation::grace) ==
+      Wake::timed_out)
+    log_.info("volume {}: stopping removed bricks that some clients have not left", volume.name);
+  polling.close();
+}
+
 void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
+  await_graph_switches(volume, bricks);
   std::vector<std::string> local;
   for (const Brick& brick : bricks) {
     if (!is_local(brick)) continue;
@@ -254,6 +296,7 @@ void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
 void Bricks::bring_up() {
   std::vector<std::string> names;
   for (const auto& [name, record] : cluster_.state().volumes) names.push_back(name);
+  record_leaving(names);
   for (const std::string& name : names) {
     const VolumeRecord* record = cluster_.state().find(name);
     if (record == nullptr) continue;

@@ -90,6 +90,9 @@ class Bricks : public ProcessSupervisor {
   /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
   /// stops those that should no longer run. supervise() retries failed starts. Suspends.
   void follow(const std::vector<std::string>& volumes);
+  /// Records which local bricks of these volumes are being emptied. Once such a brick has left its
+  /// volume, it runs until its clients have switched to the new graph, for a limited time.
+  void record_leaving(const std::vector<std::string>& volumes);
   /// At glusterd's startup: adopts or starts the bricks of started volumes, and stops those of
   /// other volumes. Suspends.
   void bring_up();
@@ -148,6 +151,7 @@ class Bricks : public ProcessSupervisor {
   Result<nlohmann::json> ask_one(const Volume& volume, const Brick& brick,
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
   void follow_one(const std::string& name);
+  void await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks);
   void end(const Volume& volume, const std::vector<Brick>& bricks);
   Outcome<Void> check_is_restored(const Volume& volume, const Brick& brick) const;
   Outcome<Void> start_one(const Volume& volume, const Brick& brick, bool force);
@@ -163,7 +167,8 @@ class Bricks : public ProcessSupervisor {
   Pool& pool_;
   CopyReader copy_reader_;
   std::function<bool(const Volume&)> gate_;
-  std::set<std::string> held_;  // deliberately not running although their volume is started
+  std::set<std::string> held_;     // deliberately not running although their volume is started
+  std::set<std::string> leaving_;  // see record_leaving()
   std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet
 };
 
