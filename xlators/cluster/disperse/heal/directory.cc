@@ -325,18 +325,29 @@ Result<Healed> Healer::propagate_name(Call& call, const HeldLock& held, const Lo
   ChildSet with_object;
   for (const std::size_t child : having)
     if (identity_of(stat(child)) == identity_of(stat(source))) with_object.add(child);
-  // A brick with another object lacks the name for a moment, or until the next heal if this one is
-  // interrupted. These bricks come last, so that too few lack the name to prove its absence.
+  // A brick with another object can lack the name for a moment, or until the next heal if this one
+  // is interrupted. These bricks come last, so that too few lack the name to prove its absence.
   std::vector<std::size_t> sinks;
   for (const ChildSet some : {held.locked() - having, having - with_object})
     for (const std::size_t child : some) sinks.push_back(child);
   Healed outcome = Healed::clean;
   for (const std::size_t child : sinks) {
-    if (having.contains(child)) TRY_VOID(remove_name(call, child, place, stat(child)));
+    const auto make_at = [&](const Loc& name) {
+      return make(call, child, name, source, **answers[source], with_object,
+                  !unfilled_in(held).empty());
+    };
+    // Clients list the directory on any member, so a member's file is replaced in one step.
+    const bool replaces = (having & held.members()).contains(child) && anonymous_.can_replace() &&
+                          !stat(child).is_dir() && !stat(source).is_dir() &&
+                          stat(child).gfid != stat(source).gfid;
+    if (having.contains(child) && !replaces) TRY_VOID(remove_name(call, child, place, stat(child)));
     TRY(const bool has_room, drop_other_type(call, child, stat(source)));
-    if (has_room)
-      TRY_VOID(make(call, child, place, source, **answers[source], with_object,
-                    !unfilled_in(held).empty()));
+    if (has_room && replaces) {
+      TRY_VOID(anonymous_.replace(call, child, place, stat(child), stat(source).gfid, make_at));
+      TRY_VOID(advance_ctime_of_removed(group_, call, child, stat(child)));
+    } else if (has_room) {
+      TRY_VOID(make_at(place));
+    }
     outcome = worse(outcome, has_room ? Healed::healed : Healed::incomplete);
   }
   return outcome;

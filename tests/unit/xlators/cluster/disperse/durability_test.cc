@@ -867,8 +867,7 @@ TEST_F(DurabilityTest, ALookupRepairsWhatABrickHasLost) {
       }));
 }
 
-/// Only brick 1 has replaced "g". Heal loses brick 0 between the removal of the old file and the
-/// link to the new one.
+/// Only brick 1 has replaced "g". Heal loses brick 0 when it links the new file there.
 TEST_F(DurabilityTest, AnInterruptedHealDoesNotMakeAReplacedNameAbsent) {
   REQUIRE_BRICKS(simulate(20, small_group, [](SimGroup& group) {
     group.stop(2);
@@ -893,7 +892,7 @@ TEST_F(DurabilityTest, AnInterruptedHealDoesNotMakeAReplacedNameAbsent) {
     settle();
     EXPECT_FALSE(client.send(Getxattr{.loc = Loc::of(client.root()), .name_ = "trusted.ec.heal"}));
     graph->stop();
-    ASSERT_FALSE(std::filesystem::exists(group.path(0) + "/g"));
+    EXPECT_TRUE(std::filesystem::exists(group.path(0) + "/g"));
     group.stop(1);
     const Result<std::string> meanwhile = read_anew(group, "g");
     EXPECT_TRUE(meanwhile || meanwhile.error() != Errno::noent);

@@ -1193,5 +1193,38 @@ TEST_F(FaultTest, AQuorumsRefusalOfAnOldLayoutCountsAlthoughAnotherBrickDoesNotA
   }));
 }
 
+/// A listing may come from any brick that has the directory's version.
+TEST_F(FaultTest, HealNeverLeavesACurrentBrickWithoutANameWhoseFileItReplaces) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    settle();
+    make_file(client, "f", "new");
+    make_file(client, "g", "old");
+    settle();
+    for (const std::size_t brick : {0U, 2U})
+      SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+        return fop == Rename::name ? Errno::notconn : Errno::ok;
+      };
+    EXPECT_FALSE(client.send(
+        Rename{.from = Loc::of(client.root(), "f"), .to = Loc::of(client.root(), "g")}));
+    graph->stop();
+    auto daemon = start_daemon(group);
+    bool was_missing = false;
+    SimGroup::gate(*daemon, 1).before = [&](std::string_view) {
+      was_missing |= !std::filesystem::exists(group.path(1) + "/g");
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(30s);
+    daemon->stop();
+    EXPECT_FALSE(was_missing);
+    group.stop(0);
+    auto later = group.start_client();
+    settle();
+    EXPECT_EQ(GroupClient(*later, 2).content("g").value_or("failed"), "old");
+    later->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
