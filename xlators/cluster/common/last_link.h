@@ -80,7 +80,8 @@ inline std::map<Gfid, ChildSet> files_to_keep(ChildGroup& group, ChildSet target
 
 /// Calls `send`, which removes a name on all `targets`. Children on which it is the last link first
 /// keep the file as an anonymous inode, until heal gives it the name that they lack. If that fails,
-/// `send` is not called and all targets get the same error.
+/// `send` is not called and all targets get the same error, unless the file has no hard link and
+/// the other targets are a majority.
 /// trusted  as for with_last_link()
 /// cost  that of `send`, of files_to_keep(), and of AnonymousInodes::keep_during. Suspends.
 template <class F>
@@ -96,6 +97,10 @@ Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<
       if (kept) return answers;
       // Nothing is left to keep.
       if (kept.error() == Errno::noent || kept.error() == Errno::stale) return inner();
+      // Bricks that have merely missed a rename must not stop the others.
+      if ((with_last_link(found, trusted) & keepers).empty() &&
+          (targets - keepers).size() * 2 > group.size())
+        return inner();
       for (const std::size_t child : targets) answers[child] = std::unexpected(kept.error());
       return answers;
     };

@@ -20,7 +20,7 @@ inline bool may_have_different_entries(const Group& group, GoodReplicas& replica
 
 /// For a directory without a quorum of equal replicas: the empty replicas must not be removed
 /// while others have entries.
-/// cost  2 round trips for each child.
+/// cost  a listing on each child.
 /// errors  notconn: they differ · a child's
 inline Result<Void> check_alike_empty(Group& group, const Call& call, const InodePtr& directory,
                                       ChildSet members) {

@@ -319,6 +319,27 @@ TEST_F(HealRemovalTest, AFileSurvivesAFailedRenameAndAFailedRemovalOfItsNewName)
     });
 }
 
+TEST_F(HealRemovalTest, AStaleBrickThatCannotKeepARenamedFileStopsNoRemoval) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "log", "first");
+    while_away(2, [&] {
+      ASSERT_TRUE(
+          client.send(Rename{.from = named(client, "log"), .to = Loc::of(client.root(), "log.1")}));
+      make_file(client, "log", "second");
+    });
+    bool has_refused = false;
+    SimGroup::gate(*graph, 2).before = [&](std::string_view fop) {
+      has_refused |= fop == Link::name;
+      return fop == Link::name ? Errno::nospc : Errno::ok;
+    };
+    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "log")}));
+    EXPECT_TRUE(has_refused);
+    SimGroup::gate(*graph, 2).before = {};
+    heal_all(*group);
+    EXPECT_EQ(outcome_of(client.content("log.1")), "first");
+  });
+}
+
 TEST_F(HealRemovalTest, ADirectoryThatMostHaveStaysWithWhatCameSince) {
   with_three_bricks([&](GroupClient& client) {
     const InodePtr directory = make_directory(client, client.root(), "d");
