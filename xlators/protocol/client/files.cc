@@ -157,15 +157,15 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   if (!connection->is_open()) return raise(Errno::notconn);
   if (!opened) {
     const Errno code = opened.error().code;
-    if (!std::exchange(fd->is_missing, code == Errno::noent || code == Errno::stale))
+    if (std::exchange(fd->reopen_error, code) != code)
       log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
                    describe(opened.error()));
-    if (!fd->is_missing) return raise(code);
+    if (code != Errno::noent && code != Errno::stale) return raise(code);
     std::unexpected<Error> missing = raise(Errno::badfd);
     missing.error().xdata.set_int(missing_file::key, 1);
     return missing;
   }
-  fd->is_missing = false;
+  fd->reopen_error = Errno::ok;
   fd->number = number;
   if (!fd->is_closed) return reclaim_locks(connection, *fd);
   release(*fd);  // it was closed meanwhile

@@ -45,9 +45,8 @@ struct RemoteFd {
   std::int32_t pid = 0;    ///< Of the caller that opened it.
   /// The brick's number on the present connection; glfs4::no_fd when it is not open there.
   std::int64_t number = glfs4::no_fd;
-  bool is_bad = false;  ///< Never usable again: EBADFD.
-  /// The last reopen did not find the file. Heal may still create it, as on a replaced disk.
-  bool is_missing = false;
+  bool is_bad = false;             ///< Never usable again: EBADFD.
+  Errno reopen_error = Errno::ok;  ///< Of the last attempt. The same error is not logged again.
   bool is_closed = false;
   Mutex reopening;  ///< Held until the locks are reclaimed, so that no request overtakes them.
   /// As in RemoteInode, so that each fd that was open at the time reports the loss.
