@@ -254,7 +254,8 @@ void Bricks::record_leaving(const std::vector<std::string>& volumes) {
 }
 
 /// A client delivers its buffered changes through its old graph, and those may need locks or
-/// directories on a subvolume that has no files left. Suspends.
+/// directories on a subvolume that has no files left. A brick that still accepts new files, as
+/// after `remove-brick force`, awaits no client. Nor does one of an earlier release. Suspends.
 void Bricks::await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks) {
   const VolumeRecord* record = cluster_.state().find(volume.name);
   std::vector<Brick> removed;
@@ -264,13 +265,13 @@ void Bricks::await_graph_switches(const Volume& volume, const std::vector<Brick>
       removed.push_back(brick);
   if (removed.empty()) return;
   const auto has_clients = [](const Result<nlohmann::json>& status) {
-    return status && !list_in(*status, "clients").empty();
+    return status && flag_in(*status, "awaits_clients");
   };
   bool are_unused = false;
   Condition changed;
   Nursery polling;  // a brick that hangs must not delay its stop
   polling.spawn([&] {
-    while (std::ranges::any_of(ask(volume, removed, msg::brick_status, {{"what", "clients"}}),
+    while (std::ranges::any_of(ask(volume, removed, msg::brick_status, {{"what", "removal"}}),
                                has_clients))
       if (this_fiber::sleep_for(std::chrono::milliseconds(100)) == Wake::canceled) return;
     are_unused = true;

@@ -9,6 +9,7 @@
 #include "core/connected_client.h"
 #include "glusterfsd/heap_use.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/seal.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar {
@@ -21,6 +22,15 @@ std::vector<ConnectedClient> clients_of(const Graph& graph) {
     if (const auto* source = dynamic_cast<const ClientSource*>(xlator.get()))
       return source->connected_clients();
   return {};
+}
+
+/// Whether a brick that has left its volume is to keep running for its clients.
+Result<Json> removal_json(Graph& graph) {
+  Call call;
+  Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = std::string(seal::is_set.text)};
+  TRY(const Getxattr::Reply reply, graph.top().fop(call, ask));
+  const bool is_sealed = reply.dict.get_int(seal::is_set) == 1;
+  return Json{{"awaits_clients", is_sealed && !clients_of(graph).empty()}};
 }
 
 Json clients_json(const Graph& graph) {
@@ -114,6 +124,7 @@ Result<Json> checked_client_list(Graph& graph) {
 Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "clients") return Json{{"clients", clients_json(graph)}};
   if (what == "client-list") return Json{{"processes", processes_json(graph)}};
+  if (what == "removal") return removal_json(graph);
   if (what == "mem") return Json{{"mem", memory_json()}};
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};
   if (what == "fd") return Json{{"fd_tables", fd_tables_json(graph)}};

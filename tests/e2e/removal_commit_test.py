@@ -67,8 +67,8 @@ def test_appends_to_sharded_files_survive_the_removal_of_the_first_replica_set(b
     append_through_commit(box, ("replica", "3"))
 
 
-@timeout(200)
-def test_a_suspended_client_does_not_keep_a_removed_brick_running(box):
+def waits_for_suspended_client(box, action):
+    """Whether glusterd has waited for the client in vain before it stopped the brick."""
     volume, node, removal = empty_first_set(box, ())
     mount = box.node(glusterd=False).mount(node, "vol")
     volume.wait_for_bricks(mount, 2)
@@ -76,7 +76,18 @@ def test_a_suspended_client_does_not_keep_a_removed_brick_running(box):
     client = mount.client_pid()
     os.kill(client, signal.SIGSTOP)
     try:
-        node.gluster("volume", *removal, "commit")
+        node.gluster("volume", *removal, action)
         wait_for("the end of the brick", lambda: not os.path.exists(f"/proc/{brick}/exe"))
     finally:
         os.kill(client, signal.SIGCONT)
+    return "some clients have not left" in node.run(["cat", "/var/log/glusterfs/glusterd.log"]).stdout
+
+
+@timeout(200)
+def test_a_suspended_client_does_not_keep_a_removed_brick_running(box):
+    assert waits_for_suspended_client(box, "commit")
+
+
+@timeout(200)
+def test_a_brick_that_may_still_have_files_stops_without_waiting(box):
+    assert not waits_for_suspended_client(box, "force")

@@ -6,6 +6,7 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/retired_source.h"
+#include "protocol/cluster/seal.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar::server {
@@ -328,6 +329,11 @@ void Server::notify(Xlator&, const Event& event) {
 }
 
 Result<Getxattr::Reply> Server::fop(Call& call, Getxattr& op) {
+  if (op.name_ == seal::is_set.text) {
+    Getxattr::Reply reply;
+    reply.dict.set_int(seal::is_set, seal_.is_set() ? 1 : 0);
+    return reply;
+  }
   if (op.name_ != qos::counters.text) return next(call, op);
   return Getxattr::Reply{.dict = throttle_.counters()};
 }
