@@ -58,6 +58,7 @@ def test_an_open_source_of_a_deleted_file_does_not_block_a_rename(box):
     os.rename(mount / first, mount / name)
     with open(mount / name, "r+b", buffering=0) as file:
         file.write(b"OLD")
+        os.fsync(file.fileno())  # a write that reached the retired source would fail
         # This is what remains if the file migrates, the layout changes, and the file is then deleted.
         os.setxattr(source / name, LINKTO, f"{volume.name}-client-1\0".encode())
         os.truncate(source / name, 0)
