@@ -249,20 +249,26 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
   const auto version = [&](std::size_t child) { return seen.xattrs[child]->version; };
   // The result would not be enough either, and could only be rolled back further.
   if (!damaged_.empty() && !group_.is_enough(sound())) return false;
-  ChildSet newest;
-  for (const std::size_t child : seen.answered - damaged_) {
-    if (seen.xattrs[child]->is_healing()) continue;
-    if (newest.empty() || version(child) > version(newest.front())) newest = {};
-    if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
+  // The highest version can be that of an earlier object with this gfid, on a stale brick.
+  const ChildSet intact = seen.answered - damaged_ - healing_;
+  for (ChildSet left = intact, newest; !left.empty(); left -= newest) {
+    newest = {};
+    for (const std::size_t child : left) {
+      if (!newest.empty() && version(child) > version(newest.front())) newest = {};
+      if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
+    }
+    const ChildSet targets = seen.last_targets[newest.front()];
+    // A higher version may as well build on this change. Only bricks that can have lost nothing
+    // then show that it has failed.
+    const ChildSet witnesses =
+        left == intact ? seen.answered : left - unknown() - group_.unverified();
+    if (targets.empty() || group_.is_enough(newest | (targets - witnesses))) continue;
+    group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
+                      lock_.inode->gfid().text(), newest.size(), targets.size());
+    const Answers<Setxattr> answers = send_roll_back(newest, version(newest.front()));
+    return !(succeeded(answers) | with_disk_error(answers)).empty();
   }
-  if (newest.empty()) return false;
-  const ChildSet targets = seen.last_targets[newest.front()];
-  const ChildSet unknown = targets - seen.answered;
-  if (targets.empty() || group_.is_enough(newest | unknown)) return false;
-  group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
-                    lock_.inode->gfid().text(), newest.size(), targets.size());
-  const Answers<Setxattr> answers = send_roll_back(newest, version(newest.front()));
-  return !(succeeded(answers) | with_disk_error(answers)).empty();
+  return false;
 }
 
 /// A brick that reports a disk error may have marked its fragment as failed.

@@ -461,6 +461,29 @@ TEST_F(DurabilityTest, ABrickThatAwaitsHealDoesNotKeepTheOthersFromAgreeingAgain
     }));
 }
 
+/// Brick 2 has an earlier object with the same gfid, as after a migration away and back.
+TEST_F(DurabilityTest, AStaleBrickWithAHigherVersionDoesNotPreventTheRollbackOfAChange) {
+  REQUIRE_BRICKS(simulate(9, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    Image earlier = scene.synced[2];
+    earlier.xattrs["trusted.ec.version"][1] = '\1';
+    earlier.xattrs["trusted.ec.synced"].clear();
+    earlier.restore_xattrs(scene.path(2));
+    SimGroup::gate(*scene.graph, 0).after = [](std::string_view name) {
+      return name == "write" ? Errno::notconn : Errno::ok;
+    };
+    scene.fail("write", 1, Errno::notconn);
+    EXPECT_FALSE(scene.client.write(scene.fd, 100, "lost"));
+    scene.stop_client();
+    group.start_all();
+    ASSERT_TRUE(read_anew(group) == scene.content);
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
 // --- Failed syncs -------------------------------------------------------------------------------
 
 TEST_F(DurabilityTest, ABrickThatFailsASyncIsBehind) {
