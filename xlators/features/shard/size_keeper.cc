@@ -305,6 +305,18 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
   }
 }
 
+/// After an interrupted write, the replicas may agree on a larger size than the one that was read.
+/// An extension keeps that size, but a truncation must not.
+Result<Void> SizeKeeper::truncate(const Call& caller, const File& file, std::uint64_t size,
+                                  std::int64_t blocks) {
+  if (size == file.state->stat.size) {
+    TRY_VOID(make_replicas_agree(caller, file));
+    TRY_VOID(refresh(caller, file));
+  }
+  TRY_VOID(set(caller, file, size, blocks));
+  return file.state->stat.size > size ? set(caller, file, size, 0) : Void{};
+}
+
 /// Sends one update for a batch. The reply reveals a truncation by another client.
 Result<Void> SizeKeeper::commit_count(const Call& caller, const File& file, const Count& count) {
   const FileState& state = *file.state;

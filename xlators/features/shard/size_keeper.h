@@ -119,8 +119,9 @@ class SizeKeeper {
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
   /// the size.
   /// errors  notconn: the lock may be lost, and the update may have been applied
-  /// Suspends; cost 1 round trip
-  Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
+  /// Suspends; cost 1 round trip, 2 or 3 if the size stays the same
+  Result<Void> truncate(const Call& caller, const File& file, std::uint64_t size,
+                        std::int64_t blocks);
 
   /// Has the lock released as soon as it has no users.
   static void request_release(FileState& state) {
@@ -138,6 +139,7 @@ class SizeKeeper {
   Result<Void> take(const Call& caller, const File& file);
   Result<Void> add_constant(const Call& caller, const File& file, const Sizes& change);
   Result<Void> make_replicas_agree(const Call& caller, const File& file);
+  Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);
   Result<Void> commit_count(const Call& caller, const File& file, const Count& count);
   Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last);

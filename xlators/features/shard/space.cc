@@ -122,7 +122,7 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   const std::int64_t counted = static_cast<std::int64_t>(state.stat.blocks) + state.refused_blocks;
   const std::int64_t change = std::min(gained + blocks_gained(reply.prestat, reply.poststat, false),
                                        blocks_max(kept) - counted);
-  TRY_VOID(sizes_.set(call, file, op.offset, change));
+  TRY_VOID(sizes_.truncate(call, file, op.offset, change));
   TRY_VOID(sizes_.lower_reach(call, file, last_block(op.offset, file.block_size())));
   state.observe(reply.poststat);
   return PrePostReply{.prestat = before, .poststat = state.stat};

@@ -206,6 +206,28 @@ TEST_F(LostSizeLock, AWriteWithinASizeThatIsInDoubtSettlesThatSize) {
     });
 }
 
+/// The client reads the old size, and the bricks then agree on that of an interrupted write.
+TEST_F(LostSizeLock, ATruncationSetsItsOwnSizeAlthoughAnEarlierOneWasInDoubt) {
+  for (const std::uint64_t wanted : {0U, 4U})
+    with_volume([&] {
+      SimClient user = gated_client();
+      const FdPtr fd = create(user, "log");
+      const char* const key = "trusted.glusterfs.shard.file-size";
+      bool is_settled = false;
+      gate(0).before = gate(1).before = [&](std::string_view fop) {
+        if (fop != Fxattrop::name || std::exchange(is_settled, true)) return Errno::ok;
+        const std::string sizes = Sizes{.size = 100}.encode();
+        EXPECT_EQ(::setxattr(on_brick("log").c_str(), key, sizes.data(), sizes.size(), 0), 0);
+        return Errno::again;
+      };
+      EXPECT_TRUE(user.send(Ftruncate{.fd = fd, .offset = wanted}));
+      gate(0).before = gate(1).before = {};
+      EXPECT_TRUE(is_settled) << wanted;
+      EXPECT_EQ(Sizes::parse(xattr_of(on_brick("log"), key)).value_or(Sizes{.size = 1}).size,
+                wanted);
+    });
+}
+
 TEST_F(LostSizeLock, AWriteDoesNotFailWithTheEagainOfItsSizeUpdate) {
   for_each_race([&](Race& race) {
     const FdPtr log = open(race.user, "log");
