@@ -20,6 +20,7 @@ class Stream final : private write_behind::Outlet {
 
   /// Fills all blocks with `number`. After a failure, no further write is sent. Suspends.
   Result<Void> write(const FdPtr& fd, std::uint64_t number) {
+    fd_ = &fd;
     write_behind::WriteQueue queue(*this, policy_, *fd->inode());
     for (std::size_t block = 0; block < Object::blocks_max; ++block)
       queue.add({}, session_.write_request(fd, block, number));
@@ -31,6 +32,7 @@ class Stream final : private write_behind::Outlet {
  private:
   Result<Write::Reply> write_through(Call&, Write& op) override {
     if (loss_) return std::unexpected(*loss_);
+    op.fd = *fd_;
     return session_.send(op);
   }
   void spawn(Task task) override { writes_.spawn(std::move(task)); }
@@ -45,6 +47,7 @@ class Stream final : private write_behind::Outlet {
   Lane& lane_;
   const write_behind::Policy policy_;
   const Log log_{"stream"};
+  const FdPtr* fd_ = nullptr;  ///< The caller's fd, which Process::usable() may replace.
   std::optional<Error> loss_;
   Nursery writes_;
 };
