@@ -397,15 +397,15 @@ Result<Void> Healer::resolve_gfidless(Call& call, const Loc& place, const Inspec
       !made.empty() && accused(found.witnesses, ChangeType::entry).contains(group_.all() - made);
   for (const std::size_t child : is_only_source ? succeeded(found.answers) - made : ChildSet()) {
     const Iatt& other = found.seen[made.front()]->stat;
-    if (other.is_dir() && found.seen[child]->stat.is_dir() &&
-        is_gone(group_.wind(child, call, Lookup{.loc = Loc::of(group_.inodes().intern(other))})))
-      return resolve_stray(call, child, place, found, made)
-                 ? Result<Void>()
-                 : group_.raise(
-                       Errno::io,
-                       fmt::format(
-                           "{}: a brick's copy of this directory has no gfid and cannot get one",
-                           describe(place)));
+    if (!other.is_dir() || !found.seen[child]->stat.is_dir()) continue;
+    const Lookup look{.loc = Loc::of(group_.inodes().intern(other))};
+    TRY(const auto renamed, unless_gone(group_.wind(child, call, look)));
+    if (renamed) continue;
+    if (resolve_stray(call, child, place, found, made)) return Void{};
+    return group_.raise(
+        Errno::io,
+        fmt::format("{}: cannot set the gfid of this directory on {}; see that brick's log",
+                    describe(place), group_[child].xlator->name()));
   }
   TRY(const bool is_undone, undo_interrupted_mkdir(call, place, found, directory));
   return is_undone ? Void{} : give_gfid(call, place, found, request);

@@ -158,27 +158,50 @@ TEST_F(DisputeTest, HealRemovesADirectoryWhoseMkdirAPowerLossHasInterrupted) {
   });
 }
 
+/// Brick 0 is the source of the parent, and has the directory "x" without a gfid or entries.
+void lose_gfid_on_source(Dispute& d, bool has_entry) {
+  const InodePtr made = make_directory(d.client, d.directory, "x");
+  if (has_entry) make_file(d.client, made, "inner", "precious");
+  GroupTest::settle();
+  Call call;
+  Xlator& source = SimGroup::gate(*d.graph, 0);
+  Unlink entry{.loc = Loc::of(made, "inner")};
+  Rmdir directory{.loc = Loc::of(d.directory, "x")};
+  ASSERT_TRUE((!has_entry || source.fop(call, entry)) && source.fop(call, directory));
+  std::filesystem::create_directory(d.group.path(0) + "/d/x");
+  for (const std::size_t word : {0U, 2U}) {
+    d.blame(0, 1, d.directory, word);
+    if (has_entry) d.blame(1, 0, made, word);
+    for (const std::size_t brick : {0U, 1U}) d.raise_counter(brick, "dirty", d.directory, word);
+  }
+}
+
 TEST_F(DisputeTest, AMkdirIsHealedIfOnlyTheBlamedBrickHasKeptItsGfid) {
   for (const bool has_entry : {false, true})
     with({.bricks = 2}, [&](Dispute& d) {
-      const InodePtr made = make_directory(d.client, d.directory, "x");
-      if (has_entry) make_file(d.client, made, "inner", "precious");
-      GroupTest::settle();
-      Call call;
-      Xlator& source = SimGroup::gate(*d.graph, 0);
-      Unlink entry{.loc = Loc::of(made, "inner")};
-      Rmdir directory{.loc = Loc::of(d.directory, "x")};
-      ASSERT_TRUE((!has_entry || source.fop(call, entry)) && source.fop(call, directory));
-      std::filesystem::create_directory(d.group.path(0) + "/d/x");
-      for (const std::size_t word : {0U, 2U}) {
-        d.blame(0, 1, d.directory, word);
-        if (has_entry) d.blame(1, 0, made, word);
-        for (const std::size_t brick : {0U, 1U}) d.raise_counter(brick, "dirty", d.directory, word);
-      }
+      lose_gfid_on_source(d, has_entry);
       d.expect_clean();
       if (has_entry) {
         EXPECT_EQ(d.on_brick(0, "x/inner"), "precious");
       }
+    });
+}
+
+TEST_F(DisputeTest, AFailedLookupDoesNotCostSuchADirectoryItsEntries) {
+  bool has_failed = true;
+  for (int failing = 0; std::exchange(has_failed, false); ++failing)
+    with({.bricks = 2}, [&](Dispute& d) {
+      lose_gfid_on_source(d, true);
+      int left = failing;
+      SimGroup::gate(*d.graph, 0).before = [&](std::string_view fop) {
+        if (fop != Lookup::name || left-- != 0) return Errno::ok;
+        has_failed = true;
+        return Errno::notconn;
+      };
+      std::ignore = d.client.lookup(d.directory, "x");
+      SimGroup::gate(*d.graph, 0).before = {};
+      heal_all(d.group);
+      EXPECT_EQ(d.on_brick(1, "x/inner"), "precious") << failing;
     });
 }
 
