@@ -97,6 +97,8 @@ Answers<F> send_keeping_file(ChildGroup& group, ChildSet targets, const Answers<
       if (kept) return answers;
       // Nothing is left to keep.
       if (kept.error() == Errno::noent || kept.error() == Errno::stale) return inner();
+      group.log().warning("<gfid:{}> cannot be kept on the bricks that lack its other name: {}",
+                          gfid.text(), describe(kept.error()));
       // Bricks that have merely missed a rename must not stop the others.
       if ((with_last_link(found, trusted) & keepers).empty() &&
           (targets - keepers).size() * 2 > group.size())
