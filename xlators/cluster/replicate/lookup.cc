@@ -210,15 +210,29 @@ bool Replicate::lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) c
          !group_.quorum().is_met(having);
 }
 
-Healed Replicate::heal_name_if_possible(Call& call, const Lookup& op,
-                                        const Answers<Lookup>& answers) {
+bool Replicate::is_missing_on_quorum(const Answers<Lookup>& answers) const {
+  return !group_.quorum().is_met(succeeded(answers)) &&
+         group_.quorum().is_met(without_object(answers));
+}
+
+/// Whether a `trusted` child has an object under the name that a quorum lacks under any name. Every
+/// fop on such an object would report that it is gone.
+/// cost  0, or as GoodReplicas::is_gone(). Suspends.
+bool Replicate::is_unusable(const Call& call, const Answers<Lookup>& answers, ChildSet trusted) {
+  const ChildSet having = succeeded(answers) & trusted;
+  return !having.empty() && is_missing_on_quorum(answers) &&
+         replicas_.is_gone(call, inodes().intern((*answers[having.front()])->stat));
+}
+
+Result<Healed> Replicate::heal_name_if_possible(Call& call, const Lookup& op,
+                                                const Answers<Lookup>& answers) {
   if (!healer_.can_begin()) return Healed::incomplete;
   if ((succeeded(answers) | without_object(answers) | without_gfid(answers)) != group_.up())
     return Healed::incomplete;
-  const Result<Healed> healed =
+  Result<Healed> healed =
       healer_.heal_name(call, op.loc.parent, op.loc.name, HealRequest::read(group_, op.xdata));
   if (!healed) log_.debug("{} is not healed: {}", describe(op.loc), describe(healed.error()));
-  return healed.value_or(Healed::incomplete);
+  return healed;
 }
 
 /// Runs after a gfid split brain was resolved. The operator's command waits until the new replicas
@@ -349,13 +363,15 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   if (differ(op, answers)) {
     const ChildSet having = succeeded(answers);
     had_gfids = same_object(answers, having.front()) != having;
-    const Healed healed = heal_name_if_possible(call, op, answers);
+    const Result<Healed> healed = heal_name_if_possible(call, op, answers);
     if (healed == Healed::split_brain && !has_entry_lock(answers))
       return std::unexpected(name_in_split_brain(op.loc));
     TRY(const ReplicaStates parent, replicas_.look_at_quorum(call, op.loc.parent));
     good_before = assess(parent, {}).data;
     asked_at = replicas_.epoch();
     const Answers<Lookup> before = std::exchange(answers, send_lookup(call, op));
+    if (!healed && healed.error() == Errno::nospc && is_unusable(call, answers, good_before))
+      return std::unexpected(healed.error());
     if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
     if (healed == Healed::healed) fill_restored_file(call, parent, answers);
   } else if (differ_in_nlink(op, answers)) {
@@ -453,8 +469,8 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
     return std::unexpected(absence_error(call, op, answers));
   }
   // A child that was down may still have a removed object, possibly as an anonymous inode.
-  const bool is_gone = !group_.quorum().is_met(having) && group_.quorum().is_met(lacking);
-  if (!op.loc.is_named() && is_gone) return std::unexpected(lookup_error(answers));
+  if (!op.loc.is_named() && is_missing_on_quorum(answers))
+    return std::unexpected(lookup_error(answers));
   // Less than a quorum may all be stale. The root is exempt: it exists everywhere, and a mount
   // needs it first.
   const bool is_root = op.loc.inode && op.loc.inode->is_root();

@@ -249,6 +249,7 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
     else
       TRY_VOID(remove_other_type(call, child, place, other));
   }
+  Result<Healed> outcome = with_object == present ? Healed::clean : Healed::healed;
   for (const std::size_t child : present - with_object) {
     const auto make_at = [&](const Loc& name) {
       return recreate(call, child, name, source, found, with_object);
@@ -262,9 +263,14 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
       }
       TRY_VOID(remove_name(call, child, place, old));
     }
-    TRY_VOID(make_at(place));
+    if (const Result<Void> made = make_at(place); !made) {
+      outcome = std::unexpected(made.error());
+      // A full child must not keep the name from the others, which may form a quorum. Heal does
+      // stop if it has just removed the child's old object, so that only one child loses the name.
+      if (made.error() != Errno::nospc || having.contains(child)) break;
+    }
   }
-  return with_object == present ? Healed::clean : Healed::healed;
+  return outcome;
 }
 
 /// Those outside `authorities` whose object must not be discarded, because no authority has it by

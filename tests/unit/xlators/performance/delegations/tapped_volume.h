@@ -39,7 +39,7 @@ class Tap final : public EveryFopXlator<Tap> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (!AnyOf<F, Ipc, Flush>) ++requests.by_fop[F::name];
     if (AnyOf<F, Open, Opendir, Create>) ++requests.by_fop["release"];
-    if (F::name == failing_fop) return raise(Errno::io);
+    if (F::name == failing_fop) return raise(failure);
     if (on_request) on_request(F::name, op.xdata);
     Result<typename F::Reply> reply = next(call, op);
     if (!reply || !on_reply) return reply;
@@ -50,7 +50,8 @@ class Tap final : public EveryFopXlator<Tap> {
   }
 
   Requests requests;
-  std::string_view failing_fop;  ///< Fails with EIO, and does not reach the brick.
+  std::string_view failing_fop;  ///< Fails with `failure`, and does not reach the brick.
+  Errno failure = Errno::io;
   std::function<void(std::string_view fop, Dict& xdata)> on_request, on_reply;
 };
 

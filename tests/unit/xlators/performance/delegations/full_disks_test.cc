@@ -1,0 +1,72 @@
+// A mkdir reaches too few bricks of a set, and full disks get in the way of the heal of its name.
+#include <functional>
+#include <string>
+
+#include "tapped_volume.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInterface<const char*> {
+ public:
+  /// The disk of brick 1 is full, and the mkdirs lose their connections to brick 2, or to more.
+  void after_mkdirs(const std::function<void(App& app)>& body) {
+    run(GetParam(), [&] {
+      App app = mount("app", "off");
+      const std::size_t last = volume.disperse > 0 ? 3 : 2;
+      for (std::size_t brick = 1; brick <= last; ++brick) {
+        tap(app, brick).failing_fop = Mkdir::name;
+        tap(app, brick).failure = brick == 1 ? Errno::nospc : Errno::notconn;
+      }
+      std::size_t failures = 0;
+      for (const std::string& name : names_)
+        failures += app.attempt(Mkdir{.loc = app.name(name), .mode = 0755}) ? 0 : 1;
+      ASSERT_GT(failures, 0U);
+      for (std::size_t brick = 2; brick <= last; ++brick) tap(app, brick).failing_fop = {};
+      this_fiber::sleep_for(3s);
+      body(app);
+    });
+  }
+  /// Each name is absent, or is a directory in which fops succeed or fail with `allowed`.
+  void expect_usable_or_absent(App& app, Errno allowed) {
+    for (const std::string& name : names_) {
+      const auto expect = [&](const char* fop, const auto& reply) {
+        EXPECT_TRUE(reply || reply.error() == allowed)
+            << fop << " " << name << ": " << describe(reply.error());
+      };
+      const auto found = app.attempt(Lookup{.loc = app.name(name)});
+      if (!found && found.error() == Errno::noent) continue;
+      expect("lookup", found);
+      if (!found) continue;
+      const InodePtr directory = app.inode(found->stat);
+      expect("stat", app.attempt(Stat{.loc = Loc::of(directory)}));
+      expect("opendir", app.attempt(Opendir{.loc = Loc::of(directory)}));
+      for (const std::string& file : names_)
+        expect("create", app.attempt(Create{.loc = Loc::of(directory, file), .mode = 0644}));
+    }
+  }
+
+ private:
+  const Names names_ = {"a", "b", "c", "d"};
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, PartialMkdirTest, testing::Values("replica3", "2x3", "4+2"));
+
+/// On the dispersed volume, more bricks have failed than its redundancy covers.
+TEST_P(PartialMkdirTest, AFullReplicaDoesNotKeepTheDirectoryFromAnother) {
+  after_mkdirs([&](App& app) {
+    expect_usable_or_absent(app, volume.disperse > 0 ? Errno::nospc : Errno::ok);
+  });
+}
+
+TEST_P(PartialMkdirTest, WithTwoFullDisksTheErrorNamesTheCause) {
+  after_mkdirs([&](App& app) {
+    tap(app, 2).failing_fop = Mkdir::name;
+    tap(app, 2).failure = Errno::nospc;
+    expect_usable_or_absent(app, Errno::nospc);
+    for (const std::size_t brick : {1U, 2U}) tap(app, brick).failing_fop = {};
+    expect_usable_or_absent(app, Errno::ok);
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
