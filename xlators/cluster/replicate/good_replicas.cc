@@ -5,6 +5,7 @@
 
 #include "core/process.h"
 #include "core/reached.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
@@ -183,7 +184,7 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
                                          const Dict& more) {
   const InodePtr keep = inode;
   const std::uint64_t asked_at = epoch();
-  Call call{.pid = caller.pid};
+  Call call = generation::own_call_for(caller);
   Lookup op{.loc = Loc::of(inode), .xdata = more};
   request(op.xdata);
   // An unlinked file may still be open.
@@ -255,7 +256,7 @@ bool GoodReplicas::is_gone(const Call& caller, const InodePtr& inode) {
   constexpr int looks_max = 10;
   constexpr Nanos pause = std::chrono::milliseconds(20);
   const InodePtr keep = inode;
-  Call call{.pid = caller.pid};
+  Call call = generation::own_call_for(caller);
   Lookup op{.loc = Loc::of(inode)};
   op.xdata.set_int(keys::unlinked_lookup, 1);
   for (int look = 0; look < looks_max; ++look) {

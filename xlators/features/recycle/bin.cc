@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/superseded.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -36,8 +37,11 @@ std::size_t add_hidden_part(const FullRecord& record, Dict& xattrs) {
 
 }  // namespace
 
-Call Bin::own_call() const {
-  return caller_flags::for_housekeeping({.pid = pid_, .time = owner_.lane().wall_time()});
+Call Bin::own_call(const Call& caller) const {
+  return caller_flags::for_housekeeping(
+      {.pid = pid_,
+       .time_flags = caller.time_flags & generation::repeats_change_flag,
+       .time = owner_.lane().wall_time()});
 }
 
 /// The volume's create masks and forced modes also apply to the bin's objects.
@@ -85,12 +89,12 @@ Result<InodePtr> Bin::make_directory(Call call, const Loc& name, std::uint32_t m
   return owner_.inodes().intern(*stat);
 }
 
-Result<InodePtr> Bin::user_directory(std::uint32_t uid, std::uint32_t gid) {
-  Call call = own_call();
+Result<InodePtr> Bin::user_directory(const Call& user) {
+  Call call = own_call(user);
   TRY(const InodePtr root, make_directory(call, Loc::of(owner_.inodes().root(), root_name), 0755));
-  call.uid = uid;
-  call.gid = gid;
-  return make_directory(call, Loc::of(root, std::to_string(uid)), 0700);
+  call.uid = user.uid;
+  call.gid = user.gid;
+  return make_directory(call, Loc::of(root, std::to_string(user.uid)), 0700);
 }
 
 Result<InodePtr> Bin::current_directory(const Call& caller) {
@@ -103,8 +107,8 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
   if (InodePtr directory = cached()) return directory;
   const std::lock_guard lock(making_);
   if (InodePtr directory = cached()) return directory;
-  TRY(const InodePtr parent, user_directory(caller.uid, caller.gid));
-  Call call = own_call();
+  TRY(const InodePtr parent, user_directory(caller));
+  Call call = own_call(caller);
   call.uid = caller.uid;
   call.gid = caller.gid;
   Result<InodePtr> made = fail(Errno::notconn);
@@ -117,10 +121,10 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
 }
 
 /// A record belongs to root, so that the user can read it but not change it.
-Result<Void> Bin::make_record(const Loc& name, const FullRecord& record) {
+Result<Void> Bin::make_record(const Call& caller, const Loc& name, const FullRecord& record) {
   constexpr std::size_t xattr_bytes_max = 2000;  // ext4 has 4 KiB for all xattrs of a file
   constexpr std::uint32_t mode = 0444;
-  const FileClient own = files();
+  const FileClient own = FileClient::below(owner_, own_call(caller));
   Dict xdata;
   xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
   const std::string bytes = record.open.encode();
@@ -145,7 +149,7 @@ Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const FullRe
     TRY(InodePtr directory, current_directory(caller));
     Loc name = Loc::of(std::move(directory), entry.text());
     set_salt(name.name, attempt);
-    const Result<Void> made = make_record(name, record);
+    const Result<Void> made = make_record(caller, name, record);
     if (made) return name;
     if (is_gone(made.error())) forget(caller);
     if (attempt == name_attempts || !(is_gone(made.error()) || made.error() == Errno::notconn))

@@ -28,7 +28,7 @@ class Bin {
 
   /// Returns the user's directory, which is created if necessary.
   /// errors  perm: something else has the name of the bin · those of the child
-  Result<InodePtr> user_directory(std::uint32_t uid, std::uint32_t gid);
+  Result<InodePtr> user_directory(const Call& user);
   /// Returns the directory for what this client deletes for the caller in this hour.
   /// cost  0; once an hour 2 lookups and a mkdir
   Result<InodePtr> current_directory(const Call& caller);
@@ -43,7 +43,7 @@ class Bin {
   /// Removes a name from the bin.
   Result<Void> remove(const Loc& name, Dict xdata = {});
 
-  Call own_call() const;
+  Call own_call(const Call& caller = {}) const;
   FileClient files() const { return FileClient::below(owner_, own_call()); }
 
  private:
@@ -52,7 +52,7 @@ class Bin {
     InodePtr directory;
   };
   Result<InodePtr> make_directory(Call call, const Loc& name, std::uint32_t mode);
-  Result<Void> make_record(const Loc& name, const FullRecord& record);
+  Result<Void> make_record(const Call& caller, const Loc& name, const FullRecord& record);
   Result<Void> set_mode(const Iatt& stat, std::uint32_t mode);
 
   Xlator& owner_;

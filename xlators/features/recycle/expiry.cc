@@ -76,7 +76,7 @@ Result<Void> Expiry::pass() {
 
 Result<Void> Expiry::expire_by_age(std::uint32_t days) {
   // With root-squash, a client would create these directories for the anonymous user.
-  TRY_VOID(bin_.user_directory(0, 0));
+  TRY_VOID(bin_.user_directory(bin_.own_call()));
   const auto first_kept = [&] {
     const std::int64_t now = owner_.lane().wall_time().sec / seconds_per_hour;
     return days == 0 ? INT64_MAX : now - 24 * std::int64_t{days};

@@ -65,36 +65,42 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
 }
 
 /// An interrupted rename can leave both names in a replica or disperse set.
-Result<Void> finish_rename(Xlator& self, const Record& record, const Loc& old_name) {
-  TRY(const bool has_both, is_in_place(self, record, old_name));
+Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const Loc& old_name) {
+  TRY(const bool has_both, is_in_place(self, record, old_name, generation::repeats_change_flag));
   if (!has_both) return Void{};
   reached("delegations: an interrupted logged rename has left both names");
   Unlink unlink{.loc = old_name};
   unlink.xdata.set_gfid(expected_key, record.object);
   unlink.xdata.set_int(recycle::bypass_key, 1);
-  Call call = record.call;
   TRY_VOID(self.next(call, unlink));
   return Void{};
 }
 
 Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_repeated) {
+  Call call = record.call;
   if (is_repeated) {
-    TRY(const bool has_new_name, is_in_place(self, record, op.to));
-    if (has_new_name) return finish_rename(self, record, op.from);
+    call.time_flags |= generation::repeats_change_flag;
+    TRY(const bool has_new_name, is_in_place(self, record, op.to, generation::repeats_change_flag));
+    if (has_new_name) return finish_rename(self, call, record, op.from);
   }
   op.xdata.set_gfid(expected_key, record.object);
   op.xdata.set_gfid(replace_condition::key, record.replaced);
-  Call call = record.call;
   TRY_VOID(self.next(call, op));
   return Void{};
 }
 
 template <class F>
 Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
-  const std::uint32_t flags = is_repeated && NewEntry<F> ? generation::repeats_creation_flag : 0;
+  // An outdated graph cannot tell whether a directory is empty.
+  const std::uint32_t flags =
+      is_repeated && !std::same_as<F, Rmdir> ? generation::repeats_change_flag : 0;
   bool is_done = false;
   if (is_repeated && !std::same_as<F, Setattr>) {
-    TRY(const bool exists, is_in_place(self, record, op.loc, flags));
+    TRY(bool exists, is_in_place(self, record, op.loc, flags));
+    // Nor can it tell a file that is removed from one that has migrated.
+    if (!exists && std::same_as<F, Unlink>) {
+      TRY(exists, is_in_place(self, record, op.loc));
+    }
     is_done = exists == NewEntry<F>;
   }
   Call call = record.call;

@@ -1,0 +1,120 @@
+// A brick restarts with a newer volfile while a client switches graphs. The old graph is outdated
+// when it reconnects, and must still deliver the changes that it has acknowledged.
+#include <filesystem>
+#include <functional>
+#include <string>
+
+#include "volume_test.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+class OutdatedGraphTest : public VolumeTest, public testing::WithParamInterface<const char*> {
+ public:
+  /// `writer` has a write delegation of the directory d. Its files a to f contain their names.
+  void with_writer(const std::function<void(App& writer)>& body) {
+    adapt_brick = [&](GraphSpec& spec) { spec.back().options["ashlar.generation"] = generation_; };
+    adapt_client = [&](GraphSpec& spec) {
+      for (XlatorSpec& one : spec) {
+        if (one.type != "protocol/client") continue;
+        one.options["ashlar.generation"] = generation_;
+        one.options["ashlar.reconnect-wait"] = "0";
+        one.options["ashlar.is-switching"] = one.options["ashlar.keeps-sets"] = "on";
+      }
+    };
+    run(GetParam(), [&] {
+      App writer = mount("writer", "write");
+      directory_ = writer.mkdir(writer.name("d"));
+      for (const char* name : {"a", "b", "c", "d", "e", "f"}) writer.create(in_d(name), name);
+      this_fiber::sleep_for(10s);
+      // An idle client reads the directory's size from the bricks again, and renews its lease.
+      for (int i = 0; i < 2; ++i) writer.send(Stat{.loc = Loc::of(directory_)});
+      this_fiber::sleep_for(2 * round_trip);
+      body(writer);
+      directory_ = {};
+    });
+  }
+  Loc in_d(const std::string& name) const { return Loc::of(directory_, name); }
+  void restart_bricks(const std::function<void()>& meanwhile = {}) {
+    for (const Brick& brick : volume.bricks) network.cut(brick.host + "@writer");
+    for (std::size_t i = 0; i < volume.bricks.size(); ++i) stop_brick(i);
+    if (meanwhile) meanwhile();
+    generation_ = "2-b";
+    for (std::size_t i = 0; i < volume.bricks.size(); ++i) start_brick(i);
+    this_fiber::sleep_for(70s);
+  }
+
+ private:
+  std::string generation_ = "1-a";
+  InodePtr directory_;
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, OutdatedGraphTest, testing::Values("1", "3", "2x3", "4+2"));
+
+TEST_P(OutdatedGraphTest, DeliversItsLoggedChanges) {
+  with_writer([&](App& writer) {
+    const Nanos began = lane.now();
+    writer.chmod(writer.inode(writer.send(Lookup{.loc = in_d("e")}).stat), 0600);
+    writer.send(Rename{.from = in_d("a"), .to = in_d("renamed")});
+    writer.send(Rename{.from = in_d("b"), .to = in_d("c")});
+    writer.send(Unlink{.loc = in_d("d")});
+    writer.create(in_d("new"), "new");
+    writer.mkdir(in_d("sub"));
+    ASSERT_EQ(lane.now(), began);
+    restart_bricks();
+    EXPECT_EQ(counter(writer, "failed-changes"), 0U);
+    EXPECT_EQ(writer.error_of("absent"), Errno::notconn);
+    App other = mount("other", "off");
+    ASSERT_EQ(other.names("d"), (std::vector<std::string>{"c", "e", "f", "new", "renamed", "sub"}));
+    EXPECT_EQ(other.read("d/renamed") + other.read("d/c") + other.read("d/new"), "abnew");
+    EXPECT_EQ(other.stat("d/e").mode & 0777, 0600U);
+  });
+}
+
+TEST_P(OutdatedGraphTest, DeliversADeletionIntoTheRecycleBin) {
+  volume.options["features.recycle-days"] = "7";
+  with_writer([&](App& writer) {
+    ASSERT_EQ(time_of([&] { writer.send(Unlink{.loc = in_d("a")}); }), 0s);
+    restart_bricks();
+    EXPECT_EQ(counter(writer, "failed-changes"), 0U);
+    App other = mount("other", "off");
+    EXPECT_EQ(other.error_of("d/a"), Errno::noent);
+    std::string kept;
+    other.walk(other.at(".recycle-bin").inode, [&](const Loc& loc, const Iatt& stat) {
+      if (stat.is_regular()) kept += other.read(loc);
+    });
+    EXPECT_EQ(kept, "a");
+  });
+}
+
+TEST_P(OutdatedGraphTest, DeliversTheWritesOfAnOpenFile) {
+  with_writer([&](App& writer) {
+    const FdPtr fd = writer.send(Open{.loc = writer.at("d/a"), .flags = O_RDWR}).fd;
+    if (volume.bricks.size() == 6)
+      for (const std::size_t stale : {0U, 3U}) stop_brick(stale);
+    writer.write(fd, "first");
+    writer.send(Fsync{.fd = fd});
+    this_fiber::sleep_for(3s);
+    restart_bricks();
+    writer.write(fd, "second");
+    writer.send(Fsync{.fd = fd});
+    EXPECT_EQ(mount("other", "off").read("d/a"), "second");
+  });
+}
+
+/// The files may have migrated to a brick that the graph does not have.
+TEST_P(OutdatedGraphTest, ReportsTheChangesOfFilesThatItCannotFind) {
+  with_writer([&](App& writer) {
+    writer.send(Unlink{.loc = in_d("a")});
+    writer.send(Rename{.from = in_d("b"), .to = in_d("c")});
+    restart_bricks([&] {
+      for (const Brick& brick : volume.bricks)
+        for (const char* path : {"/d/a", "/d/b"}) std::filesystem::remove(brick.path + path);
+    });
+    this_fiber::sleep_for(70s);
+    EXPECT_EQ(counter(writer, "failed-changes"), 2U);
+    EXPECT_EQ(mount("other", "off").read("d/c"), "c");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar::delegation_test
