@@ -210,18 +210,18 @@ bool Replicate::lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) c
          !group_.quorum().is_met(having);
 }
 
-bool Replicate::is_missing_on_quorum(const Answers<Lookup>& answers) const {
-  return !group_.quorum().is_met(succeeded(answers)) &&
-         group_.quorum().is_met(without_object(answers));
-}
-
-/// Whether a `trusted` child has an object under the name that a quorum lacks under any name. Every
-/// fop on such an object would report that it is gone.
+/// Whether the name leads to the remains of a failed creation, which a quorum of `trusted` children
+/// lacks under any name. Every fop on that object would report that it is gone. A linkto file does
+/// not count, because its lookup is all that distribute needs.
 /// cost  0, or as GoodReplicas::is_gone(). Suspends.
-bool Replicate::is_unusable(const Call& call, const Answers<Lookup>& answers, ChildSet trusted) {
-  const ChildSet having = succeeded(answers) & trusted;
-  return !having.empty() && is_missing_on_quorum(answers) &&
-         replicas_.is_gone(call, inodes().intern((*answers[having.front()])->stat));
+bool Replicate::is_failed_creation(const Call& call, const Answers<Lookup>& answers,
+                                   ChildSet trusted) {
+  const ChildSet having = succeeded(answers);
+  if (having.empty() || group_.quorum().is_met(having) ||
+      !group_.quorum().is_met(without_object(answers) & trusted))
+    return false;
+  const Iatt& stat = (*answers[having.front()])->stat;
+  return stat.mode != (S_IFREG | S_ISVTX) && replicas_.is_gone(call, inodes().intern(stat));
 }
 
 Result<Healed> Replicate::heal_name_if_possible(Call& call, const Lookup& op,
@@ -370,8 +370,9 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     good_before = assess(parent, {}).data;
     asked_at = replicas_.epoch();
     const Answers<Lookup> before = std::exchange(answers, send_lookup(call, op));
-    if (!healed && healed.error() == Errno::nospc && is_unusable(call, answers, good_before))
-      return std::unexpected(healed.error());
+    if (!healed && healed.error() == Errno::nospc && is_failed_creation(call, answers, good_before))
+      return op.xdata.contains(lookup_keys::for_certain) ? std::unexpected(healed.error())
+                                                         : raise(Errno::noent);
     if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
     if (healed == Healed::healed) fill_restored_file(call, parent, answers);
   } else if (differ_in_nlink(op, answers)) {
@@ -469,8 +470,8 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
     return std::unexpected(absence_error(call, op, answers));
   }
   // A child that was down may still have a removed object, possibly as an anonymous inode.
-  if (!op.loc.is_named() && is_missing_on_quorum(answers))
-    return std::unexpected(lookup_error(answers));
+  const bool is_gone = !group_.quorum().is_met(having) && group_.quorum().is_met(lacking);
+  if (!op.loc.is_named() && is_gone) return std::unexpected(lookup_error(answers));
   // Less than a quorum may all be stale. The root is exempt: it exists everywhere, and a mount
   // needs it first.
   const bool is_root = op.loc.inode && op.loc.inode->is_root();

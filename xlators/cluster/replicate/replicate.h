@@ -146,8 +146,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   bool differ(const Lookup& op, const Answers<Lookup>& answers) const;
   bool lacks_quorum(const Lookup& op, const Answers<Lookup>& answers) const;
   std::uint32_t heal_other_names(const Call& call, const Answers<Lookup>& answers);
-  bool is_missing_on_quorum(const Answers<Lookup>& answers) const;
-  bool is_unusable(const Call& call, const Answers<Lookup>& answers, ChildSet trusted);
+  bool is_failed_creation(const Call& call, const Answers<Lookup>& answers, ChildSet trusted);
   Result<Healed> heal_name_if_possible(Call& call, const Lookup& op,
                                        const Answers<Lookup>& answers);
   void finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply);

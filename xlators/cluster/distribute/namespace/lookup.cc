@@ -104,9 +104,7 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
         TRY(const bool is_current, missed_in_range(call, loc, hashed, *range, answer.error()));
         return Place{.hashed = hashed, .has_stale_layout = !is_current};
       }
-      // With ENOSPC, the subvolume cannot heal its copy of the name. Another may have the object.
-      if (code != Errno::noent && code != Errno::notconn && code != Errno::nodata &&
-          code != Errno::nospc)
+      if (code != Errno::noent && code != Errno::notconn && code != Errno::nodata)
         return std::unexpected(std::move(answer).error());
     } else if (phase_of(answer->stat) == Phase::linkto) {
       TRY(Place place, follow(call, loc, hashed, xdata));

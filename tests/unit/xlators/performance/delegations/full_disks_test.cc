@@ -18,10 +18,9 @@ class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInter
         tap(app, brick).failing_fop = Mkdir::name;
         tap(app, brick).failure = brick == 1 ? Errno::nospc : Errno::notconn;
       }
-      std::size_t failures = 0;
       for (const std::string& name : names_)
-        failures += app.attempt(Mkdir{.loc = app.name(name), .mode = 0755}) ? 0 : 1;
-      ASSERT_GT(failures, 0U);
+        if (app.attempt(Mkdir{.loc = app.name(name), .mode = 0755})) made.push_back(name);
+      ASSERT_LT(made.size(), names_.size());
       for (std::size_t brick = 2; brick <= last; ++brick) tap(app, brick).failing_fop = {};
       this_fiber::sleep_for(3s);
       body(app);
@@ -46,6 +45,8 @@ class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInter
     }
   }
 
+  Names made;
+
  private:
   const Names names_ = {"a", "b", "c", "d"};
 };
@@ -58,13 +59,32 @@ TEST_P(PartialMkdirTest, AFullReplicaDoesNotKeepTheDirectoryFromAnother) {
   });
 }
 
-TEST_P(PartialMkdirTest, WithTwoFullDisksTheErrorNamesTheCause) {
+TEST_P(PartialMkdirTest, WithTwoFullDisksNoLookupReturnsAnUnusableDirectory) {
   after_mkdirs([&](App& app) {
     tap(app, 2).failing_fop = Mkdir::name;
     tap(app, 2).failure = Errno::nospc;
     expect_usable_or_absent(app, Errno::nospc);
     for (const std::size_t brick : {1U, 2U}) tap(app, brick).failing_fop = {};
     expect_usable_or_absent(app, Errno::ok);
+  });
+}
+
+using FullSetTest = PartialMkdirTest;
+INSTANTIATE_TEST_SUITE_P(Layouts, FullSetTest, testing::Values("2x3"));
+
+TEST_P(FullSetTest, ADirectoryWhoseMkdirHasSucceededCanBeRemoved) {
+  after_mkdirs([&](App& app) {
+    tap(app, 2).failing_fop = Mkdir::name;
+    tap(app, 2).failure = Errno::nospc;
+    ASSERT_FALSE(made.empty());
+    for (const std::string& name : made) {
+      app.send(Rmdir{.loc = app.name(name)});
+      EXPECT_EQ(app.error_of(name), Errno::noent);
+    }
+    for (const std::size_t brick : {1U, 2U}) tap(app, brick).failing_fop = {};
+    for (const std::string& name : made) EXPECT_EQ(app.error_of(name), Errno::noent);
+    for (const DirEntry& entry : app.list(app.root()))
+      EXPECT_EQ(std::ranges::count(made, entry.name), 0);
   });
 }
 
