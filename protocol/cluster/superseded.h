@@ -13,13 +13,22 @@ inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
 /// The option of protocol/client that it sets after a failed switch, for each brick that has left.
 inline constexpr std::string_view has_left_option = "ashlar.has-left";
 
-/// In Call::time_flags: the caller repeats a change that it has acknowledged, and an outdated graph
-/// answers its lookups. Such a lookup can miss a file that has migrated to a new brick.
-inline constexpr std::uint32_t repeats_change_flag = 1U << 30;
+/// In Call::time_flags: the caller repeats a creation, or another change, that it has acknowledged.
+/// An outdated graph answers its lookups, although they miss the files on a new brick.
+inline constexpr std::uint32_t repeats_creation_flag = 1U << 30, repeats_change_flag = 1U << 23;
+inline constexpr std::uint32_t repeat_flags = repeats_creation_flag | repeats_change_flag;
+
+/// The call for a lookup that confirms damage before its repair. To an outdated graph, the range of
+/// a new brick or a linkto file that points there looks like damage, so it fails the lookup.
+/// Only a creation goes on, because the file's data would otherwise be lost.
+inline Call before_repair(Call call) {
+  call.time_flags &= ~repeats_change_flag;
+  return call;
+}
 
 /// The call with which a cluster translator examines its bricks, as root, on behalf of `caller`.
 inline Call own_call_for(const Call& caller) {
-  return {.pid = caller.pid, .time_flags = caller.time_flags & repeats_change_flag};
+  return {.pid = caller.pid, .time_flags = caller.time_flags & repeat_flags};
 }
 
 }  // namespace ashlar::generation

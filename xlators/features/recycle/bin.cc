@@ -38,10 +38,9 @@ std::size_t add_hidden_part(const FullRecord& record, Dict& xattrs) {
 }  // namespace
 
 Call Bin::own_call(const Call& caller) const {
-  return caller_flags::for_housekeeping(
-      {.pid = pid_,
-       .time_flags = caller.time_flags & generation::repeats_change_flag,
-       .time = owner_.lane().wall_time()});
+  return caller_flags::for_housekeeping({.pid = pid_,
+                                         .time_flags = caller.time_flags & generation::repeat_flags,
+                                         .time = owner_.lane().wall_time()});
 }
 
 /// The volume's create masks and forced modes also apply to the bin's objects.

@@ -91,9 +91,10 @@ Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_r
 
 template <class F>
 Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
+  constexpr std::uint32_t flag =
+      NewEntry<F> ? generation::repeats_creation_flag : generation::repeats_change_flag;
   // An outdated graph cannot tell whether a directory is empty.
-  const std::uint32_t flags =
-      is_repeated && !std::same_as<F, Rmdir> ? generation::repeats_change_flag : 0;
+  const std::uint32_t flags = is_repeated && !std::same_as<F, Rmdir> ? flag : 0;
   bool is_done = false;
   if (is_repeated && !std::same_as<F, Setattr>) {
     TRY(bool exists, is_in_place(self, record, op.loc, flags));

@@ -274,8 +274,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
     // The file may have migrated to a brick that this graph does not have.
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
-      if (is_outdated_ && (call.time_flags & generation::repeats_change_flag) == 0)
-        return outdated();
+      if (is_outdated_ && (call.time_flags & generation::repeat_flags) == 0) return outdated();
     // Other clients no longer change the names on a brick that has left the volume.
     if constexpr (std::same_as<F, Lookup>)
       if (options_.has_left && op.loc.is_named()) return outdated();

@@ -1,5 +1,7 @@
 // A brick restarts with a newer volfile while a client switches graphs. The old graph is outdated
 // when it reconnects, and must still deliver the changes that it has acknowledged.
+#include <sys/xattr.h>
+
 #include <filesystem>
 #include <functional>
 #include <string>
@@ -113,6 +115,44 @@ TEST_P(OutdatedGraphTest, ReportsTheChangesOfFilesThatItCannotFind) {
     this_fiber::sleep_for(70s);
     EXPECT_EQ(counter(writer, "failed-changes"), 2U);
     EXPECT_EQ(mount("other", "off").read("d/c"), "c");
+  });
+}
+
+using OutdatedDistributeTest = OutdatedGraphTest;
+INSTANTIATE_TEST_SUITE_P(Layouts, OutdatedDistributeTest, testing::Values("3"));
+
+/// A rebalance has given all ranges to new bricks, where another client may have taken the name.
+TEST_P(OutdatedDistributeTest, ARenameDoesNotTakeBackTheRangeOfANewBrick) {
+  with_writer([&](App& writer) {
+    constexpr const char* key = "trusted.glusterfs.dht";
+    const std::string empty_range(16, '\0');
+    writer.send(Rename{.from = in_d("a"), .to = in_d("taken")});
+    restart_bricks([&] {
+      for (const Brick& brick : volume.bricks)
+        ASSERT_EQ(::setxattr((brick.path + "/d").c_str(), key, empty_range.data(), 16, 0), 0);
+    });
+    EXPECT_EQ(counter(writer, "failed-changes"), 1U);
+    for (const Brick& brick : volume.bricks) {
+      std::string range(16, 'x');
+      ASSERT_EQ(::getxattr((brick.path + "/d").c_str(), key, range.data(), range.size()), 16);
+      EXPECT_EQ(range, empty_range);
+    }
+  });
+}
+
+TEST_P(OutdatedDistributeTest, ALinktoFileThatPointsToANewBrickStays) {
+  with_writer([&](App& writer) {
+    std::string path;
+    for (const Brick& brick : volume.bricks)
+      if (std::filesystem::exists(brick.path + "/d/b")) path = brick.path + "/d/b";
+    writer.send(Rename{.from = in_d("a"), .to = in_d("b")});
+    restart_bricks([&] {
+      std::filesystem::resize_file(path, 0);
+      ASSERT_EQ(::chmod(path.c_str(), S_ISVTX), 0);
+      ASSERT_EQ(::setxattr(path.c_str(), "trusted.glusterfs.dht.linkto", "v-client-3", 11, 0), 0);
+    });
+    EXPECT_EQ(counter(writer, "failed-changes"), 1U);
+    EXPECT_TRUE(std::filesystem::exists(path));
   });
 }
 
