@@ -274,7 +274,7 @@ Result<bool> Removals::check_watched(const Gfid& file, const Watched& watched) {
   if (base)
     TRY_VOID(write_marker(call, file, watched.block_size, watched.size));
   else
-    TRY_VOID(store_.remove(call, file, 1, last_block(watched.size, watched.block_size), at_once_));
+    TRY_VOID(store_.remove_all(call, file, last_block(watched.size, watched.block_size), at_once_));
   return true;
 }
 
@@ -319,7 +319,7 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
     if (base->nlink == 0 || now - since < marker_age_max) return false;
   } else {
     const std::uint64_t last = last_block(marker->sizes.size, marker->block_size);
-    if (last > 0) TRY_VOID(store_.remove(call, file, 1, last, at_once_));
+    TRY_VOID(store_.remove_all(call, file, last, at_once_));
     ++removed_files_;
   }
   Unlink op{.loc = loc};

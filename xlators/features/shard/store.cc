@@ -191,6 +191,19 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
   return blocks;
 }
 
+/// With a single subvolume, the unlinks make no lookups, and so do not confirm that a missing shard
+/// stays missing. That depends on the replicas of the directory, so one lookup serves for all.
+Result<Void> Store::remove_all(const Call& caller, const Gfid& file, std::uint64_t last,
+                               std::uint64_t at_once) {
+  if (last == 0) return Void{};
+  TRY_VOID(remove(caller, file, 1, last, at_once));
+  Lookup look{.loc = Loc::of(directory(), shard_name(file, last))};
+  look.xdata.set_int(lookup_keys::for_certain, 1);
+  TRY(const auto found, files(caller).find(std::move(look)));
+  if (found) return fail(Errno::again, owner_.name(), "a shard has come back after its removal");
+  return Void{};
+}
+
 Result<Void> Store::make_directory(const Call& caller, const InodePtr& parent,
                                    std::string_view name, const Gfid& gfid) {
   Mkdir op{.loc = Loc::of(parent, name), .mode = 0755};

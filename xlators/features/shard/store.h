@@ -54,6 +54,11 @@ class Store {
   /// units of 512 bytes. Suspends; cost 2 round trips for each, `at_once` in parallel
   Result<std::uint64_t> remove(const Call& caller, const Gfid& file, std::uint64_t first,
                                std::uint64_t last, std::uint64_t at_once);
+  /// Removes the shards up to `last` of a file that is gone.
+  /// Suspends; cost as remove(), and a lookup
+  /// errors  notconn: heal may still bring a shard back from a brick that is down
+  Result<Void> remove_all(const Call& caller, const Gfid& file, std::uint64_t last,
+                          std::uint64_t at_once);
   /// The indexes from `first` to `last` for which the file may have a shard.
   /// Suspends; cost 0, or for a very long file a listing of all shards
   Result<std::vector<std::uint64_t>> candidates(const Call& caller, const Gfid& file,

@@ -1,4 +1,6 @@
 // Read delegations on a sharded volume.
+#include <algorithm>
+#include <filesystem>
 #include <string>
 
 #include "tapped_volume.h"
@@ -110,6 +112,40 @@ TEST_P(ShardedTest, TheSizeInTheReplyToASetattrIsNotCached) {
     holder.send(Rename{.from = from, .to = holder.name("d/moved")});
     holder.chmod(from.inode, 0600);
     EXPECT_EQ(holder.stat("d/moved").size, 2 * block + 1);
+  });
+}
+
+using ShardRemovalTest = ShardedTest;
+INSTANTIATE_TEST_SUITE_P(Layouts, ShardRemovalTest, testing::Values("replica3"));
+
+TEST_P(ShardRemovalTest, AShardThatOnlyAnAbsentBrickHasIsRemovedAfterItsReturn) {
+  volume.options["performance.write-behind"] = "off";
+  share([&](App&, App& app) {
+    write_at(app, "d/f4", block, "creates the directory of the shards");
+    app.send(Unlink{.loc = app.name("d/f4")});
+    app.send(Truncate{.loc = app.at("d/f0"), .offset = 3 * block});
+    this_fiber::sleep_for(10s);
+    const std::string shard = "/.shard/" + app.stat("d/f0").gfid.text() + ".1";
+    const auto has_shard = [&](const Brick& brick) {
+      return std::filesystem::exists(brick.path + shard);
+    };
+    for (const std::size_t brick : {0U, 1U}) {
+      tap(app, brick).failing_fop = Mknod::name;
+      tap(app, brick).failure = Errno::notconn;
+    }
+    FdPtr fd = app.send(Open{.loc = app.at("d/f0"), .flags = O_WRONLY}).fd;
+    ASSERT_FALSE(
+        app.attempt(Write{.fd = fd, .offset = block, .data = Payload(IoBuf::copy_of("x"))}));
+    fd = {};
+    stop_brick(2);
+    ASSERT_TRUE(has_shard(volume.bricks[2]));
+    for (const std::size_t brick : {0U, 1U}) tap(app, brick).failing_fop = {};
+    this_fiber::sleep_for(5s);
+    app.send(Unlink{.loc = app.name("d/f0")});
+    this_fiber::sleep_for(20s);
+    start_brick(2);
+    this_fiber::sleep_for(600s);
+    EXPECT_TRUE(std::ranges::none_of(volume.bricks, has_shard));
   });
 }
 
