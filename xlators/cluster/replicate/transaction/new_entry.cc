@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 #include "core/reached.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery_keys.h"
 
@@ -32,6 +33,19 @@ ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, Child
   op.xdata.set_int(recovery_keys::skip_sync, 1);
   Call own{.pid = caller.pid};
   return succeeded(group.wind_all(having, own, op));
+}
+
+Result<Void> check_linked_file(Group& group, const Call& caller, const Link& op, ChildSet members) {
+  if (members == group.all() || members.size() < 2) return Void{};
+  Call own = generation::own_call_for(caller);
+  Lookup look{.loc = Loc::of(op.from.inode)};
+  look.xdata.set_int(keys::unlinked_lookup, 1);
+  const Answers<Lookup> answers = group.wind_all(members, own, look);
+  if (succeeded(answers).empty() || group.quorum().is_met(members - without_object(answers)))
+    return Void{};
+  return group.raise(
+      Errno::notconn,
+      "too few of the reachable bricks have this file; start the bricks that are down");
 }
 
 void keep_old_link(Group& group, const Rename& op, const Answers<Rename>& answers, ChildSet done) {

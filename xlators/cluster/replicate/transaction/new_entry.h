@@ -19,6 +19,12 @@ Dict keeping_name_index(const Inode& object, Dict xdata = {});
 ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, ChildSet having,
                        ChildSet lacking);
 
+/// While a child takes no part, checks that enough `members` have the file of a new link. Otherwise
+/// the link would fail on some of them, and heal would complete it later.
+/// cost  0, or 1 round trip. Suspends.
+/// errors  notconn: too few have it
+Result<Void> check_linked_file(Group& group, const Call& caller, const Link& op, ChildSet members);
+
 /// After a rename that failed although `done` carried it out: if the file has several names, gives
 /// it its old name again there. Heal decides each name by itself, and can undo the new name while
 /// it removes the old one. It prevents that only for a file's last name, because any other looks as

@@ -262,6 +262,7 @@ class Transaction {
 
   Result<Reply> change() {
     if constexpr (AnyOf<F, Rename, Unlink>) TRY_VOID(check_replaced_name());
+    if constexpr (std::same_as<F, Link>) TRY_VOID(check_linked_file(group_, call_, op_, members()));
     agree_on_members();
     for (auto& ref : refs_)
       if (ref.uses_changelog) {

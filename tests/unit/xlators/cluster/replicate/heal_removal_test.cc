@@ -396,5 +396,25 @@ TEST_F(HealRemovalTest, ACopyThatIsMadeAgainKnowsWhoIsBehind) {
   });
 }
 
+/// Heal would complete each such link. Every retry of a deletion into the recycle bin makes one.
+TEST_F(HealRemovalTest, ALinkToAFileThatTooFewReachableBricksHaveChangesNothing) {
+  with_three_bricks([&](GroupClient& client) {
+    make_file(client, "f", "old");
+    InodePtr file;
+    while_away(0, [&] {
+      ASSERT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
+      make_file(client, "f", "new");
+      file = named(client, "f").inode;
+    });
+    while_away(2, [&] {
+      EXPECT_FALSE(
+          client.send(Link{.from = Loc::of(file), .to = Loc::of(graph->inodes().root(), "g")}));
+    });
+    heal_all(*group);
+    EXPECT_FALSE(client.lookup("g"));
+    expect_content(client, "f", "new", "new", false);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar
