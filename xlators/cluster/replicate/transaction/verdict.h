@@ -36,6 +36,10 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
   }
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
+  // The change cannot be rolled back on a child that was lost, whatever kept the others from it.
+  if (EntryWriteOrPut<F> && !failed_with(answers, Errno::notconn).empty() &&
+      (error == Errno::nospc || error == Errno::dquot || error == Errno::rofs))
+    return group.raise(Errno::notconn, describe_answers(group, answers));
   const bool is_denied = error == Errno::acces || error == Errno::perm;
   if (is_denied || std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
     return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));

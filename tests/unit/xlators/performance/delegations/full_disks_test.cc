@@ -1,6 +1,7 @@
 // A mkdir reaches too few bricks of a set, and full disks get in the way of the heal of its name.
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "tapped_volume.h"
 
@@ -18,8 +19,13 @@ class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInter
         tap(app, brick).failing_fop = Mkdir::name;
         tap(app, brick).failure = brick == 1 ? Errno::nospc : Errno::notconn;
       }
-      for (const std::string& name : names_)
-        if (app.attempt(Mkdir{.loc = app.name(name), .mode = 0755})) made.push_back(name);
+      for (const std::string& name : names_) {
+        const auto reply = app.attempt(Mkdir{.loc = app.name(name), .mode = 0755});
+        if (reply)
+          made.push_back(name);
+        else
+          errors.push_back(reply.error());
+      }
       ASSERT_LT(made.size(), names_.size());
       for (std::size_t brick = 2; brick <= last; ++brick) tap(app, brick).failing_fop = {};
       this_fiber::sleep_for(3s);
@@ -46,11 +52,19 @@ class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInter
   }
 
   Names made;
+  std::vector<Error> errors;
 
  private:
   const Names names_ = {"a", "b", "c", "d"};
 };
 INSTANTIATE_TEST_SUITE_P(Layouts, PartialMkdirTest, testing::Values("replica3", "2x3", "4+2"));
+
+TEST_P(PartialMkdirTest, TheErrorSaysThatTheOutcomeIsUnknown) {
+  after_mkdirs([&](App&) {
+    for (const Error& error : errors)
+      EXPECT_TRUE(error == Errno::notconn || error == Errno::io) << describe(error);
+  });
+}
 
 /// On the dispersed volume, more bricks have failed than its redundancy covers.
 TEST_P(PartialMkdirTest, AFullReplicaDoesNotKeepTheDirectoryFromAnother) {
