@@ -224,7 +224,7 @@ class HeldLock : public SharedLock {
   ChildSet unknown() const;
   ChildSet without_earlier_state() const;
   std::uint64_t highest_data_version() const;
-  bool roll_forward();
+  bool roll_forward(bool is_last_resort);
   std::optional<SyncPoint> choose_rollback() const;
   ChildSet able_to_reach(const SyncPoint& point) const;
   bool roll_back(ChildSet lacking);

@@ -47,9 +47,12 @@ std::uint64_t HeldLock::highest_data_version() const {
 // --- Rolling forward -----------------------------------------------------------------------------
 
 /// Unsynced writes are kept if more fragments than are needed have them and fit together by the
-/// code.
+/// code. After a small write, a mixture of old and new fragments can fit too, and then decodes to
+/// garbage in the whole stripe. Fragments that may be such a mixture are kept only as the last
+/// resort, when no brick is down and the file cannot be rolled back.
 /// cost  reads all fragments behind the last synced state. Suspends.
-bool HeldLock::roll_forward() {
+bool HeldLock::roll_forward(bool is_last_resort) {
+  if (is_last_resort && ((answered_ | lacking_) != group_.all() || choose_rollback())) return false;
   ChildSet candidates;
   for (const std::size_t child : answered_ - unknown())
     if (!fragments_[child].is_short && !fragments_[child].has_failed) candidates.add(child);
@@ -60,8 +63,11 @@ bool HeldLock::roll_forward() {
   const EcXattrs& xattrs = seen_[candidates.front()];
   const SyncPoint point = point_of(xattrs.version.data, xattrs.size);
   std::uint64_t offset = point.length;
+  bool needs_proof = false;
   for (const std::size_t child : candidates& damaged_) {
     const Fragment& one = fragments_[child];
+    needs_proof |= one.is_unverified && !is_last_resort;
+    if (needs_proof && one.has_overwrites) return false;
     offset = std::min(offset, one.base && !one.has_overwrites ? one.base->length : 0);
   }
   const FdPtr fd = own_fd();
@@ -69,6 +75,7 @@ bool HeldLock::roll_forward() {
     const std::uint64_t bytes = std::min(compare_bytes_max, point.length - offset);
     const auto compared = compare_fragments(group_, lock_.call, fd, candidates, offset, bytes);
     if (!compared || compared->right.size() <= group_.needed()) return false;
+    if (needs_proof && may_have_unwritten_chunks(group_, *compared)) return false;
     candidates = compared->right;
   }
   Dict xdata;

@@ -229,6 +229,26 @@ TEST_F(DurabilityTest, SyncedDataIsReadAlthoughABrickDoesNotReturn) {
     }));
 }
 
+/// After any write to only the second chunk of a stripe, the old fragments of these pairs of bricks
+/// fit the code together with three new ones. That mixture decodes to garbage in all four chunks.
+TEST_F(DurabilityTest, OldAndNewFragmentsThatFitByChanceAreNotKept) {
+  for (const std::size_t stripe : {0U, 6U})  // an overwrite, and a write behind the synced end
+    for (const auto& losers : {std::array{1U, 2U}, {1U, 5U}, {2U, 5U}})
+      REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
+        Scene scene(group);
+        const std::string after = scene.write(stripe * 2048 + 512, 512);
+        scene.cut_power_of_all();
+        scene.stop_client();
+        for (const std::size_t brick : losers)
+          lose(scene.path(brick), scene.synced[brick], Loss::data_as_zeros);
+        group.start_all();
+        const Result<std::string> read = read_anew(group);
+        ASSERT_TRUE(read == scene.content || read == after) << "stripe " << stripe;
+        verify_and_heal(group);
+        expect_on_all_bricks(group, *read);
+      }));
+}
+
 TEST_F(DurabilityTest, UnsyncedDataThatReachedAllDisksIsKept) {
   REQUIRE_BRICKS(simulate(2, small_group, [](SimGroup& group) {
     Scene scene(group);
@@ -792,7 +812,7 @@ TEST_F(DurabilityTest, TheErrorOfAnInternalSyncIsReportedAfterAMigration) {
 TEST_F(DurabilityTest, AnErrorThatRecoveryHasSeenReachesTheNextFsync) {
   REQUIRE_BRICKS(simulate(19, small_group, [](SimGroup& group) {
     Scene scene(group);
-    scene.write(9000, 5000);
+    scene.write(9216, 5000);  // behind the last synced stripe, so that recovery tries to keep it
     scene.cut_power_of_all();
     group.start_all();
     settle();
