@@ -133,7 +133,7 @@ class Healer final : public HealWork {
   // verify.cc
   Result<Void> add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found);
   Result<Void> mark_differences(Call& call, HeldLock& held);
-  Result<Void> verify_file(Call& call, const InodePtr& inode);
+  Result<Void> verify_file(Call& call, const InodePtr& inode, ChildSet having);
   Result<Void> scrub(Call& call, const InodePtr& inode);
   Result<Void> scrub_range(Call& call, HeldLock& held, std::uint64_t offset, std::uint64_t bytes);
   Result<Void> rewrite(Call& call, const HeldLock& held, std::size_t child, std::uint64_t offset,

@@ -32,7 +32,7 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   if (!group_.is_enough(found.having)) return Void{};
   inode->set_type(found.type);
   TRY_VOID(add_to_heal_index(call, inode, found));
-  if (found.type == S_IFREG) TRY_VOID(verify_file(call, inode));
+  if (found.type == S_IFREG) TRY_VOID(verify_file(call, inode, found.having));
   HeldLock held(group_, inode, {}, call);
   const Result<Void> begun = held.begin(false);
   if (!begun && (begun.error() != Errno::io || held.answered() != found.having)) return begun;
@@ -70,10 +70,11 @@ Result<Void> Healer::mark_differences(Call& call, HeldLock& held) {
 
 /// Taking the lock rolls the file forward or back if that is necessary. Suspect fragments are then
 /// marked as failed, and the others are compared.
-Result<Void> Healer::verify_file(Call& call, const InodePtr& inode) {
+Result<Void> Healer::verify_file(Call& call, const InodePtr& inode, ChildSet having) {
   HeldLock held(group_, inode, {}, call);
   const Result<Void> begun = held.begin(false);
-  if (!begun && begun.error() != Errno::io) return begun;
+  // Recovery may be waiting for a brick that has just gone down, and needs the suspects then.
+  if (!begun && (begun.error() != Errno::io || !held.answered().contains(having))) return begun;
   const Result<Void> marked = held.mark_suspects();
   if (begun) held.end();
   if (!marked || !begun) return marked;

@@ -63,19 +63,23 @@ bool HeldLock::roll_forward(bool is_last_resort) {
   const EcXattrs& xattrs = seen_[candidates.front()];
   const SyncPoint point = point_of(xattrs.version.data, xattrs.size);
   std::uint64_t offset = point.length;
-  bool needs_proof = false;
+  bool needs_proof = false, has_overwrites = false;
   for (const std::size_t child : candidates& damaged_) {
     const Fragment& one = fragments_[child];
     needs_proof |= one.is_unverified && !is_last_resort;
-    if (needs_proof && one.has_overwrites) return false;
+    has_overwrites |= one.has_overwrites;
     offset = std::min(offset, one.base && !one.has_overwrites ? one.base->length : 0);
   }
+  if (needs_proof && has_overwrites) return false;
   const FdPtr fd = own_fd();
   for (; offset < point.length; offset += compare_bytes_max) {
     const std::uint64_t bytes = std::min(compare_bytes_max, point.length - offset);
     const auto compared = compare_fragments(group_, lock_.call, fd, candidates, offset, bytes);
     if (!compared || compared->right.size() <= group_.needed()) return false;
-    if (needs_proof && may_have_unwritten_chunks(group_, *compared)) return false;
+    // A sound fragment that is outvoted would stay a member, and be decoded with the others.
+    if (needs_proof && (!damaged_.contains(candidates - compared->right) ||
+                        may_have_unwritten_chunks(group_, *compared)))
+      return false;
     candidates = compared->right;
   }
   Dict xdata;

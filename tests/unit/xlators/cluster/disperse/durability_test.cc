@@ -249,6 +249,23 @@ TEST_F(DurabilityTest, OldAndNewFragmentsThatFitByChanceAreNotKept) {
       }));
 }
 
+TEST_F(DurabilityTest, FragmentsThatHaveLostAnAppendDoNotOutvoteOneThatHasIt) {
+  REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
+    Scene scene(group);
+    const std::string after = scene.write(10240, 2048);
+    for (std::size_t brick = 0; brick < 6; ++brick) group.network.cut(SimGroup::host(brick));
+    for (std::size_t brick = 0; brick < 5; ++brick) group.cut_power(brick);
+    scene.stop_client();
+    for (std::size_t brick = 0; brick < 5; ++brick)
+      lose(scene.path(brick), scene.synced[brick], Loss::data_as_zeros);
+    group.start_all();
+    const Result<std::string> read = read_anew(group);
+    std::string with_hole = scene.content;
+    with_hole.resize(after.size());
+    EXPECT_TRUE(read == scene.content || read == with_hole);
+  }));
+}
+
 TEST_F(DurabilityTest, UnsyncedDataThatReachedAllDisksIsKept) {
   REQUIRE_BRICKS(simulate(2, small_group, [](SimGroup& group) {
     Scene scene(group);
