@@ -506,13 +506,13 @@ class Transaction {
       return std::unexpected(answers[denied.front()]->error());
     if (ok.empty() || is_denied) {
       leave_in_doubt();
-      return uncertain<F>(group_, answers, Errno::notconn);
+      return uncertain(group_, op_, answers, Errno::notconn);
     }
     // All good replicas lack the change: to blame them would leave no good replica at all.
     if (!is_on_good_replicas(ok)) {
       roll_back(answers);
       leave_in_doubt();
-      return uncertain<F>(group_, answers, Errno::io);
+      return uncertain(group_, op_, answers, Errno::io);
     }
     if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
       roll_back(answers);
@@ -521,7 +521,7 @@ class Transaction {
         if (const ChildSet torn = succeeded(answers) - ok; !torn.empty())
           blame_unless_last(group_, replicas_, op_.fd->inode(), torn);
       leave_in_doubt();
-      return uncertain<F>(group_, answers, safe.error());
+      return uncertain(group_, op_, answers, safe.error());
     }
     if constexpr (!std::same_as<F, Fsync>) record_missed_change(ok);
     Result<Reply> reply = merge(answers, ok & members());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/cluster/partial_write.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/replicate/group.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -23,7 +24,8 @@ ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
 /// The error for a change that some children may have carried out. A child's error about the
 /// object's state is not valid then, but one about the child itself is.
 template <Change F>
-std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, Error otherwise) {
+std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<F>& answers,
+                                 Error otherwise) {
   Error error = most_relevant_error(answers);
   if constexpr (std::same_as<F, Write>) {
     const ChildSet with_data = succeeded(answers) - group.arbiters();
@@ -37,7 +39,9 @@ std::unexpected<Error> uncertain(const Group& group, const Answers<F>& answers, 
   if (failed(answers).empty() || error == Errno::notconn)
     return std::unexpected(std::move(otherwise));
   // The change cannot be rolled back on a child that was lost, whatever kept the others from it.
-  if (EntryWriteOrPut<F> && !failed_with(answers, Errno::notconn).empty() &&
+  // If another subvolume has decided the outcome, as for a mkdir, distribute needs the cause.
+  if (EntryWriteOrPut<F> && !op.xdata.contains(quota_keys::accepted) &&
+      !failed_with(answers, Errno::notconn).empty() &&
       (error == Errno::nospc || error == Errno::dquot || error == Errno::rofs))
     return group.raise(Errno::notconn, describe_answers(group, answers));
   const bool is_denied = error == Errno::acces || error == Errno::perm;
