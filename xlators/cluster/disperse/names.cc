@@ -243,7 +243,8 @@ Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call&
 /// undoes the change on those if they have carried it out.
 template <class A>
 bool is_impossible(const Group& group, const A& answers, ChildSet targets, Errno code) {
-  const bool is_of_state = code == Errno::notempty || code == Errno::exist || code == Errno::noent;
+  const bool is_of_state = code == Errno::notempty || code == Errno::exist ||
+                           code == Errno::noent || code == Errno::busy;
   ChildSet refusing;
   for (const std::size_t child : refused_as(answers, code))
     if (is_of_state || answers[child]->error().xdata.contains(ashlar::keys::preop_check_failed))

@@ -336,6 +336,24 @@ TEST_F(DurabilityTest, ATruncationSurvivesOrIsUndoneAsAWhole) {
     }));
 }
 
+/// Distribute repeats an unlink under its locks after EBUSY, so the application sees no error.
+TEST_F(DurabilityTest, AnUnlinkThatAQuorumRefusesAsBusyIsUndoneOnALostBrick) {
+  REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.fd = {};
+    this_fiber::sleep_for(3s);
+    SimGroup::gate(*scene.graph, 0).after = [](std::string_view fop) {
+      return fop == Unlink::name ? Errno::notconn : Errno::ok;
+    };
+    for (const std::size_t brick : {1U, 2U}) scene.fail(Unlink::name, brick, Errno::busy);
+    const auto reply = scene.client.send(Unlink{.loc = Loc::of(scene.client.root(), "f")});
+    EXPECT_TRUE(!reply && reply.error() == Errno::busy);
+    scene.stop_client();
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
 TEST_F(DurabilityTest, UndoLogsGoWhenTheFileIsUnlocked) {
   REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
     Scene scene(group);
