@@ -92,8 +92,12 @@ Result<typename F::Reply> Disperse::on_open_children(Call& call, F& op) {
       if (!open->fds[child]) targets.remove(child);
   Answers<F> answers = group_.wind_all(targets, call, op);
   const ChildSet done = succeeded(answers);
-  if (!group_.is_enough(done)) return std::unexpected(group_.relevant_error(answers));
-  return std::move(**answers[done.front()]);
+  if (group_.is_enough(done)) return std::move(**answers[done.front()]);
+  const Error error = group_.relevant_error(answers);
+  // The descriptor is not bad if it can be used once the bricks that are down have returned.
+  const ChildSet down = (group_.all() - group_.up()) | failed_with(answers, Errno::notconn);
+  if (error == Errno::badfd && group_.is_enough(done | down)) return raise(Errno::notconn);
+  return std::unexpected(error);
 }
 
 /// A client that dies during a change can leave healthy bricks stale. If later writes therefore

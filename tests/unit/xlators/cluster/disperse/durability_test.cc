@@ -354,6 +354,19 @@ TEST_F(DurabilityTest, AnUnlinkThatAQuorumRefusesAsBusyIsUndoneOnALostBrick) {
   }));
 }
 
+/// EBADFD would tell the application that the descriptor is lost for good.
+TEST_F(DurabilityTest, OneBrickWithoutTheFileDoesNotMakeAnOutageLookLikeABadDescriptor) {
+  REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.fail(Flush::name, 0, Errno::badfd);
+    group.stop(1);
+    settle();
+    const auto flushed = scene.client.send(Flush{.fd = scene.fd});
+    ASSERT_FALSE(flushed);
+    EXPECT_EQ(flushed.error().code, Errno::notconn);
+  }));
+}
+
 TEST_F(DurabilityTest, UndoLogsGoWhenTheFileIsUnlocked) {
   REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
     Scene scene(group);
