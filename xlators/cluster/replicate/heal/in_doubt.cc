@@ -145,8 +145,8 @@ bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& dire
 /// Returns the children whose file keeps this name although an interrupted rename has replaced it
 /// on some of `authorities`. They are a quorum and blame those for the file, so clients may have
 /// changed it after the rename. Empty if there are none, if they lack a good replica, or if the
-/// renamed file could be left without a name.
-/// cost  0, or 3 round trips for each child. Suspends.
+/// renamed file could be left without a name although no client has deleted it.
+/// cost  0, or up to 7 round trips for each child. Suspends.
 ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
                                    ChildSet authorities) {
   const ChildSet having = found.with_gfid();
@@ -170,8 +170,15 @@ ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const In
     if (anonymous_.count_names(call, child, renamed).value_or(0) > 1) continue;
     // remove_unless_last() keeps the keepers' name while the others have an anonymous inode.
     if (!anonymous_.are_used()) return {};
+    // Heal removes the old name only after this one is decided (see must_wait()). An up-to-date
+    // replica without a name therefore shows that a client has deleted the file.
+    const auto is_deleted_on = [&](std::size_t keeper) {
+      return found.witnesses[child]->pending[keeper].is_zero() &&
+             group_.wind(keeper, call, Lookup{.loc = Loc::of(renamed)}) &&
+             anonymous_.count_names(call, keeper, renamed) == 0U;
+    };
     for (const std::size_t keeper : keepers)
-      if (!anonymous_.has_name(call, keeper, renamed)) return {};
+      if (!anonymous_.has_name(call, keeper, renamed) && !is_deleted_on(keeper)) return {};
   }
   reached("replicate heal: a minority's rename is undone because the replaced file has changed");
   return keepers;

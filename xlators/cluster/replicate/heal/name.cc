@@ -250,7 +250,13 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
       TRY_VOID(remove_other_type(call, child, place, other));
   }
   Result<Healed> outcome = with_object == present ? Healed::clean : Healed::healed;
-  for (const std::size_t child : present - with_object) {
+  // Stale children come last. Clients go on using the object of a child that they trust, and a heal
+  // that is interrupted must not leave a majority against that object.
+  const ChildSet stale = accused(directory.witnesses, ChangeType::entry) & present;
+  std::vector<std::size_t> sinks;
+  for (const ChildSet some : {present - stale, stale})
+    for (const std::size_t child : some - with_object) sinks.push_back(child);
+  for (const std::size_t child : sinks) {
     const auto make_at = [&](const Loc& name) {
       return recreate(call, child, name, source, found, with_object);
     };

@@ -416,5 +416,31 @@ TEST_F(HealRemovalTest, ALinkToAFileThatTooFewReachableBricksHaveChangesNothing)
   });
 }
 
+/// The rename of a over b reaches only brick 2, and a is then deleted. A heal that fails on brick 1
+/// may follow. While brick 2 is down, clients find the old b, and write to it.
+TEST_F(HealRemovalTest, AFailedRenameOfADeletedFileDoesNotReplaceAFileThatHasChangedSince) {
+  for (const bool tries_heal : {false, true})
+    with_three_bricks([&](GroupClient& client) {
+      SCOPED_TRACE(tries_heal);
+      make_file(client, "a", "renamed");
+      make_file(client, "b", "old");
+      while_away(0, [&] {
+        cut_short(client, Rename{.from = named(client, "a"), .to = named(client, "b")}, {1});
+        ASSERT_TRUE(client.send(Unlink{.loc = named(client, "a")}));
+      });
+      SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+        return fop == Rename::name ? Errno::notconn : Errno::ok;
+      };
+      if (tries_heal) {
+        EXPECT_FALSE(client.lookup("b"));
+      }
+      SimGroup::gate(*graph, 1).before = {};
+      while_away(2, [&] { ASSERT_TRUE(client.write(open_file(client, "b"), 0, "new")); });
+      heal_all(*group);
+      EXPECT_EQ(client.content("b").value_or("?"), "new");
+      EXPECT_FALSE(client.lookup("a"));
+    });
+}
+
 }  // namespace
 }  // namespace ashlar
