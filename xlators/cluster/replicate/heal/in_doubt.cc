@@ -170,15 +170,18 @@ ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const In
     if (anonymous_.count_names(call, child, renamed).value_or(0) > 1) continue;
     // remove_unless_last() keeps the keepers' name while the others have an anonymous inode.
     if (!anonymous_.are_used()) return {};
-    // Heal removes the old name only after this one is decided (see must_wait()). An up-to-date
-    // replica without a name therefore shows that a client has deleted the file.
-    const auto is_deleted_on = [&](std::size_t keeper) {
-      return found.witnesses[child]->pending[keeper].is_zero() &&
-             group_.wind(keeper, call, Lookup{.loc = Loc::of(renamed)}) &&
-             anonymous_.count_names(call, keeper, renamed) == 0U;
-    };
-    for (const std::size_t keeper : keepers)
-      if (!anonymous_.has_name(call, keeper, renamed) && !is_deleted_on(keeper)) return {};
+    ChildSet nameless;
+    for (const std::size_t keeper : keepers) {
+      if (anonymous_.has_name(call, keeper, renamed)) continue;
+      if (!found.witnesses[child]->pending[keeper].is_zero() ||
+          !group_.wind(keeper, call, Lookup{.loc = Loc::of(renamed)}) ||
+          anonymous_.count_names(call, keeper, renamed) != 0U)
+        return {};
+      nameless.add(keeper);
+    }
+    // A good replica without a name on a source shows that a client has deleted the file. On a
+    // stale child, heal may have removed an earlier name.
+    if (!nameless.empty() && (nameless & authorities).empty()) return {};
   }
   reached("replicate heal: a minority's rename is undone because the replaced file has changed");
   return keepers;
