@@ -489,7 +489,7 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
 /// Returns a file that has only this name on one of `losers`, and another name on one of `keepers`.
 /// The loser must get that name first. Otherwise a failure could leave it without either name, and
 /// a later heal would take that for a removal.
-/// cost  0, or 6 round trips for each file that loses its name. Suspends.
+/// cost  0, or 7 round trips for each file that loses its name. Suspends.
 std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspection& found,
                                                         ChildSet losers, ChildSet keepers) {
   for (const std::size_t child : losers) {
@@ -497,6 +497,9 @@ std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspec
     if (anonymous_.count_names(call, child, object).value_or(0) > 1) continue;
     for (const std::size_t keeper : keepers)
       if (anonymous_.has_name(call, keeper, object)) {
+        // A special file shares its gfid with its linkto file, and needs that one removed first.
+        const auto kept = group_.wind(keeper, call, Lookup{.loc = Loc::of(object)});
+        if (kept && kept->stat.type() != found.seen[child]->stat.type()) continue;
         reached("replicate heal: a file keeps its last name until it has its new one");
         return RenamedFile{.file = object, .keeper = keeper};
       }

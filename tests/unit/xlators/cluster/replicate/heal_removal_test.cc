@@ -442,5 +442,24 @@ TEST_F(HealRemovalTest, AFailedRenameOfADeletedFileDoesNotReplaceAFileThatHasCha
     });
 }
 
+/// The symbolic link cannot be created while its linkto file has the gfid, so the removal of that
+/// file must not wait for it.
+TEST_F(HealRemovalTest, ALinktoFileDoesNotWaitForTheNewNameOfItsSymbolicLink) {
+  plan = {.bricks = 2, .options = {{"quorum-type", "none"}}};
+  with_three_bricks([&](GroupClient& client) {
+    Mknod linkto{.loc = Loc::of(client.root(), "old"), .mode = S_IFREG | S_ISVTX};
+    linkto.xdata.set_gfid(keys::gfid_req, Gfid{.bytes = {7, 7, 7}});
+    ASSERT_TRUE(client.send(linkto));
+    while_away(1, [&] {
+      ASSERT_TRUE(client.send(Unlink{.loc = linkto.loc}));
+      ASSERT_TRUE(client.send(
+          Symlink{.loc = Loc::of(client.root(), "new"), .linkname = "x", .xdata = linkto.xdata}));
+    });
+    heal_all(*group);
+    EXPECT_TRUE(std::filesystem::is_symlink(group->path(1) + "/new"));
+    EXPECT_FALSE(std::filesystem::exists(group->path(1) + "/old"));
+  });
+}
+
 }  // namespace
 }  // namespace ashlar
