@@ -15,6 +15,7 @@
 #include "protocol/cluster/file_lock.h"
 #include "protocol/cluster/superseded.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/gone.h"
 #include "protocol/inode_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -130,6 +131,13 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
         call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
+      // A descriptor from before a migration may write to the linkto file, which would then be
+      // recovered as the last copy once the file is deleted.
+      if (place.exists() && phase_of(place.stat) == Phase::normal &&
+          answers[child]->stat.gfid == place.stat.gfid &&
+          migration_state(*answers[child]).role == MigrationState::Role::none)
+        TRY_VOID(
+            unless_gone(steps_.set_disposable(call, inodes().intern(answers[child]->stat), child)));
       continue;
     }
     if (!removed && child == hashed) return std::unexpected(removed.error());

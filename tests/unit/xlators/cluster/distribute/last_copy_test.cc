@@ -127,5 +127,28 @@ TEST_F(LastCopy, ACopyOfAFileThatHasAnotherNameIsRemoved) {
   });
 }
 
+/// A descriptor from before a migration keeps a linkto file open, and has written to it.
+TEST_F(LastCopy, AnOpenLinktoFileThatARenameLeavesDoesNotBringTheFileBack) {
+  with(2, [&] {
+    PathClient user = client();
+    const File file = make(user, "data");
+    const auto idle = user.send(
+        Open{.loc = Loc::of(user.inode({.gfid = file.gfid, .mode = S_IFREG})), .flags = O_RDWR});
+    ASSERT_TRUE(idle);
+    const std::string data = on_brick(file.target, file.name);
+    ASSERT_EQ(::chmod(data.c_str(), 0644), 0);
+    ASSERT_EQ(::removexattr(data.c_str(), "trusted.glusterfs.dht.linkto"), 0);
+    disguise(file.source, file.name, static_cast<int>(file.target));
+    PathClient other = client();
+    const std::string renamed = name_on(file.target, "", "renamed");
+    ASSERT_TRUE(other.rename(file.name, renamed));
+    ASSERT_TRUE(is_on(file.source, file.name));
+    ASSERT_TRUE(other.unlink(renamed));
+    const auto names = client().list("");
+    ASSERT_TRUE(names);
+    EXPECT_TRUE(names->empty());
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::distribute
