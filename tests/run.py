@@ -11,7 +11,8 @@ SHARED = True runs as a whole in one sandbox; its tests get (volume, mount, an o
 mount); PAIR = (server, client) chooses products for these. A module with RDMA = True is skipped but on a
 machine with RDMA devices, whose own network it uses (lib/rdma.py). The last line is "N passed, N failed",
 with ", N skipped" when there are such. With --quick a skip counts as a failure unless lib/skips.py lists it.
---jobs N runs N sandboxes at a time; tests marked @alone run afterwards.
+--jobs N runs N sandboxes at a time; tests marked @alone run afterwards. A daemon that crashes fails its
+test, unless the module has CRASHES = True.
 
 With --retry, a test runs once more, alone, if it has only timed out in lib.shell.wait_for_daemon and no
 process has crashed. If it passes then, it counts as passed and its name is printed as unsteady. Any other
@@ -195,6 +196,8 @@ def run_isolated(options, path, names):
                 record["may_retry"] = False
     if child.returncode != 0 and all(record["outcome"] != "failed" for record in records):
         records[-1].update(outcome="failed", text=f"taking the sandbox down: exit {child.returncode}")
+    if (crashed := crashes.of_daemons(scratch)) and not getattr(module, "CRASHES", False):
+        records[-1].update(outcome="failed", text="\n".join([records[-1]["text"], *crashed]))
     if options.show_output:
         records[-1]["output"] = text
     if any(record["outcome"] == "failed" for record in records):
@@ -274,6 +277,7 @@ def main():
         return run_inside(options)
     if os.geteuid() != 0:
         sys.exit("these tests mount file systems and make namespaces: run them as root")
+    os.environ["ASHLAR_STRICT_INVARIANTS"] = "1"
     if options.image:
         options.image = str(Path(options.image).resolve())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

@@ -126,6 +126,7 @@ def main():
     parser.add_argument("names", nargs="*")
     options = parser.parse_intermixed_args()
 
+    os.environ["ASHLAR_STRICT_INVARIANTS"] = "1"
     if options.quick:
         os.environ["GTEST_FILTER"] = "-" + ":".join(SLOW_CASES)
     left_out = ["--no-suite", "long", "--no-suite", "lint"] if options.quick else []

@@ -149,6 +149,7 @@ int run_all(Request request, const char* program) {
 
 int main(int count, char** words) {
   ::umask(0);  // as the programs do: bricks make what they are told
+  ::setenv("ASHLAR_STRICT_INVARIANTS", "1", 1);
   Request request;
   if (!parse(count, words, request) || request.times == 0) return 2;
   if (!request.wants_layouts) return run_all(std::move(request), words[0]);
