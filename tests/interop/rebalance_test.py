@@ -51,7 +51,7 @@ def test_their_appends_come_once_while_files_move_again_and_again(box):
     volume = Volume.create(box.node(box.ours), bricks=2)
     volume.node.gluster("volume", "set", volume.name, "cluster.lookup-optimize", "off")
     mount = box.node(box.theirs, glusterd=False).mount(volume.node, volume.name)
-    # Its chmod can revive a source (docs/internals/races.md#glusterfs).
+    # Its chmod can revive a source (docs/reference/known-faults.md#glusterfs).
     worker = Worker(mount / "work", 1, only_writes=True, chmods=False)
     for _ in range(8):
         add_brick(volume)
