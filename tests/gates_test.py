@@ -184,14 +184,14 @@ def test_it(box):
         exec({code!r})
 """
 
-    def is_retried(self, code):
+    def is_retried(self, code, failure=r"\n +(AssertionError|OSError|lib.shell.DaemonTimeout)"):
         path = Path(self.enterContext(tempfile.TemporaryDirectory())) / "x_test.py"
         path.write_text(self.MODULE.format(code=code))
         options = argparse.Namespace(jobs=1, quick=False, product="gluster10", retry=True, bricks="dir", prefix="/usr",
                                      image=None, logs="", show_output=False)
         with contextlib.redirect_stdout(io.StringIO()) as output:
             (record,) = run.run_all(options, [(path, ["test_it"])])
-        self.assertRegex(output.getvalue(), r"\n +(AssertionError|OSError|lib.shell.DaemonTimeout)")
+        self.assertRegex(output.getvalue(), failure)
         self.assertEqual(record["outcome"], "passed" if record.get("is_unsteady") else "failed")
         return record["outcome"] == "passed"
 
@@ -203,6 +203,13 @@ def test_it(box):
                      "wait_for('the new data', lambda: False, timeout_s=0)",
                      "try: assert b'old' == b'new'\nfinally: time_out()"):
             self.assertFalse(self.is_retried(code), code)
+
+    def test_a_crash_fails_a_test_that_has_noticed_nothing(self):
+        self.assertFalse(self.is_retried("end_a_daemon(signal.SIGSEGV)", failure="^FAIL"))
+
+    def test_a_wait_does_not_hide_an_io_error(self):
+        code = "wait_for('it', lambda: exec('raise OSError(5, \"EIO\")'), timeout_s=0)"
+        self.assertFalse(self.is_retried(code, failure="\n +OSError"))
 
     def test_a_timeout_after_a_crash_is_not_retried(self):
         for code in ("end_a_daemon(signal.SIGSEGV)",

@@ -14,6 +14,8 @@ from lib.shell import is_alive, wait_for
 from lib.snapshots import mount_snapshot, take
 from lib.volume import Volume
 
+CRASHES = True
+
 
 def crash(volume, index=0, signum=signal.SIGSEGV):
     resource.prlimit(volume.brick_pid(index), resource.RLIMIT_CORE, (0, 0))

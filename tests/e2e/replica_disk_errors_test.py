@@ -156,7 +156,7 @@ def test_heal_does_not_succeed_while_its_only_source_has_a_bad_sector(box):
     volume.start("force")
     start_healing(volume)
     copy = volume.bricks[1] / "f"
-    wait_for("the readable rest", lambda: copy.read_bytes().endswith(content[3 * MIB:]))
+    wait_for("the readable rest", lambda: copy.read_bytes().endswith(content[3 * MIB:]), expects_eio=True)
 
     def has_failed():
         lines = volume.node.gluster("volume", "heal", volume.name, "statistics").stdout.splitlines()

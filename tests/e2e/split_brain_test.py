@@ -129,7 +129,8 @@ def test_a_mount_alone_heals_the_root(box):
     volume.kill_brick(index=0)
     (mount / "file").write_text("new")
     restart(volume, mount)
-    wait_for("heal", lambda: (mount / "file").stat() and heal(volume, "info").count("entries: 0") == 2, poll_s=0.5)
+    wait_for("heal", lambda: (mount / "file").stat() and heal(volume, "info").count("entries: 0") == 2, poll_s=0.5,
+             expects_eio=True)
 
 
 def test_a_mount_alone_applies_the_majority_policy(box):

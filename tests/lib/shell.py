@@ -1,6 +1,7 @@
 """Running commands and waiting for conditions, with errors that say what was seen."""
 
 import ctypes
+import errno
 import os
 import subprocess
 import time
@@ -52,10 +53,11 @@ def unshare_descriptors():
     assert ctypes.CDLL(None).unshare(clone_files) == 0
 
 
-def wait_for(what, condition, *, timeout_s=30, poll_s=0.05, failure=AssertionError):
+def wait_for(what, condition, *, timeout_s=30, poll_s=0.05, failure=AssertionError, expects_eio=False):
     """Polls until `condition()` is truthy and returns that value; fails naming `what`.
 
-    An OSError of the condition counts as "not yet" (files that are still to appear).
+    An OSError of the condition counts as "not yet" (files that are still to appear). EIO does so only with
+    `expects_eio`, because it usually shows a fault of the product.
     """
     deadline = time.monotonic() + timeout_s
     last_error = None
@@ -65,6 +67,8 @@ def wait_for(what, condition, *, timeout_s=30, poll_s=0.05, failure=AssertionErr
             if value:
                 return value
         except OSError as error:
+            if error.errno == errno.EIO and not expects_eio:
+                raise
             last_error = error
         if time.monotonic() > deadline:
             reason = f" (last error: {last_error})" if last_error else ""

@@ -53,9 +53,10 @@ class LentLane : public testing::Test {
 };
 
 TEST_F(LentLane, WhoCallsAgainAndAgainRunsTheLane) {
-  while (thread_of_call() != std::this_thread::get_id()) {
-  }
-  EXPECT_EQ(thread_of_call(), std::this_thread::get_id());
+  constexpr int calls_max = 1'000'000;
+  int calls = 0;
+  while (calls < calls_max && thread_of_call() != std::this_thread::get_id()) ++calls;
+  EXPECT_LT(calls, calls_max);
 }
 
 TEST_F(LentLane, WhoMayNotRunItIsServedAllTheSame) {
