@@ -245,8 +245,9 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
   }
   const bool is_superseded = generation_of(before).is_superseded_by(generation_of(spec));
   if (is_superseded) TRY_VOID(mark_superseded(*graph_, spec));
-  set_leaf_option(generation::is_switching_option, true);
+  // In this order, because an outdated graph disconnects if it is switching and its sets change.
   set_leaf_option(generation::keeps_sets_option, keeps_sets(before, spec));
+  set_leaf_option(generation::is_switching_option, true);
   Result<Void> switched = switch_to(spec);
   if (!switched) set_leaf_option(generation::is_switching_option, false);
   if (!switched && is_superseded) TRY_VOID(mark_left_bricks(*graph_, spec));

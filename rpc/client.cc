@@ -61,16 +61,18 @@ void RpcClient::keep_connected() {
   Nanos pause = retry_first;
   while (!this_fiber::stopping()) {
     was_usable_ = false;
+    Nanos since = lane_.now();  // a slow attempt needs no further delay
     const Result<Void> ended = connect_once();
     if (this_fiber::stopping()) break;
     if (was_usable_) {
       pause = retry_first;
+      since = lane_.now();
     } else if (hooks_.failed && !hooks_.failed(ended.error())) {
       break;
     }
     // Jitter keeps the clients of a restarted server from all reconnecting at once.
     const Nanos jitter(lane_.random() % static_cast<std::uint64_t>(pause.count() / 4 + 1));
-    if (retry_.wait(lane_.now() + pause + jitter) == Wake::canceled) break;
+    if (retry_.wait(since + pause + jitter) == Wake::canceled) break;
     pause = std::min(pause * 2, retry_max);
   }
   gave_up_ = true;

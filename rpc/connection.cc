@@ -38,6 +38,7 @@ struct Connection::Waiting {
   std::uint32_t xid = 0;
   ReplySplit split = nullptr;
   Nanos sent_at{0};
+  bool may_block = false;
   std::optional<Result<Reply>> outcome;
   WaitQueue queue;
   Waiting* same_bucket = nullptr;
@@ -92,6 +93,7 @@ Result<Connection::Reply> Connection::call(XdrWriter request, Payload payload,
   call.xid = next_xid_++;
   call.split = options.split;
   call.sent_at = lane_.now();
+  call.may_block = options.may_block;
   onc::finish(request, payload.size(), call.xid);
   waiting_->add(call);
   FlushPolicy policy = waiting_count_++ > 0 ? FlushPolicy::turn : FlushPolicy::now;
@@ -128,6 +130,7 @@ Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy po
   } else if (has_checksums_) {
     record.head = record_checksum::add_to(record.head, record.payload);
   }
+  quiet_since_ = never;
   Result<Void> sent = outgoing_.send(std::move(record), policy);
   if (!sent) close(Error(Errno::notconn, "rpc", "sending failed: " + describe(sent.error())));
   return sent;
@@ -181,7 +184,7 @@ Connection::Connection(Lane& lane, std::unique_ptr<Transport> transport,
       options_(options),
       name_(std::move(name)),
       log_(name_),
-      reader_(*transport_),
+      reader_(*transport_, [this] { record_progress(); }),
       outgoing_(*transport_),
       waiting_(std::make_unique<WaitingTable>()) {
   reader_.set_limit(options_.untrusted_record_bytes);
@@ -254,7 +257,10 @@ void Connection::watch_time() {
       watch_idle_ = true;
       if (watch_wanted_.wait() == Wake::canceled) return;
     }
-    if (this_fiber::sleep_for(watch_interval()) == Wake::canceled) return;
+    const Nanos due = lane_.now() + watch_interval();
+    if (this_fiber::sleep_until(due) == Wake::canceled) return;
+    // A pause of this process is not silence of the peer, whose answer may be waiting to be read.
+    if (lane_.now() - due > std::chrono::seconds(1)) ping_sent_ = lane_.now();
     if (!lost_) check_time();
   }
 }
@@ -267,14 +273,7 @@ void Connection::check_time() {
     sent_while_full_ = outgoing_.bytes_sent();
     last_heard_ = now;
   }
-  while (Waiting* call = waiting_->oldest()) {
-    if (options_.frame_timeout == Nanos(0) || now - call->sent_at < options_.frame_timeout) break;
-    call->outcome = fail(Errno::notconn, "rpc",
-                         fmt::format("{} did not answer a call within the frame timeout", name_));
-    waiting_->remove(*call);
-    --waiting_count_;
-    call->queue.wake_all();
-  }
+  if (options_.frame_timeout != Nanos(0)) fail_overdue_calls();
   const bool has_timeout = options_.ping_timeout != Nanos(0);
   if ((!has_timeout && !report_silence_) || waiting_count_ == 0) return;
   if (ping_xid_ == 0) {
@@ -287,6 +286,29 @@ void Connection::check_time() {
     close(Error(Errno::notconn, "rpc",
                 fmt::format("{} has not answered in the last {} seconds, disconnecting", name_,
                             std::chrono::duration_cast<std::chrono::seconds>(silent).count())));
+}
+
+void Connection::fail_overdue_calls() {
+  const Nanos sent_by = lane_.now() - options_.frame_timeout;
+  for (Waiting* next = waiting_->oldest(); next && next->sent_at <= sent_by;) {
+    Waiting& call = *std::exchange(next, next->newer);
+    if (call.may_block) continue;
+    call.outcome = fail(Errno::notconn, "rpc",
+                        fmt::format("{} did not answer a call within the frame timeout", name_));
+    waiting_->remove(call);
+    --waiting_count_;
+    call.queue.wake_all();
+  }
+}
+
+/// A part of a record is a sign of life, which the peer must learn of too.
+void Connection::record_progress() {
+  constexpr Nanos quiet_max = std::chrono::milliseconds(400);
+  last_heard_ = lane_.now();
+  quiet_since_ = std::min(quiet_since_, last_heard_);
+  if (sends_progress_pings_ && last_heard_ - quiet_since_ >= quiet_max &&
+      outgoing_.queued_bytes() == 0)
+    post(begin_call(msg::programs::dump, msg::dump_ping, Call{}));
 }
 
 Nanos Connection::silence() const {

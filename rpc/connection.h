@@ -55,6 +55,8 @@ class Connection {
     Nanos deadline = never;  ///< Lane time; the frame timeout holds too.
     ReplySplit split = nullptr;
     bool is_deferrable = false;  ///< Send the call with FlushPolicy::deferred.
+    /// The frame timeout does not apply, as for a lock that another client may hold for months.
+    bool may_block = false;
   };
 
   Connection(Lane& lane, std::unique_ptr<Transport> transport, std::span<Program* const> programs,
@@ -136,6 +138,9 @@ class Connection {
   void set_timeouts(Nanos ping, Nanos frame);
   /// Sends a ping, unless one is unanswered. Does not suspend.
   void ping();
+  /// Makes this end send pings while a record arrives slowly. The peer's own ping waits behind that
+  /// record, so the peer would otherwise hear nothing. GlusterFS's clients do not accept pings.
+  void enable_progress_pings() { sends_progress_pings_ = true; }
   /// How long a ping has been unanswered while nothing else has arrived either.
   Nanos silence() const;
   /// While calls wait and a ping is unanswered, `report` gets silence() at this interval. It must
@@ -197,6 +202,8 @@ class Connection {
   void watch_time();
   Nanos watch_interval() const;
   void check_time();
+  void fail_overdue_calls();
+  void record_progress();
 
   Lane& lane_;
   const std::unique_ptr<Transport> transport_;
@@ -220,6 +227,8 @@ class Connection {
   Nanos ping_sent_{0};
   Nanos last_heard_{0};
   std::uint64_t sent_while_full_ = 0;
+  bool sends_progress_pings_ = false;
+  Nanos quiet_since_ = never;  ///< When record_progress() first ran after the last send.
   std::uint64_t bytes_received_ = 0;
   bool watch_idle_ = false;
   Condition watch_wanted_;

@@ -83,9 +83,9 @@ def _failing_brick(form: str, fault: str) -> Experiment:
     return failing_brick
 
 
-@experiment("failing client", Row("write to the file that it was writing", "s", at_least=4, at_most=8))
+@experiment("failing client", Row("write to the file that it was writing", "s", at_least=35, at_most=48))
 def vanished_client(box: Any, options: Namespace) -> Values:
-    """A shorter time would show that the client had no lock."""
+    """A shorter time would show that the client had no lock, or was disconnected well before the ping timeout."""
     site = _site(box, options, "2x3")
     holder = network.remote_node(box, 0)
     path = holder.mount(site.nodes[0], "vol") / "file"

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "core/fiber.h"
 #include "core/keys.h"
@@ -13,16 +14,28 @@ namespace ashlar::lag {
 /// The option of protocol/client and protocol/server, and its default in seconds.
 inline constexpr const char* timeout_option = "ashlar.lag-timeout";
 inline constexpr std::int64_t default_timeout_s = 5;
+/// A pause that is shorter than the ping timeout must cost no error, no lock and no file.
+inline constexpr std::int64_t default_ping_timeout_s = 42;
 
-// --- In the handshake, each with the value 1 -----------------------------------------------------
+/// Whether a process with this --process-name serves no application, and repeats the work that a
+/// lost connection has interrupted. Only such a client is disconnected after the lag timeout.
+inline bool repeats_its_work(std::string_view process_name) {
+  return process_name == "glustershd" || process_name == "rebalance";
+}
+
+// --- In the handshake, with the value 1 unless stated --------------------------------------------
 
 /// In the request: the client can continue without this brick, and accepts notices. In the reply:
 /// the brick sends notices and answers check_ipc.
 inline constexpr KeyName notices{"ashlar.lag.notices"};
 /// In the request: the brick may refuse the client while its disk is stalled.
 inline constexpr KeyName may_refuse{"ashlar.lag.may-refuse"};
-/// In the request: the brick may disconnect the client if it does not answer pings.
+/// In the request: the brick may disconnect the client after the lag timeout. All clients of 0.3.0
+/// send it, so the brick also requires repeats_its_work().
 inline constexpr KeyName answers_pings{"ashlar.lag.answers-pings"};
+/// In the request: the client answers pings. The value is its ping timeout in seconds, after which
+/// the brick may disconnect it, or 0.
+inline constexpr KeyName ping_timeout{"ashlar.lag.ping-timeout"};
 /// In the request: the client has worked without this brick. In a notice: a client has returned or
 /// has vanished, so the heal daemon is to read the indices. protocol/client passes that on to its
 /// parent as the xdata of a CacheInvalidation.
@@ -52,9 +65,14 @@ inline constexpr KeyName alert{"ashlar.lag.alert"};
 
 /// From a client. It succeeds as soon as the brick's disk has completed a write.
 inline constexpr std::uint32_t check_ipc = 0x414c4701;
-/// In check_ipc, with any value: asks for some entries of the heal index. The reply has their gfids
-/// as text under this key, and recovery_keys::unverified_since if the brick is unverified.
+/// In check_ipc: asks for this many entries of the heal index, or at least `pending_min`. The reply
+/// has their gfids as text under this key, and recovery_keys::unverified_since if the brick is
+/// unverified. In a lookup: the client reads only the heal counters, so no delegation is recalled.
 inline constexpr KeyName pending{"ashlar.lag.pending"};
+/// Bricks of 0.3.0 return a few more than `pending_min` entries, whatever the client asks for.
+inline constexpr std::int64_t pending_min = 30, pending_max = 10'000;
+/// In that reply, with the value 1: the index has no further entries.
+inline constexpr KeyName is_whole_index{"ashlar.lag.whole-index"};
 /// In the reply to a check_ipc from the brick's own process: the uids of the clients that have not
 /// answered a ping within a second, each followed by a newline.
 inline constexpr KeyName silent_clients{"ashlar.lag.silent-clients"};
@@ -77,7 +95,7 @@ inline constexpr KeyName state{"ashlar.lag.state"};
 enum class State : std::uint8_t {
   silent,
   stalled,
-  away,  ///< The client is not connected, because the brick lags or has lagged.
+  away,  ///< The client is not connected, because the brick has refused it during a stall.
 };
 /// Accompanies `state`: the timeout in seconds.
 inline constexpr KeyName timeout{"ashlar.lag.timeout"};

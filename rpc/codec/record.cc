@@ -84,6 +84,7 @@ Result<Void> RecordReader::need(std::size_t count, bool is_within) {
       return fail(Errno::notconn, "rpc", "the peer closed the connection");
     }
     end_ += got;
+    if (is_within) on_progress_();
   }
   return Void{};
 }
@@ -165,7 +166,10 @@ Result<Void> RecordReader::read_into(std::span<std::byte> target, bool is_payloa
     if (io && io->receivable_bytes() >= transfer_bytes_min) {
       TRY(const std::size_t filled, transfer(*io, target));
       target = target.subspan(filled);
-      if (filled > 0) continue;
+      if (filled > 0) {
+        on_progress_();
+        continue;
+      }
     }
     // If much arrives during this wait, most of it is left to the next transfer.
     const auto pieces = pieces_for(io ? target.first(transfer_bytes_min) : target);
@@ -174,6 +178,7 @@ Result<Void> RecordReader::read_into(std::span<std::byte> target, bool is_payloa
       return fail(Errno::connreset, "rpc",
                   "the peer closed the connection in the middle of a record");
     advance(received(got, target));
+    on_progress_();
   }
   return Void{};
 }

@@ -4,7 +4,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
+#include <utility>
 
 #include "core/iobuf.h"
 #include "core/result.h"
@@ -50,7 +52,10 @@ class RecordReader {
     Payload payload;
   };
 
-  explicit RecordReader(Transport& transport) : transport_(transport) {}
+  /// `on_progress` is called whenever more of an incomplete record has arrived. It must not suspend.
+  explicit RecordReader(
+      Transport& transport, std::function<void()> on_progress = [] {})
+      : transport_(transport), on_progress_(std::move(on_progress)) {}
 
   /// The longest record that is accepted from now on.
   void set_limit(std::size_t bytes) { limit_ = bytes; }
@@ -84,6 +89,7 @@ class RecordReader {
   Result<Record> next_of_fragments(RecordSplitter& splitter, std::size_t first_bytes);
 
   Transport& transport_;
+  std::function<void()> on_progress_;
   std::size_t limit_ = record_bytes_max;
   bool accepts_checksums_ = false, has_seen_checksums_ = false;
   std::uint32_t crc_ = 0;  ///< Of what has been read of the current record, if it has a checksum.

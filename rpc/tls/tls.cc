@@ -28,6 +28,8 @@ constexpr std::size_t record_bytes = 16 << 10;
 /// Encrypted, or received, at a time.
 constexpr std::size_t batch_bytes = 4 * record_bytes;
 constexpr Nanos handshake_wait = std::chrono::seconds(10);
+/// A client waits for a paused server as long as it does on an established connection.
+constexpr Nanos server_pause_max = std::chrono::seconds(42);
 
 // --- What OpenSSL reads from and writes to ------------------------------------------------------
 
@@ -114,8 +116,8 @@ Result<std::unique_ptr<TlsTransport>> TlsTransport::start(
 // A timer ends the handshake with a silent peer.
 Result<Void> TlsTransport::shake_hands(Side side) {
   Nursery timer;
-  timer.spawn([this] {
-    if (this_fiber::sleep_for(handshake_wait) == Wake::timed_out) below_->shut_down();
+  timer.spawn([this, wait = side == Side::server ? handshake_wait : server_pause_max] {
+    if (this_fiber::sleep_for(wait) == Wake::timed_out) below_->shut_down();
   });
   Result<Void> done = agree(side);
   // A client that speaks plain HTTP to an HTTPS server gets no alert, and would wait for a reply.

@@ -31,6 +31,7 @@ struct Pipe {
   };
   std::deque<Piece> pieces;
   std::size_t size = 0;
+  Nanos busy_until{0};  ///< A limited rate delays the next bytes until then.
   Condition readable;
   Condition writable;
 };
@@ -45,6 +46,7 @@ struct SimLink {
   bool swallows = false;
   bool is_close_swallowed = false;  ///< The client has closed it, and the server does not know.
   Nanos times_out{0};               ///< Valid while `swallows`.
+  std::optional<std::size_t> rate;  ///< In bytes a second.
 
   bool goes_to(std::string_view host) const {
     return std::string_view(name).starts_with(host) &&
@@ -81,9 +83,10 @@ class SimTransport final : public Transport, private TransferIo {
       if (this_fiber::stopping()) return fail(Errno::canceled, "sim");
       if (link_->is_close_swallowed && network_.lane_.now() >= link_->times_out) link_->shut();
       if (is_closed()) return 0;
-      if (in_.pieces.empty()) {
+      if (in_.pieces.empty() || link_->rate == 0U) {
         in_.readable.wait(link_->is_close_swallowed ? link_->times_out : never);
-      } else if (const Nanos arrives = in_.pieces.front().arrives; arrives > network_.lane_.now()) {
+      } else if (const Nanos arrives = std::max(in_.pieces.front().arrives, in_.busy_until);
+                 arrives > network_.lane_.now()) {
         in_.readable.wait(arrives);
       } else {
         return take(into);
@@ -131,7 +134,7 @@ class SimTransport final : public Transport, private TransferIo {
   std::size_t receivable_bytes() const override {
     std::size_t bytes = 0;
     for (const Pipe::Piece& piece : in_.pieces) {
-      if (is_closed() || piece.arrives > network_.lane_.now()) break;
+      if (is_closed() || link_->rate || piece.arrives > network_.lane_.now()) break;
       bytes += piece.bytes.size();
     }
     return bytes;
@@ -145,12 +148,15 @@ class SimTransport final : public Transport, private TransferIo {
     std::string& bytes = in_.pieces.front().bytes;
     std::size_t limit = bytes.size();
     if (network_.faults.splits && limit > 1) limit = 1 + network_.draw(limit);
+    if (link_->rate) limit = std::min(limit, 1 + *link_->rate / 10);
     std::size_t taken = 0;
     for (const iovec& piece : into) {
       const std::size_t count = std::min(piece.iov_len, limit - taken);
       if (count > 0) std::memcpy(piece.iov_base, bytes.data() + taken, count);
       taken += count;
     }
+    if (link_->rate)
+      in_.busy_until = network_.lane_.now() + Nanos(taken * std::nano::den / *link_->rate);
     bytes.erase(0, taken);
     in_.size -= taken;
     if (bytes.empty()) in_.pieces.pop_front();
@@ -219,6 +225,7 @@ Result<std::unique_ptr<Transport>> SimNetwork::connect(const std::string& name) 
     return fail(Errno::connrefused, "sim", "nobody listens at sim:" + name);
   auto link = std::make_shared<SimLink>();
   link->name = name;
+  apply_rates(*link);
   std::erase_if(links_, [](const auto& old) { return old.expired(); });
   links_.push_back(link);
   found->second->offer(std::make_unique<SimTransport>(*this, link, true, next_port_));
@@ -245,6 +252,22 @@ void SimNetwork::black_hole(std::string_view name, bool swallows) {
       link->times_out = lane_.now() + black_hole_timeout;
     if (!swallows && link->is_close_swallowed) link->shut();
   }
+}
+
+void SimNetwork::limit_rate(const std::string& name, std::optional<std::size_t> rate) {
+  if (rate)
+    rates_[name] = *rate;
+  else
+    rates_.erase(name);
+  for (const auto& weak : links_)
+    if (const auto link = weak.lock(); link && link->goes_to(name)) apply_rates(*link);
+}
+
+void SimNetwork::apply_rates(SimLink& link) const {
+  link.rate.reset();
+  for (const auto& [name, rate] : rates_)
+    if (link.goes_to(name)) link.rate = std::min(rate, link.rate.value_or(rate));
+  link.wake();
 }
 
 std::size_t SimNetwork::connections(std::string_view name) const {

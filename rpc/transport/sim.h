@@ -52,6 +52,9 @@ class SimNetwork {
   void refuse(const std::string& name, bool refuses);
   /// While `swallows`, what is sent on connections to `name`, either way, never arrives.
   void black_hole(std::string_view name, bool swallows);
+  /// Each connection to `name`, including later ones, delivers this many bytes a second in each
+  /// direction. At 0 it delivers nothing, but loses nothing. An empty rate removes the limit.
+  void limit_rate(const std::string& name, std::optional<std::size_t> rate);
   /// Connections to `name` that are not broken.
   std::size_t connections(std::string_view name) const;
 
@@ -63,12 +66,14 @@ class SimNetwork {
   std::uint64_t draw(std::uint64_t bound) {
     return (random_ ? random_->next() : lane_.random()) % bound;
   }
+  void apply_rates(SimLink& link) const;
 
   Lane& lane_;
   std::optional<RandomStream> random_;
   std::map<std::string, SimListener*, std::less<>> listeners_;
   std::vector<std::weak_ptr<SimLink>> links_;
   std::set<std::string> refused_;
+  std::map<std::string, std::size_t> rates_;
   std::uint16_t next_port_ = 49151;
 };
 

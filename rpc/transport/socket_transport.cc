@@ -30,6 +30,19 @@ void set_option(const Socket& socket, int level, int name, T value) {
   [[maybe_unused]] const int done = ::setsockopt(socket.fd(), level, name, &value, sizeof value);
 }
 
+/// TCP counts its timeout from the last packet that has arrived, and notices the end of an outage
+/// only at its next probe or retransmission. Both gaps must be small compared to the timeout.
+void tolerate_outage(const Socket& socket, const TransportOptions& options) {
+  constexpr int tcp_rto_max_ms = 44;  // TCP_RTO_MAX_MS, since Linux 6.15
+  constexpr int gap_s_max = 120, probes_max = 127;
+  const int gap_s = std::clamp(options.outage_s / 10, 1, gap_s_max);
+  const int probes = options.outage_s / std::max(options.keepalive_interval_s, 1) + 1;
+  set_option(socket, IPPROTO_TCP, tcp_rto_max_ms, gap_s * 1000);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, std::min(options.keepalive_idle_s, gap_s));
+  set_option(socket, IPPROTO_TCP, TCP_KEEPCNT,
+             std::min(std::max(options.keepalive_count, probes), probes_max));
+}
+
 void tune(const Socket& socket, int family, const TransportOptions& options) {
   if (options.window_bytes > 0) {
     set_option(socket, SOL_SOCKET, SO_SNDBUF, options.window_bytes);
@@ -43,6 +56,7 @@ void tune(const Socket& socket, int family, const TransportOptions& options) {
     set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, options.keepalive_interval_s);
     set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, options.keepalive_count);
   }
+  if (options.outage_s > 0) tolerate_outage(socket, options);
   if (options.user_timeout_s > 0)
     set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT,
                static_cast<unsigned>(options.user_timeout_s) * 1000u);

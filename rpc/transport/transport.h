@@ -58,7 +58,10 @@ struct TransportOptions {
   int keepalive_interval_s = 2;
   int keepalive_count = 9;
   int user_timeout_s = 42;  ///< TCP_USER_TIMEOUT; 0 leaves the system's.
-  int window_bytes = 0;     ///< Socket buffers; 0 leaves the system's.
+  /// Keepalive probes and retransmissions are frequent enough for the connection to survive an
+  /// outage of almost this length. 0 leaves their timing as it is.
+  int outage_s = 0;
+  int window_bytes = 0;  ///< Socket buffers; 0 leaves the system's.
   int listen_backlog = 1024;
   /// Local port of outgoing connections: a free one below 49152, or below 1024.
   enum class LocalPort : std::uint8_t { unprivileged, privileged, any };

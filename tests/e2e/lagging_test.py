@@ -56,8 +56,8 @@ def test_a_library_client_continues_without_a_suspended_brick(box):
 
 
 @timeout(120)
-def test_a_suspended_client_loses_its_internal_locks_and_reconnects(box):
-    volume = create(box.node(), "replica3", [("network.lag-timeout", "1"), ("cluster.post-op-delay-secs", "100")])
+def test_a_client_that_is_suspended_beyond_the_ping_timeout_loses_its_internal_locks_and_reconnects(box):
+    volume = create(box.node(), "replica3", [("network.ping-timeout", "6"), ("cluster.post-op-delay-secs", "100")])
     holder, other = (volume.node.mount(volume.node, volume.name) for _ in range(2))
     with open(holder / "f", "wb", buffering=0) as file:
         file.write(b"first")

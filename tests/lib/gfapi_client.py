@@ -38,6 +38,9 @@ for line in sys.stdin:
         answer = outcome(lib.glfs_fsync(files[words[0]], None, None))
     elif verb == b"close":
         answer = outcome(lib.glfs_close(files.pop(words[0])))
+    elif verb == b"exit":  # without closing its files
+        print("ok", flush=True)
+        sys.exit()
     elif verb == b"pid":
         answer = os.getpid()
     elif verb == b"truncate":

@@ -145,6 +145,7 @@ class Cluster {
   bool had_silent_cut = false;
   bool is_calm = false;             ///< Nothing fails, so applications must hear of no failure.
   bool are_recalls_prompt = false;  ///< No brick lags either, so no recall may time out.
+  bool is_delayed = false;          ///< Calls may take long, see Delays.
   Nanos call_time_max = never;      ///< For each call of an application.
   /// Only redundant disks fail, and all bricks are reachable, so reads must succeed.
   bool must_serve_reads = false;

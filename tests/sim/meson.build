@@ -10,7 +10,8 @@ sim_volume_dep = declare_dependency(link_with: sim_volume_lib, link_whole: syste
 sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.cc', 'journal_check.cc', 'process.cc',
   'thin_arbiter.cc',
   cpp_args: '-Wno-shadow', override_options: simulated, dependencies: volfile_source_dep)
-cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_history.cc', 'faults.cc', 'lister.cc', 'old_files.cc',
+cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'durability_history.cc', 'faults.cc',
+  'lister.cc', 'old_files.cc',
   'lock_model.cc', 'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
   'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
   'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc',

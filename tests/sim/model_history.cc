@@ -8,6 +8,7 @@
 #include "core/reached.h"
 #include "tests/sim/check.h"
 #include "tests/sim/copies.h"
+#include "tests/sim/delays.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/idle_writer.h"
@@ -44,6 +45,7 @@ class ModelHistory {
   void run() {
     if (shape_.has_races) racers_.prepare();
     if (shape_.grows) lister_.prepare();
+    if (shape_.has_delays) work_with_delays();
     if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
       old_files_ = lose_changes_of_old_files(cluster_);
     Nursery recounts;
@@ -112,6 +114,14 @@ class ModelHistory {
     meanwhile();
     if (shape_.has_write_delegations) this_fiber::sleep_for(2s);  // for the logged changes
     cluster_.is_calm = cluster_.are_recalls_prompt = false;
+  }
+
+  /// This precedes all faults, so that none of the model's tolerances applies.
+  void work_with_delays() {
+    cluster_.may_be_behind = cluster_.is_delayed = true;
+    in_calm([this] { Delays(cluster_).run([this] { work(1); }); }, true);
+    cluster_.is_delayed = false;
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 
   /// All bricks restart while a client that has delegations is cut off.

@@ -77,6 +77,7 @@ constexpr std::array features = {
             [](const Shape& shape) { return shape.has_disk_faults(); }},
     Feature{"sync-points", &Shape::fails_after_sync, 15,
             [](const Shape& shape) { return !uses_model(shape); }},
+    Feature{"delays", &Shape::has_delays, 25, uses_model},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

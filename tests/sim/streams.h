@@ -35,7 +35,8 @@ class Streams {
   RandomStream recounts = source_.fork();   ///< When bricks count their quota usage.
   RandomStream checks = source_.fork();     ///< When the volume check runs, and when it is killed.
   RandomStream swarm = source_.fork();      ///< Which kinds of operations and faults there are.
-  RandomStream races = source_.fork();  ///< The operations of racing applications and the lister.
+  RandomStream races = source_.fork();   ///< The operations of racing applications and the lister.
+  RandomStream delays = source_.fork();  ///< Pauses, slow links and slow disks.
 };
 
 }  // namespace ashlar::sim

@@ -204,6 +204,7 @@ Arguments Volume::arguments_for(User user) {
   Arguments arguments{.volfile_id = "vol", .overrides = overrides_};
   if (user == User::checker) arguments.volume_name = shape_.is_sharded ? "vol-shard" : "vol-dht";
   if (user == User::client || user == User::checker) return arguments;
+  arguments.process_name = user == User::healer ? "glustershd" : "rebalance";
   if (user == User::healer) {
     for (const char* sets : {"*-replicate-*", "*-disperse-*"})
       arguments.overrides.push_back({sets, "node-uuid", node_uuid});

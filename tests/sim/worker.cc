@@ -126,7 +126,7 @@ void Worker::call(Process& process, const std::function<void()>& action) {
   drop_lost_files();
   action();
   session_ = nullptr;
-  if (cluster_.is_calm && cluster_.lane().now() - began > calm_duration_max)
+  if (cluster_.is_calm && !cluster_.is_delayed && cluster_.lane().now() - began > calm_duration_max)
     cluster_.trace().wrong("{} waits for too long, though nothing fails", user_);
 }
 

@@ -261,12 +261,19 @@ void Instance::reopen_after_fork() {
 void Instance::at_exit() {
   if (!mutex_.try_lock()) return;  // in init() or fini(): nothing to flush
   if (Session* session = usable_; session && !is_forked_) {
-    const auto done = std::make_shared<Gate>();
-    session->thread.post([session, done] {
-      session->volume->catch_up();
-      done->open();
-    });
-    done->wait_for(exit_timeout);
+    const auto post = [session](Task work) {
+      const auto done = std::make_shared<Gate>();
+      session->thread.post([done, work = std::move(work)]() mutable {
+        work();
+        done->open();
+      });
+      return done;
+    };
+    // The writes may take any time on a slow link. But if exit() was called by a signal handler
+    // that has interrupted the lane, the lane never runs again.
+    const auto done = post([session] { session->volume->catch_up(); });
+    while (post([] {})->wait_for(exit_timeout))
+      if (done->wait_for(exit_timeout)) break;
   }
   mutex_.unlock();
 }

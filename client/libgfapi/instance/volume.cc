@@ -279,7 +279,10 @@ void Volume::drop_locks(const Gfid& gfid, const LkOwner& owner) {
 // --- Shutdown -----------------------------------------------------------------------------------
 
 void Volume::catch_up() {
-  if (use_) graph().catch_up();
+  if (!use_) return;
+  hold_requests(never);  // other threads could otherwise keep adding writes
+  graph().catch_up();
+  hold_requests(Nanos(0));
 }
 
 void Volume::end_calls() {

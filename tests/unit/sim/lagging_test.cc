@@ -116,6 +116,22 @@ class LagSite {
   void restore(std::size_t brick, const std::string& client = "") {
     network_.refuse(link(brick, client), false);
   }
+  void limit_rate(std::size_t brick, const std::string& client, std::optional<std::size_t> rate) {
+    network_.limit_rate(link(brick, client), rate);
+  }
+  void limit_client(const std::string& client, std::optional<std::size_t> rate) {
+    for (std::size_t brick = 0; brick < directories_.size(); ++brick)
+      limit_rate(brick, client, rate);
+  }
+  /// Runs `work` while the brick's process or only its disk pauses for 20 s, and returns after both.
+  void during_pause(std::size_t brick, bool is_disk, const std::function<void()>& work) {
+    is_disk ? void(disk(brick).is_hung = true) : limit_rate(brick, "", 0);
+    Nursery nursery;
+    nursery.spawn(work);
+    this_fiber::sleep_for(20s);
+    is_disk ? void(disk(brick).is_hung = false) : limit_rate(brick, "", std::nullopt);
+    nursery.join();
+  }
   static bool is_connected(Graph& client, std::size_t brick) {
     StateDump dump;
     client.find("leaf" + std::to_string(brick))->dump(dump);
@@ -322,24 +338,126 @@ TEST(LaggingBrick, TheOptionsAndTheQuorumTypeDecideAboutASilentBrick) {
   expect_wait({"cluster/replicate", 2, {{"quorum-type", "auto"}}}, {}, 5s);
 }
 
-TEST(LaggingBrick, TheAbsenceDoublesButEndsWhenTheQuorumNeedsTheBrick) {
+TEST(LaggingBrick, ABrickThatHasLaggedOftenIsUsedAgainAtOnce) {
+  for (const bool is_disk : {false, true})
+    on_site(replica3, [&](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr fd = site.create(client, "f");
+      for (int round = 0; round < 6; ++round) {
+        site.during_pause(0, is_disk, [&] { site.time_write(client, fd); });
+        this_fiber::sleep_for(200ms);
+        EXPECT_TRUE(site.is_connected(client, 0));
+      }
+      site.disk(1).is_hung = true;
+      site.silence(1);
+      EXPECT_THAT(site.time_write(client, fd), takes_the_lag_timeout());
+    });
+}
+
+TEST(LaggingBrick, AClientReturnsToAStalledBrickThatItsQuorumNeeds) {
   on_site(replica3, [](LagSite& site) {
-    Graph& client = site.connect("a");
-    const FdPtr fd = site.create(client, "f");
-    const auto lag_and_await_return = [&](const std::function<void()>& meanwhile) {
-      site.silence(0);
-      site.time_write(client, fd);
-      site.restore(0);
-      meanwhile();
-      return site.time([&] {
-        while (!site.is_connected(client, 0)) this_fiber::sleep_for(100ms);
-      });
-    };
-    for (const Nanos absence : {2s, 4s, 8s, 16s})
-      EXPECT_THAT(lag_and_await_return([] {}) - absence,
-                  testing::AllOf(testing::Gt(-500ms), testing::Lt(4s)));
-    EXPECT_LT(lag_and_await_return([&] { site.cut(1); }), 1s);
+    Graph &writer = site.connect("a"), &client = site.connect("b");
+    const FdPtr fd = site.create(writer, "f");
+    site.disk(0).is_hung = true;
+    site.time_write(writer, fd);
+    this_fiber::sleep_for(10s);
+    EXPECT_FALSE(site.is_connected(client, 0));
+    site.cut(1);
+    this_fiber::sleep_for(5s);
+    EXPECT_TRUE(site.is_connected(client, 0));
   });
+}
+
+/// Nothing heals between the pauses. Without a gap, a write begins before the client has returned.
+void pause_in_turn(LagSite& site, std::size_t bricks, bool is_disk, Nanos gap, bool is_deleted) {
+  Graph& client = site.connect("a");
+  SimClient user(client, 1);
+  const FdPtr fd = site.create(client, "f"), idle = site.create(client, "idle");
+  site.time_write(client, idle);
+  if (is_deleted) {
+    EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "idle")}));
+  }
+  this_fiber::sleep_for(5s);
+  for (std::size_t brick = 0; brick < bricks; ++brick) {
+    site.during_pause(brick, is_disk, [&] { site.time_write(client, is_deleted ? idle : fd); });
+    this_fiber::sleep_for(gap);
+  }
+  site.time_write(client, fd);
+  site.time_write(client, idle);
+}
+
+TEST(LaggingBrick, PausesOfOneBrickAfterAnotherCostNoErrorAndNoFile) {
+  const SetType replica2{"cluster/replicate", 2, {{"quorum-type", "none"}}};
+  for (const SetType& type : {replica2, replica3, arbiter, disperse3, disperse6})
+    for (const bool is_disk : {false, true})
+      for (const Nanos gap : {0s, 5s})
+        on_site(type,
+                [&](LagSite& site) { pause_in_turn(site, type.bricks, is_disk, gap, false); });
+}
+
+TEST(LaggingBrick, ADeletedFileThatIsOpenKeepsEnoughCopies) {
+  for (const SetType& type : {replica3, arbiter, disperse3, disperse6})
+    on_site(type, [&](LagSite& site) { pause_in_turn(site, type.bricks, false, 5s, true); });
+}
+
+TEST(LaggingBrick, OneFileThatNeedsTheBrickIsFoundAmongManyThatDoNot) {
+  on_site(replica3, [](LagSite& site) {
+    constexpr int others = 160;
+    Graph &client = site.connect("a"), &idle = site.connect("b");
+    std::vector<FdPtr> files(others + 1);
+    for (int i = 0; i <= others; ++i) files[i] = site.create(client, std::to_string(i));
+    const FdPtr own = site.create(idle, "own");
+    for (const int brick : {0, 1}) {
+      site.cut(brick);
+      this_fiber::sleep_for(1s);
+      for (int i = 0; i <= others; ++i)
+        if (i % 2 == brick || i == others / 2) site.time_write(client, files[i]);
+      site.restore(brick);
+      this_fiber::sleep_for(10s);
+    }
+    site.during_pause(2, false, [&] { site.time_write(idle, own); });
+    EXPECT_THAT(site.events, testing::IsEmpty());
+  });
+}
+
+TEST(SlowLink, AMessageMayTakeLongerThanAnyTimeoutInBothDirections) {
+  for (const SetType& type : {replica3, disperse3})
+    on_site(type, [](LagSite& site) {
+      Graph &slow = site.connect("a"), &other = site.connect("b");
+      const FdPtr held = site.create(slow, "f"), fd = site.open(other, "f");
+      const std::string data(128 << 10, 'x');
+      SimClient user(slow, 1);
+      site.limit_client("a", 1000);
+      Nursery rival;
+      rival.spawn([&] {
+        this_fiber::sleep_for(10s);
+        EXPECT_TRUE(SimClient(other, 2).write(fd, 0, "x"));
+      });
+      EXPECT_GT(site.time([&] { EXPECT_TRUE(user.write(held, 0, data)); }), 60s);
+      rival.join();
+      EXPECT_GT(site.time([&] { EXPECT_TRUE(user.read(held, 0, 128 << 10).value_or("") == data); }),
+                60s);
+      EXPECT_THAT(site.events, testing::IsEmpty());
+    });
+}
+
+TEST(PausedClient, KeepsItsConnectionsAndItsDeletedFileWhileOthersWait) {
+  for (const SetType& type : {replica3, disperse3})
+    on_site(type, [](LagSite& site) {
+      Graph &paused = site.connect("a"), &other = site.connect("b");
+      SimClient user(paused, 1);
+      const FdPtr held = site.create(paused, "f"), deleted = site.create(paused, "g");
+      const FdPtr fd = site.open(other, "f");
+      EXPECT_TRUE(user.send(Unlink{.loc = Loc::of(user.root(), "g")}));
+      EXPECT_TRUE(user.write(held, 0, "x"));
+      site.limit_client("a", 0);
+      Nursery calls;
+      calls.spawn([&] { EXPECT_GE(site.time_write(other, fd), 40s); });
+      calls.spawn([&] { site.time_write(paused, deleted); });
+      this_fiber::sleep_for(40s);
+      site.limit_client("a", std::nullopt);
+      calls.join();
+    });
 }
 
 TEST(LaggingBrick, LookupsAvoidABrickThatIsSlowToReturnContent) {
@@ -363,11 +481,12 @@ TEST(LaggingBrick, LookupsAvoidABrickThatIsSlowToReturnContent) {
     });
 }
 
-TEST(VanishedClient, LosesItsLocksUnlessItHasAPosixLock) {
+TEST(VanishedClient, ADaemonLosesItsLocksEarlyUnlessItHasAPosixLock) {
   for (const SetType& type : {replica3, disperse3})
     for (const bool has_posix_lock : {false, true})
       on_site(type, [&](LagSite& site) {
-        Graph &holder = site.connect("a"), &other = site.connect("b");
+        Graph &holder = site.connect("a", {{"process-name", "glustershd"}}),
+              &other = site.connect("b");
         const FdPtr held = site.create(holder, "f"), locked = site.create(holder, "g");
         const FdPtr fd = site.open(other, "f");
         if (has_posix_lock) {
@@ -394,13 +513,14 @@ TEST(VanishedClient, OthersEndItsSessionOnABrickThatItHasLeft) {
       site.silence(0, "a");
       EXPECT_LT(site.time_write(other, fd), 8s);
       EXPECT_TRUE(site.is_connected(other, 0));
-      EXPECT_FALSE(SimClient(other, 2).lock(site.open(other, "g"), Flock::write));
+      EXPECT_FALSE(SimClient(other, 2).lock(site.open(other, "g"), Flock::write, LockCmd::setlk));
     });
 }
 
 TEST(VanishedClient, AClientThatAnswersKeepsALockForWhichOthersWait) {
   on_site(replica3, [](LagSite& site) {
-    Graph &holder = site.connect("a"), &other = site.connect("b");
+    Graph& holder = site.connect("a");
+    Graph& other = site.connect("b", {{"frame-timeout", "10"}});
     const auto lock = [](Graph& client, std::uint32_t type) {
       return SimClient(client, 1).send(Inodelk{.loc = Loc::of(client.inodes().root()),
                                                .volume = "test",
@@ -414,7 +534,7 @@ TEST(VanishedClient, AClientThatAnswersKeepsALockForWhichOthersWait) {
       for (std::size_t brick = 0; brick < 3; ++brick) site.silence(brick, "a");
     });
     EXPECT_THAT(site.time([&] { EXPECT_TRUE(lock(other, Flock::write)); }) - 30s,
-                takes_the_lag_timeout());
+                testing::AllOf(testing::Ge(41s), testing::Lt(44s)));
     later.join();
   });
 }

@@ -43,6 +43,16 @@ void ChildGroup::set_child_up(std::size_t child, bool is_up) {
     up_.add(child);
   else
     up_.remove(child);
+  earlier_sessions_.push_back(
+      std::exchange(current_sessions_, std::make_shared<const Sessions>(sessions())));
+  std::erase_if(earlier_sessions_, [](const auto& weak) { return weak.expired(); });
+}
+
+std::vector<ChildSet> ChildGroup::used_by_earlier_work() const {
+  std::vector<ChildSet> sets;
+  for (const auto& weak : earlier_sessions_)
+    if (const SessionsInUse used = weak.lock()) sets.push_back(same_session(all(), *used));
+  return sets;
 }
 
 bool ChildGroup::have_all_reported() const {

@@ -15,6 +15,7 @@
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/missing_file.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/fops/blocking.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
 #include "xlators/cluster/common/missed_changes.h"
@@ -23,6 +24,8 @@ namespace ashlar::cluster {
 
 /// A connection number for each child. A lock is valid only on the connection that took it.
 using Sessions = std::array<std::uint32_t, children_max>;
+/// Held by a request or a lock that can use only the connections which existed when it began.
+using SessionsInUse = std::shared_ptr<const Sessions>;
 
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
 /// file is not open.
@@ -119,6 +122,14 @@ class ChildGroup {
   Sessions sessions() const;
   /// The children of `set` that are still on the connection that `sessions` recorded.
   ChildSet same_session(ChildSet set, const Sessions& sessions) const;
+  /// Records that work of `call` begins on the current connections. Heal is not recorded, because
+  /// it repeats what fails.
+  SessionsInUse use_sessions(const Call& call) const {
+    return call.pid == pids::self_heal ? nullptr : current_sessions_;
+  }
+  /// For the unfinished work that began before a child connected or disconnected, returns the sets
+  /// of children that it can still use.
+  std::vector<ChildSet> used_by_earlier_work() const;
 
   /// Sends the fop to one child, substituting that child's fd.
   /// cost  1 round trip; 2 when an fd must be opened there first. Suspends.
@@ -139,6 +150,9 @@ class ChildGroup {
   /// As wind(), for a fop that has the child's own fd already. Suspends.
   template <class F>
   Result<typename F::Reply> wind_opened(std::size_t child, Call& call, F& op) {
+    // A POSIX lock can wait for months, and its request moves on to other children.
+    const bool may_wait = std::same_as<F, Lk> && may_wait_for_others(op);
+    const SessionsInUse in_use = may_wait ? nullptr : use_sessions(call);
     Result<typename F::Reply> reply = children_[child].xlator->fop(call, op);
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
@@ -325,6 +339,8 @@ class ChildGroup {
   std::vector<Child> children_;
   ChildSet up_;
   std::uint32_t generation_ = 1;
+  SessionsInUse current_sessions_;
+  std::vector<std::weak_ptr<const Sessions>> earlier_sessions_;
 };
 
 /// Lists each child's answer, for a message.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/cluster/lag.h"
 
@@ -17,10 +18,9 @@ constexpr Nanos decision_pause_min = std::chrono::milliseconds(250);
 constexpr Nanos decision_pause_max = std::chrono::seconds(2);
 /// The time for the remaining witnesses after enough have answered.
 constexpr Nanos witness_grace = std::chrono::milliseconds(250);
-/// A lookup may wait for a delegation whose holder waits for the lagging brick.
-constexpr Nanos sample_time = std::chrono::milliseconds(500);
+constexpr std::size_t lookups_at_once = 64;
 /// The copies of an object differ briefly while another client changes it.
-constexpr int sample_looks_max = 8;
+constexpr int looks_max = 8;
 
 }  // namespace
 
@@ -41,10 +41,6 @@ bool LaggingChildren::handle(std::size_t child, const Event& event) {
   }
   timeout_ = std::chrono::seconds(report->xdata.get_int(lag::timeout).value_or(0));
   reported_at_[child] = group_.lane().now();
-  if (state == lag::State::silent)
-    silent_.add(child);
-  else
-    silent_.remove(child);
   if (!nursery_.is_closing() && !std::exchange(is_deciding_, true))
     nursery_.spawn([this] { decide(); });
   return true;
@@ -70,6 +66,7 @@ void LaggingChildren::decide() {
     const ChildSet lagging = reported_within(report_lifetime);
     if (lagging.empty()) break;
     if (const Result<Void> checked = check_others(lagging); checked) {
+      invariant(can_work_with(group_.up() - lagging), "a set that leaves a brick keeps its quorum");
       away_ |= lagging;
       tell(lagging, lag::leave_ipc);
       pause = decision_pause_min;
@@ -90,26 +87,38 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
   const auto witnesses_among = [&](ChildSet children) {
     return (children & group_.up()) - lagging - reported_within(timeout_);
   };
-  const auto no_quorum = [&] {
-    return group_.raise(Errno::again, "the working bricks of its set have no quorum");
-  };
   if (hooks_.refresh) hooks_.refresh();
-  if (!can_work_with(witnesses_among(group_.all()))) return no_quorum();
-  // Other clients may still reach a silent brick, and make changes that only it has.
-  if (!(lagging & silent_).empty() && !(hooks_.has_tie_breaker && hooks_.has_tie_breaker()) &&
-      hooks_.is_quorum(group_.all() - witnesses_among(group_.all())))
-    return group_.raise(Errno::again,
-                        "the volume's quorum does not prevent a split brain (cluster.quorum-type)");
-  const Evidence evidence = ask_witnesses(witnesses_among(group_.all()));
-  if (!can_work_with(evidence.working)) return no_quorum();
+  TRY_VOID(check_witnesses(witnesses_among(group_.all()), lagging));
+  const Sessions sessions = group_.sessions();
+  Evidence evidence = ask_witnesses(witnesses_among(group_.all()));
+  TRY_VOID(check_witnesses(evidence.working, lagging));
   if (!group_.can_restore_from(evidence.working - evidence.unverified))
     return group_.raise(Errno::again, "other bricks of its set are unverified after a power loss");
-  const std::vector<bool> needs = parallel(evidence.pending, [&](const Gfid& object) {
-    return needs_lagging(object, evidence.working, lagging);
+  if (!evidence.is_complete)
+    return group_.raise(Errno::again, "too many files need heal to tell whether any needs it");
+  // No index lists an open file that has been deleted.
+  group_.inodes().for_each([&](Inode& inode) {
+    if (inode.open_fds() > 0 && !inode.is_dir() && inode.slots().get<Slot>(group_.index()))
+      evidence.pending.insert(inode.gfid());
   });
-  if (std::ranges::count(needs, true) > 0)
-    return group_.raise(Errno::again, "other bricks of its set need heal from it");
-  if (!can_work_with(witnesses_among(evidence.working))) return no_quorum();
+  TRY_VOID(check_objects(std::move(evidence.pending), evidence.working, lagging));
+  if (witnesses_among(group_.same_session(evidence.working, sessions)) != evidence.working)
+    return group_.raise(Errno::again, "another brick of its set has just failed");
+  return check_witnesses(evidence.working, lagging);
+}
+
+/// The conditions that need no request. errors  as check_others()
+Result<Void> LaggingChildren::check_witnesses(ChildSet witnesses, ChildSet lagging) const {
+  if (!can_work_with(witnesses))
+    return group_.raise(Errno::again, "the working bricks of its set have no quorum");
+  // Only then does a witness know of every change that has been or will be acknowledged.
+  const bool meet_every_quorum = !hooks_.is_quorum(group_.all() - witnesses);
+  if (!meet_every_quorum && !(hooks_.has_tie_breaker && hooks_.has_tie_breaker()))
+    return group_.raise(Errno::again,
+                        "the volume's quorum does not prevent a split brain (cluster.quorum-type)");
+  for (const ChildSet used : group_.used_by_earlier_work())
+    if (!(used & lagging).empty() && !can_work_with(used & witnesses))
+      return group_.raise(Errno::again, "a call needs it that began while another brick was away");
   return Void{};
 }
 
@@ -126,12 +135,14 @@ LaggingChildren::Evidence LaggingChildren::ask_witnesses(ChildSet witnesses) {
     nursery_.spawn([this, hearing, child] {
       Call call{.deadline = group_.lane().now() + timeout_};
       Ipc check{.op = lag::check_ipc};
-      check.xdata.set_int(lag::pending, 1);
+      check.xdata.set_int(lag::pending, lag::pending_max);
       if (const Result<Ipc::Reply> reply = group_.wind(child, call, std::move(check))) {
         Evidence& evidence = hearing->evidence;
         evidence.working.add(child);
         if (recovery_keys::unverified_in(reply->xdata)) evidence.unverified.add(child);
         const std::string_view list = reply->xdata.get_bytes(lag::pending).value_or("");
+        evidence.is_complete &= reply->xdata.contains(lag::is_whole_index) ||
+                                list.size() < lag::pending_min * Gfid::text_length;
         for (std::size_t at = 0; at < list.size(); at += Gfid::text_length)
           if (const auto gfid = Gfid::parse(list.substr(at, Gfid::text_length)))
             evidence.pending.insert(*gfid);
@@ -146,17 +157,45 @@ LaggingChildren::Evidence LaggingChildren::ask_witnesses(ChildSet witnesses) {
   return hearing->evidence;
 }
 
-/// An object about which a witness cannot tell in time does not count. Suspends.
-bool LaggingChildren::needs_lagging(const Gfid& object, ChildSet witnesses, ChildSet lagging) {
-  Call call{.pid = pids::translator, .deadline = group_.lane().now() + sample_time};
+/// Suspends. errors  as check_others()
+Result<Void> LaggingChildren::check_objects(std::set<Gfid> objects, ChildSet witnesses,
+                                            ChildSet lagging) {
+  Result<Void> outcome = Void{};
+  const auto check_remaining = [&] {
+    while (outcome && !objects.empty()) {
+      const Gfid object = objects.extract(objects.begin()).value();
+      if (Result<Void> checked = check_object(object, witnesses, lagging); !checked)
+        outcome = std::move(checked);
+    }
+  };
+  Nursery lookups;
+  for (std::size_t left = std::min(objects.size(), lookups_at_once); left > 0; --left)
+    lookups.spawn(check_remaining);
+  lookups.join();
+  return outcome;
+}
+
+/// Suspends. errors  as check_others()
+Result<Void> LaggingChildren::check_object(const Gfid& object, ChildSet witnesses,
+                                           ChildSet lagging) {
   Lookup look{.loc = Loc::of(group_.inodes().intern(object))};
   hooks_.request(look.xdata);
-  for (int looks = 0; looks < sample_looks_max; ++looks) {
+  look.xdata.set_int(lag::pending, 1);
+  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
+  for (int looks = 0; looks < looks_max; ++looks) {
+    Call call{.pid = pids::translator, .deadline = group_.lane().now() + timeout_};
     const Answers<Lookup> answers = group_.wind_all(witnesses, call, look);
-    if ((succeeded(answers) | without_object(answers)) != witnesses) return looks > 0;
-    if (succeeded(answers).empty() || !hooks_.needs_lagging(answers, lagging)) return false;
+    const ChildSet having = succeeded(answers);
+    if ((having | without_object(answers) | with_disk_error(answers)) != witnesses)
+      return group_.raise(Errno::again, "other bricks of its set do not answer in time");
+    if (having.empty()) return Void{};
+    const bool is_deleted = (*answers[having.front()])->stat.nlink == 0;
+    if (is_deleted && look.loc.inode->open_fds() > 0 && !can_work_with(having) &&
+        can_work_with(having | lagging))
+      return group_.raise(Errno::again, "too few other bricks have a deleted file that is open");
+    if (!hooks_.needs_lagging(answers, lagging)) return Void{};
   }
-  return true;
+  return group_.raise(Errno::again, "other bricks of its set need heal from it");
 }
 
 /// A brick that may lag again is better than no quorum.

@@ -14,6 +14,9 @@ namespace ashlar::cluster {
 
 /// The other children of the set are the *witnesses*. If they work, the fault is not in this client
 /// or in its network. After the connection has been closed, the brick is down like any other.
+///
+/// Promise  the set leaves a brick only on evidence that no call, lock or open file needs it.
+///          Without that evidence it waits.
 class LaggingChildren {
  public:
   /// The translator's part. Only `refresh` may suspend.
@@ -45,14 +48,17 @@ class LaggingChildren {
   /// What the witnesses have answered.
   struct Evidence {
     ChildSet working, unverified;
-    std::set<Gfid> pending;  ///< Some of the objects that need heal.
+    std::set<Gfid> pending;   ///< The objects that need heal.
+    bool is_complete = true;  ///< `pending` has all of them.
   };
 
   ChildSet reported_within(Nanos time) const;
   void decide();
   Result<Void> check_others(ChildSet lagging);
   Evidence ask_witnesses(ChildSet witnesses);
-  bool needs_lagging(const Gfid& object, ChildSet witnesses, ChildSet lagging);
+  Result<Void> check_witnesses(ChildSet witnesses, ChildSet lagging) const;
+  Result<Void> check_objects(std::set<Gfid> objects, ChildSet witnesses, ChildSet lagging);
+  Result<Void> check_object(const Gfid& object, ChildSet witnesses, ChildSet lagging);
   void recall_if_needed();
   void tell(ChildSet children, std::uint32_t request);
 
@@ -62,7 +68,7 @@ class LaggingChildren {
   Nanos timeout_{0};
   /// For each child, the time of its last report of lag on its current connection.
   std::array<Nanos, children_max> reported_at_{};
-  ChildSet silent_, away_;
+  ChildSet away_;
   bool is_deciding_ = false;
 };
 

@@ -15,6 +15,7 @@
 #include "inspector.h"
 #include "lease_file.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/listing_keys.h"
 #include "table.h"
 #include "xattr_replies.h"
@@ -32,6 +33,8 @@ bool is_exempt(const F& op) {
     return op.cmd == EntrylkCmd::unlock;
   else if constexpr (AnyOf<F, Inodelk, Finodelk, Lk>)
     return op.flock.type == Flock::unlock;
+  else if constexpr (std::same_as<F, Lookup>)
+    return op.xdata.contains(lag::pending);
   else
     return AnyOf<F, Flush, Statfs, Ipc>;
 }
@@ -83,6 +86,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
       recall_from_sender(sender, touched);
     const std::uint64_t own_changes = own_changes_;
     Result<typename F::Reply> reply = pass(call, op, sender);
+    if (changes) table_.record_progress(sender);
     if (own_changes != own_changes_) wait_for_outdated(sender);
     return reply;
   }
@@ -427,7 +431,7 @@ void BrickDelegations::client_gone(Client& client) {
   const auto* identity = client.slots().get<Identity>(index());
   Holder* holder = identity ? table_.find(identity->id) : nullptr;
   if (!holder || holder->client.get() != &client) return;
-  holder->client = {};
+  table_.disconnect(*holder);
   nursery_.spawn([this, id = identity->id, end = holder->lease_end] {
     if (this_fiber::sleep_until(end) == Wake::canceled) return;
     const Holder* left = table_.find(id);

@@ -6,6 +6,8 @@
 #include <numeric>
 #include <utility>
 
+#include "protocol/cluster/lag.h"
+
 namespace ashlar::delegation {
 namespace {
 
@@ -13,8 +15,8 @@ namespace {
 constexpr std::size_t keys_max = 1'000'000;
 /// A delegation takes about as much memory as this many keys.
 constexpr std::size_t keys_per_delegation = 4;
-/// A holder that keeps its lease gets this long to send the changes that it has logged.
-constexpr Nanos write_recall_timeout = std::chrono::seconds(42);
+/// A recalled write delegation is revoked if its holder sends no change for this long.
+constexpr Nanos write_recall_timeout = std::chrono::seconds(lag::default_ping_timeout_s);
 
 Coverage::Member member_of(const Delegation& delegation) {
   return {delegation.holder->id, delegation.id};
@@ -24,8 +26,16 @@ std::uint64_t extended_digest(const Coverage* base, const std::vector<Key>& adde
   return std::accumulate(added.begin(), added.end(), base ? base->digest : std::uint64_t{0});
 }
 
+/// A pause or a slow link can outlast a lease, but the holder still sends the changes that it has
+/// acknowledged.
+bool may_have_log(const Delegation& delegation) {
+  return delegation.is_write && delegation.holder->client;
+}
+
 /// The time at which a recalled delegation can no longer be in use.
 Nanos end_of(const Delegation& delegation) {
+  if (may_have_log(delegation))
+    return std::max(delegation.revoke_at, delegation.holder->changed_at + write_recall_timeout);
   return std::min(delegation.revoke_at, delegation.holder->lease_end);
 }
 
@@ -72,6 +82,15 @@ void Table::remove_holder(HolderId holder) {
   Holder* known = find(holder);
   while (known && !known->delegations.empty()) erase(known->delegations.begin()->second);
   holders_.erase(holder);
+}
+
+void Table::disconnect(Holder& holder) {
+  holder.client = {};
+  ended_.notify_all();
+}
+
+void Table::record_progress(HolderId holder) {
+  if (Holder* known = write_count_ > 0 ? find(holder) : nullptr) known->changed_at = lane_.now();
 }
 
 Delegation* Table::add(Holder& holder, Id id) {
@@ -126,7 +145,9 @@ bool Table::clear_conflicts(const Delegation& delegation, Key key, bool as_write
       const bool is_shared = key == delegation.parent_listing && key == other.parent_listing;
       if (other.holder == delegation.holder || is_shared || !(as_write || other.is_write)) continue;
       if (other.holder->lease_end > lane_.now()) return false;
-      revoke(other);
+      recall(other);
+      if (end_of(other) > lane_.now()) return false;
+      erase(other);
     }
   }
   return true;
@@ -242,7 +263,7 @@ void Table::recall(Delegation& delegation) {
   // The holder of a read delegation stops using it before a later lease counts.
   delegation.revoke_at =
       delegation.is_write ? lane_.now() + write_recall_timeout : holder.lease_end;
-  if (holder.client && holder.lease_end > lane_.now()) ask_to_renew_(holder.client);
+  if (holder.client && end_of(delegation) > lane_.now()) ask_to_renew_(holder.client);
 }
 
 void Table::revoke(Delegation& delegation) {

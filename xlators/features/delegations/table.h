@@ -50,6 +50,7 @@ struct Holder {
   HolderId id = 0;
   ClientPtr client;  ///< Null while it is not connected.
   Nanos lease_end{0};
+  Nanos changed_at{0};  ///< When the brick last completed a change for it.
   std::map<Id, Delegation> delegations;
   /// Every RENEW reports these until the client returns them. Revoked ones are only here.
   std::set<Id> recalled;
@@ -85,6 +86,10 @@ class Table {
   Delegation* find(HolderId holder, Id id);
   Holder& add_holder(HolderId holder);
   void remove_holder(HolderId holder);
+  /// From now on the holder's write delegations end with its lease.
+  void disconnect(Holder& holder);
+  /// Records that the holder has made a change, and so may still be sending its log.
+  void record_progress(HolderId holder);
 
   /// Returns the delegation with this id, which covers nothing yet if it is new. Returns null if it
   /// is recalled, or if the table is full.

@@ -517,12 +517,15 @@ Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
 
 /// Answers lag::check_ipc with the first entries of the heal index.
 Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
-  constexpr std::uint64_t listing_bytes = 8192;  // 33 entries
+  constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())
     reply.xdata.set_int(recovery_keys::unverified_since, *since);
   if (counts_[pending_index] == 0) return reply;
+  const std::uint64_t listing_bytes =
+      entry_bytes *
+      std::clamp(op.xdata.get_int(lag::pending).value_or(0), lag::pending_min, lag::pending_max);
   const Gfid token = tokens_[pending_index];
   const auto read = [&]() -> Result<IndexListing> {
     TRY(const auto directory, store_.open(IndexKind::pending, {}));
@@ -533,6 +536,7 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   for (const DirEntry& entry : listing.entries)
     if (entry.name.size() == Gfid::text_length) gfids += entry.name;
   reply.xdata.set_bytes(lag::pending, std::move(gfids));
+  if (listing.at_end) reply.xdata.set_int(lag::is_whole_index, 1);
   return reply;
 }
 

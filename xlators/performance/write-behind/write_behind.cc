@@ -466,23 +466,24 @@ Result<Ipc::Reply> WriteBehind::fop(Call& call, Ipc& op) {
   return unwritten::reply((queue && !queue->empty()) || losses_.contains(file));
 }
 
+/// Waits for a write in flight however slow its link or its disk is; the connection's timeouts end
+/// one that makes no progress. Only writes that have failed are given up.
+///
 /// The bricks of a superseded graph may never return, and all requests wait for the graph switch.
 /// Such a graph therefore retries failed writes only until it has had time to reconnect. It then
 /// discards them as an fsync would, and their writers get the error.
 void WriteBehind::catch_up() {
-  constexpr Nanos timeout = std::chrono::seconds(30), reconnect_time = std::chrono::seconds(3),
+  constexpr Nanos retry_time = std::chrono::seconds(30), reconnect_time = std::chrono::seconds(3),
                   pause = std::chrono::milliseconds(10);
-  const Nanos end = lane().now() + timeout;
   const auto is_idle = [this] { return active_fibers_ == 0; };
-  Wake wake =
-      idle_.wait_until(is_idle, options_.is_superseded ? lane().now() + reconnect_time : end);
-  while (wake == Wake::timed_out && lane().now() < end) {
+  Wake wake = idle_.wait_until(
+      is_idle, lane().now() + (options_.is_superseded ? reconnect_time : retry_time));
+  while (wake == Wake::timed_out) {
     for (WriteQueue* queue : queues_) queue->give_up_failed();
     wake = idle_.wait_until(is_idle, lane().now() + pause);
   }
   if (wake != Wake::signaled)
-    log_.error("{} acknowledged writes or flushes have not reached the bricks after {} s",
-               active_fibers_, timeout / std::chrono::seconds(1));
+    log_.error("{} acknowledged writes or flushes have not reached the bricks", active_fibers_);
 }
 
 void WriteBehind::dump(StateDump& out) const {

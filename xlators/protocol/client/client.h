@@ -213,10 +213,13 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// These answer lag::leave_ipc and lag::return_ipc.
   Result<Ipc::Reply> leave_brick();
   Result<Ipc::Reply> return_to_brick();
-  Result<Void> check_absence_is_over();
   void record_return();
 
   // generation.cc
+  bool awaits_volfile() const;
+  /// Waits until it is known whether an outdated graph may use its connection, and closes the
+  /// connection if not. Suspends. errors  as check_may_connect()
+  Result<Void> await_volfile();
   generation::Generation own_generation() const {
     return generation::Generation::parse(options_.generation);
   }
@@ -264,8 +267,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
     bool is_needed = false;    ///< See lag::return_ipc.
     bool reports_stall = false, is_checking = false;  ///< A fiber does so.
     Nanos check_after{0};
-    std::int64_t session = 0;         ///< See lag::session.
-    Nanos absence{0}, away_until{0};  ///< After the brick was last left behind.
+    std::int64_t session = 0;  ///< See lag::session.
   };
   Lag lag_;
   RequestSlots request_slots_;
@@ -295,7 +297,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "the first attempt is under way";
-  generation::Generation overdue_generation_;  ///< The latest that any brick has reported.
+  /// The latest ones that any brick has reported.
+  generation::Generation newest_generation_, overdue_generation_;
+  Nanos volfile_due_{0};
+  Condition generation_changed_;
   bool is_outdated_ = false;   ///< The graph has not followed `overdue_generation_` in time.
   bool is_redundant_ = false;  ///< An ancestor is replicate or disperse.
   bool was_ever_up_ = false;

@@ -23,7 +23,7 @@ namespace {
 constexpr std::uint16_t glusterd_port = 24007;
 constexpr std::int64_t op_version = 100000;  // of GlusterFS 10
 constexpr std::string_view client_version = "10.3";
-constexpr Nanos handshake_time = std::chrono::seconds(30);
+constexpr Nanos handshake_time = std::chrono::seconds(lag::default_ping_timeout_s);
 constexpr Nanos default_reconnect_wait = std::chrono::seconds(42);
 
 /// Asks the peer for the list of RPC programs that it serves.
@@ -105,6 +105,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   options_ = std::move(changed);
   raw_options_ = options;
   rpc_->connection_options() = connection_options();
+  rpc_->transport_options().outage_s = transport_options().outage_s;
   if (const ConnectionPtr& connection = rpc_->connection()) {
     connection->set_timeouts(connection_options().ping_timeout, connection_options().frame_timeout);
     watch_for_lag(*connection);
@@ -123,6 +124,7 @@ TransportOptions ProtocolClient::transport_options() const {
   out.keepalive_interval_s = options_.keepalive_interval;
   out.keepalive_count = options_.keepalive_count;
   out.user_timeout_s = static_cast<int>(options_.user_timeout.count);
+  out.outage_s = static_cast<int>(options_.ping_timeout.count);
   out.window_bytes = static_cast<int>(std::min<std::uint64_t>(options_.window.bytes, 1 << 30));
   out.local_port = options_.bind_insecure ? TransportOptions::LocalPort::unprivileged
                                           : TransportOptions::LocalPort::privileged;
@@ -178,7 +180,6 @@ std::unexpected<Error> ProtocolClient::too_many_attempts(std::string_view fop,
 
 Result<Endpoint> ProtocolClient::find_brick() {
   TRY_VOID(check_may_connect());
-  TRY_VOID(check_absence_is_over());
   if (!options_.connect_path.empty()) return Endpoint::unix_socket(options_.connect_path);
   if (options_.transport_type == "sim") return Endpoint::sim(options_.remote_host);
   Endpoint brick = Endpoint::tcp(options_.remote_host, options_.remote_port);
@@ -259,6 +260,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   }
   connection.set_flavor(onc::Flavor::glusterfs_v3);
   TRY_VOID(set_volume(connection));
+  connection.enable_progress_pings();
   TRY_VOID(check_may_connect());
   TRY_VOID(check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
   ++connection_count_;

@@ -13,6 +13,7 @@
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/blocking.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/names/replace_condition.h"
@@ -392,6 +393,7 @@ Result<Fsync::Reply> ProtocolClient::exchange_tracked(const ConnectionPtr& conne
 template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
+  TRY_VOID(await_volfile());
   // The caller may have learned about the brick on an earlier connection, or from another brick.
   if constexpr (std::same_as<F, Write>) {
     if (!accepts_relay_ && op.xdata.contains(relay::token)) return raise(relay::failed);
@@ -426,7 +428,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   glfs4::encode_request(out, op, static_cast<glfs4::FdNumbers&>(*this));
   if (sends_all_groups) op.xdata.erase(caller_keys::groups);
   if (sends_trace) op.xdata.erase(trace::context);
-  Connection::CallOptions options{.deadline = call.deadline};
+  Connection::CallOptions options{.deadline = call.deadline, .may_block = may_wait_for_others(op)};
   if constexpr (std::same_as<F, Read>) options.split = split_read;
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     options.is_deferrable = op.xdata.contains(compound_keys::deferrable);
@@ -436,6 +438,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
     if (!raw.error().detail.empty()) log_.debug("{}: {}", F::name, describe(raw.error()));
     return raise(raw.error().code);
   }
+  TRY_VOID(await_volfile());
   XdrReader in(raw->results);
   std::int64_t number = glfs4::no_fd;
   auto outcome = glfs4::decode_reply<F>(in, std::move(raw->payload), number);

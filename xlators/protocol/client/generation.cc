@@ -14,15 +14,30 @@ void ProtocolClient::learn_generation(const Dict& notice, bool is_handshake) {
   report.xdata.set_text(generation::key, newer.text());
   report.xdata.set_text(generation::host, options_.remote_host);
   graph().notify_top(*this, report);
-  if (!own_generation().is_superseded_by(overdue)) return;
-  for (const std::unique_ptr<Xlator>& xlator : graph().xlators()) {
-    if (xlator->type() != type()) continue;
-    // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
-    auto& leaf = static_cast<ProtocolClient&>(*xlator);
-    leaf.overdue_generation_.advance_to(overdue);
+  for (ProtocolClient* leaf : all_bricks()) {
+    if (leaf->newest_generation_.advance_to(newer) && !leaf->is_outdated_)
+      leaf->volfile_due_ = lane().now() + generation::grace;
+    if (!own_generation().is_superseded_by(overdue)) continue;
+    leaf->overdue_generation_.advance_to(overdue);
     // Requests that have waited for this connection began before the graph switch did.
-    leaf.enforce_generation(!is_handshake);
+    leaf->enforce_generation(!is_handshake);
   }
+}
+
+/// A client that was paused learns of a change only when it is overdue. A disconnect would cost its
+/// locks and its deleted files, so it first gets the usual time to fetch the volfile.
+bool ProtocolClient::awaits_volfile() const {
+  return is_outdated_ && !options_.keeps_sets && !options_.is_switching && session_ &&
+         lane().now() < volfile_due_;
+}
+
+Result<Void> ProtocolClient::await_volfile() {
+  if (!is_outdated_) return Void{};
+  generation_changed_.wait_until([this] { return !awaits_volfile(); }, volfile_due_);
+  Result<Void> allowed = check_may_connect();
+  if (const ConnectionPtr connection = rpc_->connection(); connection && !allowed)
+    connection->close(allowed.error());
+  return allowed;
 }
 
 void ProtocolClient::enforce_generation(bool allows_switch) {
@@ -32,7 +47,11 @@ void ProtocolClient::enforce_generation(bool allows_switch) {
   else if (!allows_switch || !options_.is_switching)
     is_outdated_ = true;
   if (!rpc_) return;
-  if (const Result<Void> allowed = check_may_connect(); !allowed) {
+  generation_changed_.notify_all();
+  if (awaits_volfile() && !nursery_.is_closing()) {
+    // went_down() logs the error.
+    if (!was_outdated) nursery_.spawn([this] { static_cast<void>(await_volfile()); });
+  } else if (const Result<Void> allowed = check_may_connect(); !allowed) {
     if (const ConnectionPtr connection = rpc_->connection()) connection->close(allowed.error());
   } else if (was_outdated) {
     rpc_->retry_now();

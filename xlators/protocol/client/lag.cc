@@ -10,9 +10,6 @@ namespace ashlar::client {
 namespace {
 
 constexpr Nanos lag_report_interval = std::chrono::milliseconds(250);
-/// The time away doubles with each lag that follows within `lag_memory` of the last absence.
-constexpr Nanos first_absence = std::chrono::seconds(2), absence_max = std::chrono::seconds(256);
-constexpr Nanos lag_memory = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -23,14 +20,16 @@ Nanos ProtocolClient::lag_timeout() const {
 
 /// An administrator's own ping timeout decides about a silent brick, unless both options are set.
 bool ProtocolClient::watches_silence() const {
-  return lag_timeout() > Nanos(0) && (options_.ping_timeout.count == default_ping_timeout_s ||
+  return lag_timeout() > Nanos(0) && (options_.ping_timeout.count == lag::default_ping_timeout_s ||
                                       raw_options_.contains(lag::timeout_option));
 }
 
 void ProtocolClient::offer_lag_keys(Dict& request) {
   const std::int64_t ping_timeout = options_.ping_timeout.count;
-  const bool is_patient = ping_timeout == 0 || ping_timeout > default_ping_timeout_s;
-  if (!is_patient || raw_options_.contains(lag::timeout_option))
+  request.set_int(lag::ping_timeout, ping_timeout);
+  const bool is_patient = ping_timeout == 0 || ping_timeout > lag::default_ping_timeout_s;
+  if (lag::repeats_its_work(request.get_text("process-name").value_or("")) &&
+      (!is_patient || raw_options_.contains(lag::timeout_option)))
     request.set_int(lag::answers_pings, 1);
   if (is_redundant_) {
     request.set_int(lag::notices, 1);
@@ -148,16 +147,12 @@ Result<Ipc::Reply> ProtocolClient::leave_brick() {
     reached("a client leaves a silent brick");
     announce_departure();
   }
-  const Nanos now = lane().now();
-  const bool is_repeated = lag_.absence > Nanos(0) && now - lag_.away_until < lag_memory;
-  lag_.absence = is_repeated ? std::min(2 * lag_.absence, absence_max) : first_absence;
-  lag_.away_until = now + lag_.absence;
   lag_.is_left = true;
   const std::string brick = options_.remote_host + ":" + options_.remote_subvolume;
   log_.warning(
       "continuing without brick {}, because {} (network.lag-timeout is {} s) and the other bricks "
-      "of its set have a quorum. The client tries it again in {} s, and heal then repairs it",
-      brick, cause, options_.lag_timeout.count, lag_.absence / std::chrono::seconds(1));
+      "of its set have a quorum. The client returns when the brick works, and heal then repairs it",
+      brick, cause, options_.lag_timeout.count);
   post_event(lane(), "BRICK_LAGGING", {{"subvol", name()}, {"brick", brick}, {"reason", cause}});
   connection->close(Error(Errno::notconn, name(), std::string("left behind, because ") + cause));
   return Ipc::Reply{};
@@ -168,16 +163,9 @@ Result<Ipc::Reply> ProtocolClient::return_to_brick() {
   return Ipc::Reply{};
 }
 
-Result<Void> ProtocolClient::check_absence_is_over() {
-  if (lane().now() >= lag_.away_until || lag_.is_needed || lag_timeout() == Nanos(0)) return Void{};
-  report_lag(lag::State::away);
-  return raise(Errno::notconn, "it was left behind, because it lagged");
-}
-
 void ProtocolClient::record_return() {
   lag_.is_needed = false;
   if (!std::exchange(lag_.is_left, false)) return;
-  lag_.away_until = std::min(lag_.away_until, lane().now());
   post_event(
       lane(), "BRICK_REJOINED",
       {{"subvol", name()}, {"brick", options_.remote_host + ":" + options_.remote_subvolume}});

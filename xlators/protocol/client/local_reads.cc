@@ -21,7 +21,7 @@ constexpr Nanos disk_wait_max = std::chrono::milliseconds(500);
 
 std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const Read& op) {
   const bool needs_brick = !op.xdata.empty() || (call.time_flags & time_flags::atime) != 0;
-  if (!is_same_host_ || !options_.uses_local_reads || needs_brick) return {};
+  if (!is_same_host_ || !options_.uses_local_reads || needs_brick || is_outdated_) return {};
   const RemoteFdPtr fd = remote_shared(*op.fd);
   if (!fd || fd->is_dir || (fd->flags & O_ACCMODE) == O_WRONLY) return {};
   if (const std::shared_ptr<LocalReader> reader = fd->local_reader;

@@ -9,8 +9,6 @@
 
 namespace ashlar::client {
 
-inline constexpr std::int64_t default_ping_timeout_s = 42;
-
 struct Options {
   std::string remote_host;
   std::string other_hosts;
@@ -25,7 +23,7 @@ struct Options {
   int keepalive_count = 9;
   Seconds user_timeout{42};
   Size window;
-  Seconds ping_timeout{default_ping_timeout_s};
+  Seconds ping_timeout{lag::default_ping_timeout_s};
   Seconds lag_timeout{lag::default_timeout_s};
   Seconds frame_timeout{1800};
   bool send_gids = true;

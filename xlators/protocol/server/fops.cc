@@ -11,6 +11,7 @@
 #include "protocol/delegation.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/blocking.h"
 #include "protocol/local_file.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
@@ -41,16 +42,6 @@ constexpr bool maps_root = !AnyOf<F, Open, Readlink, Read, Write, Fsync, Flush, 
                                   Fallocate, Discard, Zerofill, Seek, CopyFileRange>;
 template <class F>
 constexpr bool acts_on_name = AnyOf<F, Mknod, Mkdir, Unlink, Rmdir, Symlink, Create, Put, Namelink>;
-
-template <class F>
-bool may_wait_for_others(const F& op) {
-  if constexpr (AnyOf<F, Lk, Inodelk, Finodelk>)
-    return op.cmd == LockCmd::setlkw || op.cmd == LockCmd::reslk_lckw;
-  else if constexpr (AnyOf<F, Entrylk, Fentrylk>)
-    return op.cmd == EntrylkCmd::lock;
-  else
-    return false;
-}
 
 Errno check_named(const Loc& loc) {
   if (!loc.parent) return Errno::inval;

@@ -34,6 +34,18 @@ std::string identity_of(std::string_view uid) {
   return end == std::string_view::npos ? "" : std::string(uid.substr(0, end));
 }
 
+void read_lag_keys(const Dict& request, Connection& connection, Session& session) {
+  constexpr std::int64_t timeout_s_max = 86'400;
+  const bool answers_pings = request.get_int(lag::answers_pings) == 1;
+  const std::optional<std::int64_t> timeout_s = request.get_int(lag::ping_timeout);
+  session.accepts_lag_notices = request.get_int(lag::notices) == 1;
+  session.lag_number = request.get_int(lag::session);
+  session.repeats_its_work = answers_pings && lag::repeats_its_work(session.process_name);
+  session.ping_timeout_s = std::clamp<std::int64_t>(
+      timeout_s.value_or(answers_pings ? lag::default_ping_timeout_s : 0), 0, timeout_s_max);
+  if (answers_pings || timeout_s) connection.enable_progress_pings();
+}
+
 }  // namespace
 
 void HandshakeProgram::serve(IncomingCall& call) {
@@ -127,14 +139,13 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->op_version = dict.get_int("opversion").value_or(0);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
-  session->accepts_lag_notices = dict.get_int(lag::notices) == 1;
-  session->lag_number = dict.get_int(lag::session);
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
-  session->answers_pings = dict.get_int(lag::answers_pings) == 1;
+  read_lag_keys(dict, connection, *session);
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
   }
+  if (dict.contains(lag::may_refuse) && dict.contains(lag::heal_due)) stall_watch_.await_recovery();
   if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
     answer.set_int(lag::is_stalled, 1);
     return raise(Errno::again, "the brick's disk is stalled");

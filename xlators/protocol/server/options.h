@@ -70,7 +70,7 @@ struct Options {
           "Seconds that sent data may stay unacknowledged; 0 leaves the system's")
           .range(0, 1013),
       key(lag::timeout_option, &Options::lag_timeout,
-          "Seconds after which the disk counts as stalled, and a silent client that blocks others "
+          "Seconds after which the disk counts as stalled, and a silent daemon that blocks others "
           "is disconnected; 0: never")
           .range(0, 1013),
       key("tcp-window-size", &Options::window, "Size of socket buffers; 0 leaves the system's")

@@ -19,7 +19,7 @@ TransportOptions transport_options(const Options& options) {
   out.keepalive_idle_s = options.keepalive_time;
   out.keepalive_interval_s = options.keepalive_interval;
   out.keepalive_count = options.keepalive_count;
-  out.user_timeout_s = static_cast<int>(options.user_timeout.count);
+  out.outage_s = out.user_timeout_s = static_cast<int>(options.user_timeout.count);
   out.window_bytes = static_cast<int>(std::min<std::uint64_t>(options.window.bytes, 1 << 30));
   out.listen_backlog = options.listen_backlog;
   out.socket_mode = 0666;  // as with TCP, the auth options decide which clients are admitted
@@ -214,13 +214,14 @@ void Server::lost(Connection& connection) {
     at->call().deadline = lane().now();
   throttle_.wake();
   Nanos end = lane().now() + drain_timeout;
+  const auto unfinished = [&] { return connection.calls_in_progress() + session->throttled; };
   for (Nanos pause = std::chrono::milliseconds(1);
-       connection.calls_in_progress() + session->throttled > 0 && !is_stopping_ &&
-       lane().now() < end;
+       unfinished() > 0 && !is_stopping_ && lane().now() < end;
        pause = std::min(2 * pause, pause_max)) {
+    const std::size_t before = unfinished();
     this_fiber::sleep_for(pause);
-    // Heal begins when the stall ends, and a request that it has held up must not follow that heal.
-    if (stall_watch_.is_stalled()) end = lane().now() + drain_timeout;
+    // Heal begins when a stall ends, and a request that it has held up must not follow that heal.
+    if (unfinished() < before || stall_watch_.is_stalled()) end = lane().now() + drain_timeout;
   }
   log_.info("disconnecting client {} from {}", session->client->uid(), connection.peer().text);
   post_client_event("CLIENT_DISCONNECT", connection, *session);

@@ -121,6 +121,7 @@ class Server final : public Xlator, public ClientSource {
   void announce_generation();
   void follow_generation(const std::string& before);
   void record_contention(const Client* holder);
+  Nanos silence_max(const Session& session) const;
   void follow_client(Connection& connection);
   void end_closed_session(std::int64_t number);
   void check_sessions_again();

@@ -81,11 +81,12 @@ struct Session final : Slot {
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool accepts_generation = false;    ///< See generation::accepts_notices.
   bool accepts_lag_notices = false;   ///< See lag::notices.
-  bool answers_pings = false;         ///< See lag::answers_pings.
+  bool repeats_its_work = false;      ///< See lag::repeats_its_work().
   bool is_watched = false;            ///< Server::follow_client() runs.
   bool is_contended = false;          ///< Other clients may be waiting for its locks.
   bool is_lost = false;
   std::optional<std::int64_t> lag_number;  ///< See lag::session.
+  std::int64_t ping_timeout_s = 0;         ///< See lag::ping_timeout.
   std::uint64_t requests = 0;
   std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.

@@ -2,6 +2,7 @@
 #include "xlators/protocol/server/stall_watch.h"
 
 #include "protocol/cluster/lag.h"
+#include "rpc/client.h"
 #include "rpc/codec/messages.h"
 #include "xlators/protocol/server/session.h"
 
@@ -86,6 +87,11 @@ void StallWatch::set_stalled(bool is_stalled) {
   else
     log_.info("the brick no longer counts as stalled");
   notify_all();
+}
+
+void StallWatch::await_recovery() {
+  probe_ended_.wait_until([&] { return !is_stalled_; },
+                          server_.lane().now() + RpcClient::retry_max * 5 / 4);
 }
 
 void StallWatch::alert_clients() {

@@ -37,6 +37,9 @@ class StallWatch {
   /// With a timeout of 0 the brick never counts as stalled.
   void set_timeout(Nanos timeout) { timeout_ = timeout; }
   bool is_stalled() const { return is_stalled_; }
+  /// Waits for the end of a stall, for at most the interval at which clients try to connect. A
+  /// client that has left the brick thus returns as soon as the disk works. Suspends.
+  void await_recovery();
   /// Tells a new client if the disk is stalled.
   void greet(Connection& connection) const {
     if (is_stalled_) send_notice(connection);

@@ -19,8 +19,17 @@ Session* live_session(const Connection& connection) {
 
 }  // namespace
 
+/// A disconnect fails an application's calls and closes its files, so only daemons are disconnected
+/// before the ping timeout. Returns 0 if the brick never disconnects this client.
+Nanos Server::silence_max(const Session& session) const {
+  if (options_.lag_timeout.count == 0) return Nanos(0);
+  if (session.repeats_its_work) return std::chrono::seconds(options_.lag_timeout.count);
+  if (session.ping_timeout_s == 0) return Nanos(0);
+  return std::chrono::seconds(std::max(session.ping_timeout_s, options_.lag_timeout.count));
+}
+
 void Server::watch_client(Connection& connection, Session& session) {
-  if (!session.answers_pings || options_.lag_timeout.count == 0) return;
+  if (silence_max(session) == Nanos(0)) return;
   if (std::exchange(session.is_watched, true)) return;
   nursery_.spawn([this, watched = ConnectionPtr(&connection)] {
     follow_client(*watched);
@@ -43,7 +52,7 @@ void Server::record_contention(const Client* holder) {
 /// them. Suspends.
 void Server::follow_client(Connection& connection) {
   for (Session* session = live_session(connection); session; session = live_session(connection)) {
-    const Nanos timeout = std::chrono::seconds(options_.lag_timeout.count);
+    const Nanos timeout = silence_max(*session);
     const std::uint64_t requests = session->requests;
     const Nanos due =
         lane().now() + std::clamp(timeout - connection.silence(), reading_time, quiet_time);
@@ -64,8 +73,9 @@ void Server::follow_client(Connection& connection) {
     reached("a brick disconnects a silent client");
     log_.warning(
         "disconnecting client {} from {}, because others wait for its locks and it has not "
-        "answered for {} s (network.lag-timeout)",
-        client->uid(), connection.peer().text, options_.lag_timeout.count);
+        "answered for {} s ({})",
+        client->uid(), connection.peer().text, timeout / std::chrono::seconds(1),
+        session->repeats_its_work ? "network.lag-timeout" : "network.ping-timeout");
     connection.close(Error(Errno::notconn, name(), "the client does not answer"));
     stall_watch_.wake_heal_daemons();
   }

@@ -119,6 +119,7 @@ BrickLock BrickLock::make(ChildGroup& group, InodePtr inode, Extent extent, cons
                  .extent = std::move(extent),
                  .domain = group.domain(),
                  .call = caller_flags::for_housekeeping()};
+  lock.sessions_in_use = group.use_sessions(caller);
   lock.call.pid = caller.pid;
   lock.call.lk_owner = new_owner(group.lane());
   return lock;

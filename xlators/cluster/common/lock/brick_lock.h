@@ -22,6 +22,7 @@ struct BrickLock {
   XattropFlags width = XattropFlags::add32;
   /// Nothing else uses the bricks' descriptors behind `fd`, so the unlock may close them.
   bool is_last_fd_user = false;
+  SessionsInUse sessions_in_use = {};
 
   static BrickLock make(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
   /// A lock in the self-heal domain, which excludes only other healers.

@@ -17,7 +17,8 @@ namespace {
 /// The interval of renewals, and of the daemon's checks. An answer without a vote is valid as long.
 constexpr Nanos consult_interval = std::chrono::seconds(1);
 /// A request for the vote may have to wait for a daemon, which may have to wait for a client.
-constexpr Nanos vote_timeout = std::chrono::seconds(15);
+/// Each of them, and the thin arbiter itself, may pause for as long as the ping timeout.
+constexpr Nanos vote_timeout = std::chrono::seconds(60);
 /// An inquiry only improves an answer, so a thin arbiter that is silent must not delay many calls.
 constexpr Nanos inquiry_timeout = std::chrono::seconds(2), inquiry_pause = std::chrono::seconds(10);
 

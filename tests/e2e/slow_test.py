@@ -1,0 +1,98 @@
+"""A pause, an outage or a slow link costs no error, no lock and no file while it is shorter than the ping timeout."""
+
+import fcntl
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from lib import lagging, network
+from lib.case import timeout
+from lib.gfapi_client import GfapiClient
+from lib.kinds import create
+from lib.shell import has_linux, unshare_descriptors, wait_for
+
+DISCONNECT = "disconnected from"
+
+
+def volume_and_client(box, kind, options=()):
+    return create(box.node(), kind, options), network.remote_node(box, 0)
+
+
+def limit_uplink(node, rate):
+    node.run(["tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16k", "latency", "100ms"])
+
+
+@timeout(180)
+def test_a_write_may_take_longer_than_the_ping_timeout_on_a_slow_link(box):
+    volume, client = volume_and_client(box, "replica3", [("network.ping-timeout", "6")])
+    mount, data = client.mount(volume.node, volume.name), os.urandom(1 << 20)
+    limit_uplink(client, "1mbit")
+    with ThreadPoolExecutor(1) as thread:
+        copy = thread.submit(lagging.write_synced, mount / "file", data)
+        time.sleep(3)
+        volume.node.gluster("volume", "heal", volume.name)
+        copy.result()
+    assert DISCONNECT not in mount.log()
+    assert [(brick / "file").read_bytes() for brick in volume.bricks] == [data] * 3
+
+
+@timeout(180)
+def test_a_busy_and_an_idle_client_keep_their_connections_through_an_outage(box):
+    volume, client = volume_and_client(box, "replica3")
+    busy, idle = (client.mount(volume.node, volume.name) for _ in range(2))
+    with open(idle / "locked", "wb") as locked, ThreadPoolExecutor(1) as thread:
+        fcntl.flock(locked, fcntl.LOCK_EX)
+        time.sleep(19)  # just short of client.keepalive-time
+        with lagging.cut_off(client):
+            written = thread.submit(lagging.write_synced, busy / "file", b"data")
+            time.sleep(32 if has_linux(6, 15) else 23)
+        written.result()
+        os.fsync(locked.fileno())
+    assert DISCONNECT not in busy.log() + idle.log()
+
+
+@timeout(180)
+def test_a_library_client_that_exits_waits_for_its_acknowledged_writes(box):
+    volume, client = volume_and_client(box, "replica3")
+    data = "x" * 200_000
+    with GfapiClient(client, volume.node, volume.name) as program:
+        assert [program.ask(request) for request in ("open f", "write f a", "fsync f")] == ["ok"] * 3
+        limit_uplink(client, "160kbit")
+        assert program.ask("write", "f", data) == "ok"
+        assert program.ask("exit") == "ok"
+    assert (volume.node.mount(volume.node, volume.name) / "f").read_text() == "a" + data
+
+
+@timeout(180)
+def test_a_client_that_pauses_while_the_volume_grows_keeps_its_lock_and_its_deleted_file(box):
+    volume = create(box.node(), "replica3")
+    node = volume.node
+    paused, other = (node.mount(node, volume.name) for _ in range(2))
+    bricks = [f"{node.address}:{brick}-new" for brick in volume.bricks]
+    # The commands' processes would close their copies of the descriptors, and wait for the paused client.
+    with ThreadPoolExecutor(1, initializer=unshare_descriptors) as holder, ThreadPoolExecutor(1) as rival:
+        def held(call, *arguments):
+            return holder.submit(call, *arguments).result()
+
+        locked, deleted = (held(os.open, paused / name, os.O_RDWR | os.O_CREAT) for name in ("locked", "deleted"))
+        held(os.write, deleted, b"before")
+        held(os.fsync, deleted)
+        os.unlink(paused / "deleted")
+        held(fcntl.flock, locked, fcntl.LOCK_EX)
+        with open(other / "locked", "rb") as wanted:
+            waiting = rival.submit(fcntl.flock, wanted, fcntl.LOCK_EX)
+            try:
+                time.sleep(3)
+                with lagging.suspended(paused.client_pid()):
+                    node.gluster("volume", "add-brick", volume.name, *bricks, "force")
+                    time.sleep(15)
+                wait_for("the graph switch", lambda: "switched to graph" in paused.log())
+                for fd in (locked, deleted):
+                    held(os.write, fd, b", after")
+                    held(os.fsync, fd)
+                assert held(os.pread, deleted, 100, 0) == b"before, after"
+                assert not waiting.done()
+            finally:
+                held(os.close, locked)
+                held(os.close, deleted)
+            waiting.result()
