@@ -332,7 +332,8 @@ Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
                           [&](Call& own) { return truncate_file(own, op, op.fd->inode()); });
 }
 
-/// Sends one request to each child of a coalesced file, and otherwise one for each chunk.
+/// Sends one request to each child of a coalesced file, and otherwise one for each chunk. A
+/// discard needs only one in any case, because a piece has holes between its chunks.
 /// cost  1 round trip, and 1 for the attributes
 template <class F>
 Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
@@ -344,15 +345,18 @@ Result<PrePostReply> Stripe::change_range(Call& call, F& op) {
     return raise(Errno::fbig);
   Fstat ask{.fd = op.fd};
   TRY(const Fstat::Reply before, fop(call, ask));
-  const Plan requests = plan(state->layout, op.offset, op.size);
-  // Each child gets its extents one at a time, because there may be very many.
+  const Layout layout = state->layout;
+  const std::uint64_t end = op.offset + op.size;
+  const bool is_contiguous = layout.coalesces || std::same_as<F, Discard>;
   const auto outcomes = parallel(group_.all(), [&](std::size_t child) -> Result<Void> {
-    for (const Extent& extent : requests.extents) {
-      if (extent.child != child) continue;
+    for (std::uint64_t at = layout.next_on(child, op.offset); at < end;) {
+      const std::uint64_t stop =
+          is_contiguous ? end : std::min(end, (at / layout.chunk_size + 1) * layout.chunk_size);
       Call own = call;
       F piece = op;
-      piece.offset = extent.offset;
-      piece.size = extent.size;
+      piece.offset = layout.offset_in_piece(at);
+      piece.size = layout.piece_size(child, stop) - piece.offset;
+      at = layout.next_on(child, stop);
       TRY_VOID(group_.wind(child, own, std::move(piece)));
     }
     return Void{};

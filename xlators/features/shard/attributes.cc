@@ -29,11 +29,17 @@ void Shard::record_write_time(const Call& call, const File& file) {
   const FileTime now = call.time_flags & time_flags::mtime ? call.time : lane().wall_time();
   state.written_at = state.stat.mtime = state.stat.ctime = now;
   state.is_time_stored = false;
-  if (std::exchange(state.has_timer, true)) return;
+  publish_later(file);
+}
+
+/// Stores the times and announces the unsynced writes in a second.
+void Shard::publish_later(const File& file) {
+  if (std::exchange(file.state->has_timer, true)) return;
   nursery_.spawn([this, inode = file.inode, shared = file.state] {
     this_fiber::sleep_for(times_delay);
     shared->has_timer = false;
     (void)store_times(inode, shared);  // logged; the next flush or fsync retries
+    announce_writes(inode, shared);
   });
 }
 

@@ -213,6 +213,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
     changed.set_synced();
   else
     changed.acknowledge(offset + written);
+  if (parts.back().block > 0) publish_later(file);
   Write::Reply reply{.written = written, .prestat = before, .poststat = state.stat};
   if (const auto count = answers.front()->xdata.get_int(sync_keys::write_count))
     reply.xdata.set_int(sync_keys::write_count, *count);
@@ -289,10 +290,11 @@ Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op
 
 // --- flush --------------------------------------------------------------------------------------
 
-/// cost  1 round trip; 2 after writes to other blocks than the first
+/// cost  1 round trip; up to 3 after writes to other blocks than the first
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (file.state) {
+    announce_writes(file.inode, file.state);
     (void)store_times(file.inode, file.state);  // logged; no data depends on it
     SizeKeeper::request_release(*file.state);
   }

@@ -117,6 +117,14 @@ struct FileState {
   std::map<Gfid, WrittenShard> unsynced;
   /// Shards from this index on may have unsynced writes of which this client has no record.
   std::optional<std::uint64_t> unknown_from = 1;
+  /// The value of Sizes::write_stamp unless another client has changed it since the last fsync.
+  /// Protected by `syncing`.
+  std::uint64_t write_stamp = 0;
+  /// When an fsync last compared it, and the sync_keys::series of that request.
+  Nanos stamp_compared_at = Nanos::min();
+  std::optional<std::int64_t> stamp_series;
+  /// Counts the additions to `unsynced`, and those that this client has announced with the stamp.
+  std::uint64_t shard_changes = 0, announced_changes = 0;
   /// Counts changes of the size and the reach, and the times of synchronous writes. They are
   /// durable when the two numbers are equal.
   std::uint64_t size_changes = 1, synced_size_changes = 0;
@@ -145,6 +153,7 @@ struct FileState {
   void record_unsynced(const WrittenShard& shard) {
     WrittenShard& known = unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
     if (shard.is_acknowledged) known = shard;
+    ++shard_changes;
   }
   void record_unknown_from(std::uint64_t index) {
     unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));

@@ -33,6 +33,8 @@ struct Sizes {
   /// Rises before a truncation removes shards, and when the file shrinks. An Ashlar extension that
   /// GlusterFS leaves unchanged.
   std::uint64_t truncations = 0;
+  /// Changes when a client has left unsynced writes in shards. Also an Ashlar extension.
+  std::uint64_t write_stamp = 0;
 
   /// Also encodes differences, in two's complement.
   std::string encode() const;
@@ -53,6 +55,9 @@ struct Part {
   std::uint64_t start = 0;  ///< In the file.
   friend bool operator==(const Part&, const Part&) = default;
 };
+/// The part of the range from `offset` to `end` in a block that the range touches.
+Part part_in(std::uint64_t block, std::uint64_t offset, std::uint64_t end,
+             std::uint64_t block_size);
 /// Returns the parts in file order; none for an empty range. `offset + size` must not overflow.
 std::vector<Part> split(std::uint64_t offset, std::uint64_t size, std::uint64_t block_size);
 

@@ -55,11 +55,8 @@ Result<DictReply> Shard::list_locations(const Call& call, const File& file,
   const std::uint64_t size = file.state->stat.size, block_size = file.block_size();
   locations::Lines lines;
   if (offset >= size) return std::move(lines).reply(wanted);
-  TRY(std::vector<std::uint64_t> blocks,
+  TRY(const std::vector<std::uint64_t> blocks,
       store_.candidates(call, file.gfid(), offset / block_size, last_block(size, block_size)));
-  if (offset < block_size) blocks.push_back(0);  // a listing of the shards lacks it
-  std::ranges::sort(blocks);
-  blocks.erase(std::ranges::unique(blocks).begin(), blocks.end());
   constexpr std::size_t at_once = 16;
   for (std::size_t done = 0; done < blocks.size() && !lines.is_full(); done += at_once) {
     const auto batch = std::span(blocks).subspan(done, std::min(at_once, blocks.size() - done));

@@ -224,6 +224,10 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
   if constexpr (AnyOf<F, Put, Icreate, Namelink>) {
     return raise(Errno::opnotsupp, "sharded volumes make files by create and mknod only");
   } else if constexpr (std::same_as<F, Lk>) {
+    // A read lock can replace a write lock.
+    if (op.fd && op.cmd != LockCmd::getlk && op.flock.type != Flock::write)
+      if (const FileStatePtr written = known(op.fd->gfid()))
+        announce_writes(op.fd->inode(), written);
     Result<Lk::Reply> reply = pass(call, op);
     if (OpenFile* open = reply ? op.fd->slots().template get<OpenFile>(index()) : nullptr)
       track_locks(open->has_locks, op, *reply);

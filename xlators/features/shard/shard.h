@@ -132,6 +132,7 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Removexattr::Reply> handle(Call& call, Removexattr& op);
   Result<Fremovexattr::Reply> handle(Call& call, Fremovexattr& op);
   void record_write_time(const Call& call, const File& file);
+  void publish_later(const File& file);
   Result<Void> store_times(const InodePtr& inode, const FileStatePtr& state);
 
   // locations.cc
@@ -182,6 +183,9 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Void> sync_written(const Call& call, const File& file, const Fsync& op);
   Result<Fsync::Reply> sync_base(Call call, const File& file, Fsync op);
   Result<Fsync::Reply> sync_all(const Call& call, const File& file, const Fsync& op);
+  Result<Fsync::Reply> sync_for_all_clients(const Call& call, const File& file, const Fsync& op);
+  Result<Void> compare_write_stamp(const Call& call, const File& file, const Fsync& op);
+  void announce_writes(const InodePtr& inode, const FileStatePtr& state);
   Result<Void> sync_unknown(const Call& call, const File& file);
   Result<Void> check_truncated(const Call& call, const File& file, const WrittenShard& shard);
 
@@ -192,6 +196,9 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Discard::Reply> handle(Call& call, Discard& op);
   Result<Zerofill::Reply> handle(Call& call, Zerofill& op);
   Result<Seek::Reply> handle(Call& call, Seek& op);
+  Result<std::optional<std::uint64_t>> seek_in(Call& call, const File& file, const Seek& op,
+                                               std::uint64_t block);
+  Result<Void> check_free_space(const Call& call, const File& file, std::uint64_t bytes);
   Result<Void> check_quota(const Call& call, const File& file, std::uint64_t offset,
                            std::uint64_t end);
   template <class F>

@@ -116,6 +116,10 @@ class SizeKeeper {
   /// Counts a truncation before it removes shards, so that other clients know why these are gone
   /// even if it is interrupted. The caller holds the size lock. Suspends; cost 2 round trips
   Result<Void> announce_truncation(const Call& caller, const File& file);
+  /// Adds to Sizes::write_stamp, which needs no lock. Suspends; cost 1 round trip
+  Result<Void> add_to_write_stamp(const Call& caller, const File& file, std::uint64_t step) {
+    return add_constant(caller, file, {.write_stamp = step});
+  }
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
   /// the size.
   /// errors  notconn: the lock may be lost, and the update may have been applied

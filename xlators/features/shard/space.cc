@@ -166,6 +166,16 @@ Result<Void> Shard::check_quota(const Call& caller, const File& file, std::uint6
   return Void{};
 }
 
+/// Refuses to allocate a long range that cannot fit, which would fill every brick before it failed.
+/// errors  nospc. Suspends; cost 0, or 1 round trip for more than 16 blocks
+Result<Void> Shard::check_free_space(const Call& call, const File& file, std::uint64_t bytes) {
+  const std::uint64_t needed = bytes - std::min(bytes, file.state->stat.blocks * 512);
+  if (needed / parts_max <= file.block_size()) return Void{};
+  TRY(const Statfs::Reply volume, store_.files(call).send(Statfs{.loc = Loc::of(inodes().root())}));
+  if (needed <= volume.statfs.bfree * volume.statfs.frsize) return Void{};
+  return raise(Errno::nospc, "the range is larger than the free space of the volume");
+}
+
 /// Returns nothing if the shard does not exist and the request does not need it.
 template <class F>
 Result<std::optional<PrePostReply>> Shard::change_part(const Call& caller, const File& file,
@@ -229,17 +239,27 @@ Result<PrePostReply> Shard::change_locked_range(const Call& call, const F& op, c
   if constexpr (!std::same_as<F, Discard>)
     TRY_VOID(check_quota(call, file, op.offset, op.offset + op.size));
   const Iatt before = state.stat;
+  const std::uint64_t block_size = file.block_size(), first = op.offset / block_size;
+  std::uint64_t count = op.offset < end ? last_block(end, block_size) - first + 1 : 0;
+  // Only fallocate creates shards. The others change those that exist.
+  constexpr bool creates = std::same_as<F, Fallocate>;
+  std::vector<std::uint64_t> existing;
+  if (count > 0 && creates) {
+    TRY_VOID(check_free_space(call, file, end - op.offset));
+  } else if (count > 0) {
+    TRY(existing, store_.candidates(call, file.gfid(), first, first + count - 1));
+    count = existing.size();
+  }
   if (!keeps_size) {
-    TRY_VOID(sizes_.reach(call, file, last_block(end, file.block_size())));
+    TRY_VOID(sizes_.reach(call, file, last_block(end, block_size)));
     TRY_VOID(cover_growth(call, file, end));
   }
-  const std::vector<Part> parts =
-      split(op.offset, end - std::min(end, op.offset), file.block_size());
   std::int64_t blocks = 0;
   ChangedShards changed(state);
-  for (std::size_t first = 0; first < parts.size(); first += parts_max) {
-    const std::span batch =
-        std::span(parts).subspan(first, std::min(parts_max, parts.size() - first));
+  for (std::uint64_t done = 0; done < count;) {
+    std::vector<Part> batch;
+    for (; done < count && batch.size() < parts_max; ++done)
+      batch.push_back(part_in(creates ? first + done : existing[done], op.offset, end, block_size));
     const auto answers = parallel(
         batch, [&](const Part& part) { return change_part(call, file, op, part, held, changed); });
     for (const auto& answer : answers) {
@@ -273,34 +293,49 @@ Result<Zerofill::Reply> Shard::handle(Call& call, Zerofill& op) {
 
 // --- seek ---------------------------------------------------------------------------------------
 
+/// Returns the offset in the file at which one block has what `op` seeks, if it does.
+/// Suspends; cost 1 round trip
+Result<std::optional<std::uint64_t>> Shard::seek_in(Call& call, const File& file, const Seek& op,
+                                                    std::uint64_t block) {
+  const std::uint64_t start = block * file.block_size(), from = std::max(op.offset, start);
+  Seek seek{.fd = file.fd, .offset = from - start, .what = op.what, .xdata = op.xdata};
+  Result<std::optional<Seek::Reply>> found =
+      block == 0 ? Result<std::optional<Seek::Reply>>(next(call, seek))
+                 : store_.send(call, file.gfid(), block, seek);
+  if (!found && found.error() != Errno::nxio) return std::unexpected(std::move(found).error());
+  // The range beyond the end of a shard is a hole, unless the shard fills its block.
+  if (!found || !*found) return op.what == SeekWhat::data ? std::nullopt : std::optional(from);
+  if ((*found)->offset >= file.block_size()) return std::nullopt;
+  return start + (*found)->offset;
+}
+
 /// errors  nxio: the offset is past the end of the file, or no data follows
-/// cost    1 round trip, and 1 for each block that is examined
+/// cost    1 round trip, and 1 for each block that is examined; in a long hole, that of
+///         Store::candidates
 Result<Seek::Reply> Shard::handle(Call& call, Seek& op) {
+  constexpr std::uint64_t nearby_blocks = 256;
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
   TRY_VOID(sizes_.refresh(call, file));
-  const std::uint64_t size = file.state->stat.size, block_size = file.block_size();
+  const std::uint64_t size = file.state->stat.size, last = last_block(size, file.block_size());
   if (op.offset >= size) return raise(Errno::nxio);
   const bool wants_data = op.what == SeekWhat::data;
-  for (std::uint64_t block = op.offset / block_size; block <= last_block(size, block_size);
-       ++block) {
-    const std::uint64_t start = block * block_size, from = std::max(op.offset, start);
-    Seek seek{.fd = file.fd, .offset = from - start, .what = op.what, .xdata = op.xdata};
-    Result<std::optional<Seek::Reply>> found =
-        block == 0 ? Result<std::optional<Seek::Reply>>(next(call, seek))
-                   : store_.send(call, file.gfid(), block, seek);
-    if (!found && found.error() != Errno::nxio) return std::unexpected(std::move(found).error());
-    const std::optional<std::uint64_t> inside =
-        found && *found ? std::optional((*found)->offset) : std::nullopt;
-    if (wants_data && inside && start + *inside < size)
-      return Seek::Reply{.offset = start + *inside};
-    // The range beyond the end of a shard is a hole, unless the shard fills its block.
-    if (!wants_data && !inside) return Seek::Reply{.offset = from};
-    if (!wants_data && *inside < block_size)
-      return Seek::Reply{.offset = std::min(start + *inside, size)};
+  std::optional<std::uint64_t> found;
+  std::uint64_t block = op.offset / file.block_size();
+  // The search for a hole ends at the first missing shard.
+  const std::uint64_t last_nearby = wants_data ? std::min(last, block + nearby_blocks) : last;
+  for (; !found && block <= last_nearby; ++block) {
+    TRY(found, seek_in(call, file, op, block));
   }
-  if (wants_data) return raise(Errno::nxio);
-  return Seek::Reply{.offset = size};
+  if (!found) {
+    TRY(const std::vector<std::uint64_t> rest, store_.candidates(call, file.gfid(), block, last));
+    for (auto one = rest.begin(); !found && one != rest.end(); ++one) {
+      TRY(found, seek_in(call, file, op, *one));
+    }
+  }
+  const std::uint64_t offset = std::min(found.value_or(size), size);
+  if (wants_data && offset == size) return raise(Errno::nxio);
+  return Seek::Reply{.offset = offset};
 }
 
 }  // namespace ashlar::shard

@@ -164,10 +164,11 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
   std::uint64_t blocks = 0;
   // That lookup also lets the bricks join a directory that an earlier release has split.
   if (first <= last) TRY_VOID(has_directory(caller));
-  while (first <= last) {
+  TRY(const std::vector<std::uint64_t> indexes, candidates(caller, file, first, last));
+  for (std::span rest(indexes); !rest.empty();) {
     if (this_fiber::stopping()) return fail(Errno::canceled, owner_.name());
-    std::vector<std::uint64_t> batch;
-    for (; first <= last && batch.size() < at_once; ++first) batch.push_back(first);
+    const std::span batch = rest.first(std::min<std::size_t>(at_once, rest.size()));
+    rest = rest.subspan(batch.size());
     const auto removed = parallel(batch, [&](std::uint64_t index) -> Result<std::uint64_t> {
       forget(file, index);
       Unlink op{.loc = Loc::of(directory(), shard_name(file, index))};
@@ -233,6 +234,9 @@ Result<std::vector<std::uint64_t>> Store::candidates(const Call& caller, const G
     for (; first <= last; ++first) indexes.push_back(first);
     return indexes;
   }
+  if (first == 0) indexes.push_back(0);
+  TRY(const bool may_exist, has_directory(caller));
+  if (!may_exist) return indexes;
   const std::string prefix = file.text() + ".";
   TRY_VOID(for_each_name(caller, directory(), [&](std::string_view name) {
     if (!name.starts_with(prefix)) return;
@@ -240,6 +244,8 @@ Result<std::vector<std::uint64_t>> Store::candidates(const Call& caller, const G
     std::from_chars(name.data() + prefix.size(), name.data() + name.size(), index);
     if (index >= first && index <= last) indexes.push_back(index);
   }));
+  std::ranges::sort(indexes);
+  indexes.erase(std::ranges::unique(indexes).begin(), indexes.end());
   return indexes;
 }
 

@@ -59,7 +59,8 @@ class Store {
   /// errors  notconn: heal may still bring a shard back from a brick that is down
   Result<Void> remove_all(const Call& caller, const Gfid& file, std::uint64_t last,
                           std::uint64_t at_once);
-  /// The indexes from `first` to `last` for which the file may have a shard.
+  /// The indexes from `first` to `last` for which the file may have a block, in ascending order.
+  /// Every loop over existing blocks uses this, because a user can choose any size for a file.
   /// Suspends; cost 0, or for a very long file a listing of all shards
   Result<std::vector<std::uint64_t>> candidates(const Call& caller, const Gfid& file,
                                                 std::uint64_t first, std::uint64_t last);

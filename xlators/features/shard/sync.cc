@@ -8,6 +8,7 @@
 #include <set>
 #include <shared_mutex>
 
+#include "protocol/caller_flags.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/recovery_keys.h"
@@ -57,6 +58,15 @@ bool will_change_base(const FileState& state, const Fsync& op) {
   return std::ranges::any_of(state.pending_writes, [&](const auto& write) {
     return write.second > state.stat.size || (!op.datasync && write.first >= state.block_size);
   });
+}
+
+/// Whether an earlier request has compared the write stamp for `op`. That holds after the early
+/// sync of the same call. The kernel follows each write with O_DSYNC by an fdatasync, so those
+/// compare it once a second, and after a lock was granted.
+bool is_stamp_compared(const FileState& state, const Fsync& op, Nanos now) {
+  if (state.stamp_series && state.stamp_series == op.xdata.get_int(sync_keys::series)) return true;
+  return op.datasync && (op.fd->flags() & O_DSYNC) != 0 &&
+         state.stamp_compared_at > std::max(state.posix_locked_at, now - std::chrono::seconds(1));
 }
 
 }  // namespace
@@ -179,6 +189,47 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
   return outcome;
 }
 
+/// Changes the write stamp if this client has left unsynced writes in shards, so that an fsync on
+/// another client covers them. The step is random, because heal can undo an interrupted one that
+/// another client has seen. Suspends; cost 0 or 1 round trip
+void Shard::announce_writes(const InodePtr& inode, const FileStatePtr& state) {
+  if (state->announced_changes == state->shard_changes) return;
+  const Shield shield;
+  const std::lock_guard turn(state->syncing);
+  const std::uint64_t changes = state->shard_changes;
+  if (state->unsynced.empty()) state->announced_changes = changes;
+  if (state->announced_changes == changes) return;
+  const File file{.inode = inode, .fd = Fd::anonymous(inode, O_RDWR), .state = state};
+  const std::uint64_t step = 1 + (lane().random() >> 44U);
+  const Result<Void> added =
+      sizes_.add_to_write_stamp(caller_flags::for_housekeeping(), file, step);
+  if (added || is_gone(added.error())) {
+    state->write_stamp += step;
+    state->announced_changes = changes;
+    return;
+  }
+  log_.info("<gfid:{}>: cannot announce unsynced writes to other clients: {}", inode->gfid().text(),
+            describe(added.error()));
+  if (added.error() == Errno::notconn && !nursery_.is_closing()) publish_later(file);
+}
+
+/// Makes all shards unknown if another client has announced writes. Suspends; cost 1 round trip
+Result<Void> Shard::compare_write_stamp(const Call& call, const File& file, const Fsync& op) {
+  FileState& state = *file.state;
+  const Nanos sent = lane().now();
+  Fstat look{.fd = file.fd};
+  look.xdata.set_uint(sizes_key, 32);
+  TRY(const auto reply, unless_gone(store_.files(call).send(std::move(look))));
+  if (!reply) return Void{};
+  const auto sizes = Sizes::parse(reply->xdata.get_bytes(sizes_key).value_or(""));
+  // sync_unknown() reports a damaged xattr.
+  if (!sizes || std::exchange(state.write_stamp, sizes->write_stamp) != sizes->write_stamp)
+    state.record_unknown_from(1);
+  state.stamp_compared_at = sent;
+  state.stamp_series = op.xdata.get_int(sync_keys::series);
+  return Void{};
+}
+
 /// Answers unsynced::query_ipc.
 Ipc::Reply Shard::report_unsynced(const Ipc& op) const {
   std::string list;
@@ -232,15 +283,34 @@ Result<Fsync::Reply> Shard::sync_all(const Call& call, const File& file, const F
   return reply;
 }
 
+/// As sync_all(), and also covers the writes that other clients have announced. There seldom are
+/// any, so the stamp is read beside the syncs. Suspends
+Result<Fsync::Reply> Shard::sync_for_all_clients(const Call& call, const File& file,
+                                                 const Fsync& op) {
+  const FileState& state = *file.state;
+  if (is_stamp_compared(state, op, lane().now())) return sync_all(call, file, op);
+  Result<Void> compared = Void{};
+  Nursery beside;
+  beside.spawn([&] { compared = compare_write_stamp(call, file, op); });
+  if (state.unknown_from) beside.join();  // otherwise all shards might be synced twice
+  Result<Fsync::Reply> reply = sync_all(call, file, op);
+  beside.join();
+  if (!reply) return reply;
+  TRY_VOID(compared);
+  if (!state.unknown_from || op.xdata.contains(sync_keys::early)) return reply;
+  return sync_all(call, file, op);
+}
+
 /// cost  1 round trip; 2 or more after a change of the size, for an fsync after writes to shards,
-///       and for the first sync of a file that this client did not create
+///       after writes of another client, and for the first sync of a file that this client did not
+///       create
 Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
   FileState& state = *file.state;
   std::lock_guard turn(state.syncing);  // a second caller waits for the shards that the first took
   std::uint64_t losses_before = state.losses;
-  Result<Fsync::Reply> reply = sync_all(call, file, op);
+  Result<Fsync::Reply> reply = sync_for_all_clients(call, file, op);
   if (!op.fd->is_anonymous())
     losses_before =
         std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);

@@ -351,5 +351,35 @@ TEST_F(ShardSync, AShardThatAnInterruptedTruncationHasRemovedIsNoLoss) {
   });
 }
 
+TEST_F(ShardSync, FsyncCoversWhatAnotherClientHasOverwritten) {
+  with_volume([&] {
+    SimClient one = client(), two = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(3 * block));
+    const FdPtr theirs = open(two, "f");
+    const auto syncs_second_shard = [&] {
+      write(one, fd, block, "an own write replaces the mtime");
+      EXPECT_TRUE(one.send(Flush{.fd = fd}));
+      script.log.clear();
+      EXPECT_TRUE(one.send(Fsync{.fd = fd, .datasync = true}));
+      return is_synced(gfid_of_shard(fd, 2));
+    };
+    EXPECT_TRUE(syncs_second_shard());
+    const std::vector<std::function<void()>> endings = {
+        [&] { EXPECT_TRUE(two.send(Flush{.fd = theirs})); },
+        [&] {
+          EXPECT_TRUE(
+              two.send(Lk{.fd = theirs, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}}));
+        },
+        [] { this_fiber::sleep_for(std::chrono::seconds(2)); }};
+    for (const auto& end : endings) {
+      EXPECT_FALSE(syncs_second_shard());
+      write(two, theirs, 2 * block, "changed");
+      end();
+      EXPECT_TRUE(syncs_second_shard());
+    }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::shard
