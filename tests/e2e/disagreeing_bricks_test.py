@@ -180,3 +180,29 @@ def test_a_stray_file_does_not_block_the_heal_of_a_dispersed_directory(box):
     heal(volume)
     assert [path.read_text() for path in volume.bricks[1].glob(".glusterfs/lost+found/*/stray")] == ["by hand"]
     assert os.listdir(mount / "d") == ["file"]
+
+
+@timeout(180)
+def test_two_wrong_fragments_of_six_never_show_their_attributes(box):
+    no_heal = [("cluster.disperse-self-heal-daemon", "disable"), ("disperse.background-heals", "0")]
+    volume, mount = mounted(box, ("disperse", "6", "redundancy", "2"), 6, options=no_heal)
+    (mount / "d").mkdir()
+    names = [f"d/{number}" for number in range(24)]
+    for name in names:
+        (mount / name).write_bytes(bytes(5000))
+        (mount / name).chmod(0o644)
+    mount.unmount()
+    for number, name in enumerate(names):
+        for brick in (volume.bricks[number % 6], volume.bricks[(number + 1) % 6]):
+            (brick / name).chmod(0o777)
+            os.chown(brick / name, 7, 7)
+            os.truncate(brick / name, (1536, 9000)[number // 12])
+    for delegations in ("read", "off"):
+        volume.set("performance.delegations", delegations)
+        for lists in (False, True):
+            mount = volume.node.mount(volume.node, "vol", "attribute-timeout=60,entry-timeout=60")
+            if lists:
+                os.listdir(mount / "d")
+            shown = {(one.st_mode & 0o777, one.st_uid, one.st_size) for one in (os.stat(mount / name) for name in names)}
+            assert shown == {(0o644, 0, 5000)}, (delegations, lists)
+            mount.unmount()

@@ -84,6 +84,8 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
     if (!origin || never_listed().contains(*origin)) return restart_listing(call, op, {});
     TRY(Readdir::Reply continued, group_.wind(*origin, call, op));
     record_entries(*op.fd, call, *origin, continued.entries);
+    if (std::same_as<F, Readdirp>)
+      confirm_attributes(call, keep->inode(), *origin, continued.entries);
     return continued;
   }
   // Translators above drop entries, and the kernel drops those that do not fit. The reader may
@@ -96,6 +98,7 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   Result<Readdir::Reply> reply = group_.wind(child, call, op);
   if (reply) {
     record_entries(*op.fd, call, child, reply->entries);
+    if (std::same_as<F, Readdirp>) confirm_attributes(call, op.fd->inode(), child, reply->entries);
     return reply;
   }
   if (!is_child_failure(reply.error().code) || !can_resume) return reply;
@@ -133,9 +136,9 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   return restart_listing(call, op, has_choice ? found.incomplete : ChildSet());
 }
 
-/// One child gets the READDIRP and the others a READDIR. Each request carries the ACQUIRE, the
-/// lookup that assesses the directory, and the request for the digest. The reply has the result of
-/// the caller's lookup if the children agree on it.
+/// One child and its witnesses get the READDIRP, and the others a READDIR. Each request carries the
+/// ACQUIRE, the lookup that assesses the directory, and the request for the digest. The reply has
+/// the result of the caller's lookup if the children agree on it.
 /// cost  1 round trip; 2 if the child that lists is stale or unverified. If the children differ
 ///       without a need for heal, also as begin_listing. Suspends.
 /// errors  again: a child has failed, or too few are up · as find_sources and begin_listing
@@ -147,6 +150,7 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
   if (!meet_every_quorum(asked)) return group_.raise(Errno::again, "too few bricks are up");
   std::size_t chosen = choose_listing(compared, *directory);
   const std::optional<listing_keys::Digest> digest = digest_for(true);
+  const ChildSet witnesses = choose_witnesses(compared - ChildSet::of(chosen), *directory);
   Answers<Readdir> answers;
   Answers<Lookup> copies(group_.size());
   const auto ask = [&](std::size_t child) {
@@ -154,7 +158,9 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
     request.add_to(xdata);
     if (digest && compared.contains(child))
       xdata.set_int(listing_keys::digest, static_cast<std::int64_t>(*digest));
-    if (child != chosen)
+    if (witnesses.contains(child))
+      ask_witness(xdata);
+    else if (child != chosen)
       return group_.wind(child, call, Readdir{.fd = op.fd, .size = 256, .xdata = std::move(xdata)});
     return group_.wind(child, call,
                        Readdirp{.fd = op.fd, .size = op.size, .xdata = std::move(xdata)});
@@ -196,6 +202,7 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
       open->unsettled = std::move(reports.unsettled);
   }
   record_entries(*op.fd, call, chosen, reply.entries);
+  confirm_attributes(call, directory, chosen, reply.entries, std::move(answers));
   return reply;
 }
 
@@ -284,6 +291,8 @@ Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op,
     }
     if (reply) {
       record_entries(*op.fd, call, child, reply->entries);
+      if (std::same_as<F, Readdirp>)
+        confirm_attributes(call, op.fd->inode(), child, reply->entries);
       return reply;
     }
     if (!resumes && op.offset != 0) return reply;

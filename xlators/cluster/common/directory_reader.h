@@ -62,6 +62,10 @@ class DirectoryReader {
   /// are_settled  an entry counts as current unless the child is known to be stale for it
   virtual void check_listing(const Inode& directory, const Call& call, std::size_t child,
                              std::vector<DirEntry>& entries, bool are_settled) = 0;
+  /// The number of other children that must show the same attributes for a listed entry.
+  virtual std::size_t witnesses_needed() const { return 0; }
+  /// Adds the keys that check_listing() needs to the request for those children.
+  virtual void ask_witness(Dict&) const {}
 
  private:
   /// What a comparison of the listings has found, before the names were healed.
@@ -82,6 +86,11 @@ class DirectoryReader {
   Result<Readdir::Reply> restart_listing(Call& call, const F& op, ChildSet tried);
   void drop_listed(Fd& fd, std::vector<DirEntry>& entries) const;
   void record_entries(Fd& fd, const Call& call, std::size_t child, std::vector<DirEntry>& entries);
+
+  // listed_attributes.cc
+  ChildSet choose_witnesses(ChildSet children, const Inode& directory) const;
+  void confirm_attributes(const Call& call, const InodePtr& directory, std::size_t lister,
+                          std::vector<DirEntry>& entries, Answers<Readdirp> listings = {});
 
   ChildGroup& group_;
 };

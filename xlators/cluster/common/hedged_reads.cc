@@ -8,6 +8,7 @@
 
 #include "core/keys.h"
 #include "core/report.h"
+#include "protocol/cluster/unreadable_content.h"
 #include "protocol/qos/peer.h"
 
 namespace ashlar::cluster {
@@ -279,11 +280,22 @@ ChildSet HedgedReads::prefer_fast_for_content(ChildSet children, std::size_t nee
 /// Such a lookup cannot be hedged, so a child is slow if it is late while another one is not.
 Result<Lookup::Reply> HedgedReads::look_up(std::size_t child, Call& call, Lookup op,
                                            ChildSet rivals) {
-  if (!is_enabled_ || qos::is_background(call) || !op.xdata.contains(keys::content))
-    return group_.wind(child, call, std::move(op));
+  if (!op.xdata.contains(keys::content)) return group_.wind(child, call, std::move(op));
+  op.xdata.set_int(lookup_keys::content_error, 1);
   const Nanos began = group_.lane().now();
-  Result<Lookup::Reply> reply = group_.wind(child, call, std::move(op));
-  if (!reply || reply->xdata.get_bytes(keys::content).value_or("").empty()) return reply;
+  TRY(Lookup::Reply reply, group_.wind(child, call, std::move(op)));
+  // Other children supply the content, so no read would meet this error. The report may take locks,
+  // which the caller of the lookup may hold.
+  const auto error =
+      static_cast<Errno>(reply.xdata.get_int(lookup_keys::content_error).value_or(0));
+  reply.xdata.erase(lookup_keys::content_error);
+  if (is_damage(error) && !reply.stat.gfid.is_null() && !nursery_.is_closing())
+    nursery_.spawn([this, child, call, file = group_.inodes().intern(reply.stat)] {
+      hooks_.report_damage(child, call, file);
+    });
+  if (!is_enabled_ || qos::is_background(call) ||
+      reply.xdata.get_bytes(keys::content).value_or("").empty())
+    return reply;
   const Nanos latency = group_.lane().now() - began;
   const bool is_late = children_[child].is_content_late = latency > 2 * usual_latency(0);
   if (slow_.contains(child)) {

@@ -1,6 +1,6 @@
 # The code that the cluster translators share. Each module links a copy of its own.
 cluster_common_sources = files(
-  'partial_opens.cc',
+  'partial_opens.cc', 'listed_attributes.cc',
   'child_group.cc', 'child_status.cc', 'directory_reader.cc', 'hedged_reads.cc', 'listing.cc', 'location_xattrs.cc',
   'heal/anonymous_inodes.cc', 'heal/brick_verification.cc', 'heal/copy_attributes.cc', 'heal/damage_repair.cc', 'heal/heal_daemon.cc',
   'heal/backlog.cc', 'heal/heal_index.cc',

@@ -2,6 +2,7 @@
 #include "core/reply_attributes.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/mode_change.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -107,7 +108,8 @@ Result<typename F::Reply> Disperse::lock_and_change_attributes(Call& call, F& op
   }
   TRY_VOID(held->confirm(done, ChangeType::metadata));
   // Choose from `done`, not from the current members: every connection may have been lost since.
-  typename F::Reply reply = std::move(**answers[group_.choose_one(done, inode->gfid())]);
+  typename F::Reply reply =
+      std::move(**answers[group_.choose_one(agreeing(answers, done), inode->gfid())]);
   show_file(group_, reply, held->size());
   return reply;
 }

@@ -3,6 +3,7 @@
 #include <mutex>
 
 #include "xlators/cluster/common/clone_support.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -41,7 +42,7 @@ Result<CopyFileRange::Reply> copy_fragments(Group& group, Call& call, CopyFileRa
     return std::unexpected(group.relevant_error(answers));
   }
   TRY_VOID(destination.confirm(done, ChangeType::data));
-  return std::move(**answers[done.front()]);
+  return std::move(**answers[agreeing(answers, done).front()]);
 }
 
 }  // namespace

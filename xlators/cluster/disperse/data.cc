@@ -38,6 +38,10 @@ Result<Read::Reply> Disperse::fop(Call& call, Read& op) {
   reply.data = Payload(got.data.slice(op.offset - begin, end - op.offset));
   reply.stat = got.stat;
   group_.show_size(reply.stat, size);
+  if (got.is_disputed) {
+    TRY(const StatReply agreed, attributes_locked(*held, fd));
+    reply.stat = agreed.stat;
+  }
   reply.at_end = end == size;
   return reply;
 }

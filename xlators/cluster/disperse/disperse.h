@@ -183,10 +183,16 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   void invalidate_listings(Inode& directory) override { good_bricks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,
                      std::vector<DirEntry>& entries, bool are_settled) override;
+  std::size_t witnesses_needed() const override { return group_.enough_to_agree() - 1; }
+  void ask_witness(Dict& xdata) const override { xdata.set_uint(keys::size, 0); }
 
   // data.cc
   Result<PrePostReply> resize(Call& call, const FdPtr& fd, std::uint64_t size);
   // space.cc
+  Result<PrePostReply> allocate(Call& call, HeldLock& held, const Fallocate& op);
+  Result<Seek::Reply> seek(Call& call, const HeldLock& held, const Seek& op);
+  Result<PrePostReply> clear_data(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
+                                  std::uint64_t end);
   Result<PrePostReply> write_zeros(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,
                                    std::uint64_t end);
   // copy_range.cc

@@ -44,6 +44,8 @@ class Group : public ChildGroup {
   /// The number of fragments that restore a file; always more than half of the children.
   std::size_t needed() const { return codec_.width(); }
   bool is_enough(ChildSet children) const { return children.size() >= needed(); }
+  /// The number of bricks among which at least one has a good fragment.
+  std::size_t enough_to_agree() const { return size() - needed() + 1; }
   /// A random version increment, so that two different histories do not reach the same version.
   std::uint64_t random_step() const { return 1 + (lane().random() & 0xfffffff); }
   /// Whether a change on these children can be acknowledged.

@@ -10,6 +10,7 @@
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/common/settled_name.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -200,17 +201,23 @@ Result<StatReply> Disperse::attributes(const Call& caller, const InodePtr& inode
 Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr& fd,
                                               const Dict& xdata) {
   Call own;
-  Result<StatReply> reply = raise(Errno::notconn);
-  for (ChildSet left = held.members(); !left.empty();) {
-    const std::size_t child = group_.choose_one(left, held.inode()->gfid());
-    left.remove(child);
-    reply = fd ? group_.wind(child, own, Fstat{.fd = fd, .xdata = xdata})
-               : group_.wind(child, own, Stat{.loc = Loc::of(held.inode()), .xdata = xdata});
-    if (reply || !is_child_failure(reply.error().code)) break;
+  Answers<Stat> answers(group_.size());
+  ChildSet same;
+  for (ChildSet left = held.members(); !left.empty() && same.size() < group_.enough_to_agree();) {
+    const std::size_t missing = group_.enough_to_agree() - same.size();
+    const ChildSet asked =
+        group_.choose(hedges_.prefer_fast(left, missing), missing, held.inode()->gfid());
+    left -= asked;
+    Answers<Stat> more =
+        fd ? group_.wind_all(asked, own, Fstat{.fd = fd, .xdata = xdata})
+           : group_.wind_all(asked, own, Stat{.loc = Loc::of(held.inode()), .xdata = xdata});
+    for (const std::size_t child : asked) answers[child] = std::move(more[child]);
+    same = agreeing(answers, succeeded(answers));
   }
-  if (!reply) return reply;
-  if (reply->stat.is_regular()) group_.show_size(reply->stat, held.size());
-  drop_internal_keys(reply->xdata);
+  if (same.empty()) return std::unexpected(most_relevant_error(answers));
+  StatReply reply = std::move(**answers[group_.choose_one(same, held.inode()->gfid())]);
+  if (reply.stat.is_regular()) group_.show_size(reply.stat, held.size());
+  drop_internal_keys(reply.xdata);
   return reply;
 }
 
@@ -364,10 +371,7 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
 /// been changed on the brick itself.
 ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
   if (!(having - group_.unverified()).empty()) having -= group_.unverified();
-  return with_latest_times(answers, most_alike(having, [&](std::size_t child) {
-                             const Iatt& stat = (*answers[child])->stat;
-                             return std::tuple(stat.mode, stat.uid, stat.gid);
-                           }));
+  return with_latest_times(answers, agreeing(answers, having));
 }
 
 /// Whether bricks with the same version differ nevertheless. While the object is locked, only the

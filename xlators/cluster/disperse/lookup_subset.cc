@@ -1,11 +1,13 @@
 // Lookups that a subset of the bricks answers while no brick has anything to heal: one brick for
-// the attributes, or as many as a file needs if its content comes along.
+// an absent name, one more than the redundancy for the attributes, or as many as a file needs if
+// its content comes along.
 //
 // Another client that cannot reach these bricks may have changed the object. Only two kinds of
 // callers therefore get such an answer: those that cache it for a second anyway, as the kernel
 // does, and those that look up an absent name while this client holds the directory's lock.
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/read_key.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -41,7 +43,9 @@ bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
 std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, const Lookup& op) {
   const bool expects_name = finds_names_ || !op.loc.is_named();
   const bool wants_content = expects_name && content_limit(op) > 0;
-  const std::size_t count = wants_content ? group_.needed() : 1;
+  const std::size_t count = wants_content  ? group_.needed()
+                            : expects_name ? group_.enough_to_agree()
+                                           : 1;
   const std::uint64_t asked_at = good_bricks_.epoch();
   const HeldLockPtr held = directory_lock(op.loc);
   const ChildSet asked =
@@ -85,6 +89,7 @@ void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
 std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
                                                             const Answers<Lookup>& answers,
                                                             ChildSet asked) {
+  if (asked.size() < group_.enough_to_agree() || agreeing(answers, asked) != asked) return {};
   Lookup::Reply reply = **answers[asked.front()];
   const EcXattrs xattrs = EcXattrs::read(reply.xdata);
   for (const std::size_t child : asked) {

@@ -13,6 +13,7 @@
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/common/replace_check.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/disperse/put.h"
 
@@ -386,7 +387,8 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   }
   TRY_VOID(for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); }));
 
-  const std::size_t replier = group_.choose_one(done, directories.front().directory->gfid());
+  const std::size_t replier =
+      group_.choose_one(agreeing(answers, done), directories.front().directory->gfid());
   typename F::Reply reply = std::move(**answers[replier]);
   if constexpr (!AnyOf<F, Unlink, Rmdir, Rename>) report_layout_refusals<F>(answers, reply);
   Iatt* object = object_in<F>(reply);

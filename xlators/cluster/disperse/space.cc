@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -25,24 +26,30 @@ Result<Fallocate::Reply> Disperse::fop(Call& call, Fallocate& op) {
   const LockRef held(locks_, std::move(acquired));
   const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
-  TRY_VOID(io_.truncate_stale_tail(call, *held, fd));
-  const std::uint64_t before = held->size(), end = op.offset + op.size;
+  return allocate(call, *held, op);
+}
+
+/// The caller holds `held.writing`. Suspends.
+Result<PrePostReply> Disperse::allocate(Call& call, HeldLock& held, const Fallocate& op) {
+  const FdPtr fd = op.fd;
+  TRY_VOID(io_.truncate_stale_tail(call, held, fd));
+  const std::uint64_t before = held.size(), end = op.offset + op.size;
   const bool keeps_size = (op.flags & FALLOC_FL_KEEP_SIZE) != 0;
   const std::uint64_t after = keeps_size ? before : std::max(before, end);
   Fallocate part = op;
   part.offset = group_.in_fragment(group_.align_down(op.offset));
   part.size = group_.in_fragment(group_.align_up(end)) - part.offset;
-  Answers<Fallocate> answers = group_.wind_all(held->members(), call, part);
+  Answers<Fallocate> answers = group_.wind_all(held.members(), call, part);
   const ChildSet done = succeeded(answers);
   if (!group_.is_quorum(done)) {
     // Some fragments may be longer now.
-    if (!done.empty()) (void)io_.cut(call, *held, fd, before);
+    if (!done.empty()) (void)io_.cut(call, held, fd, before);
     return std::unexpected(group_.relevant_error(answers));
   }
-  TRY_VOID(held->confirm(done, ChangeType::data));
+  TRY_VOID(held.confirm(done, ChangeType::data));
   if (after != before)
-    TRY_VOID(io_.write(call, *held, fd, {.offset = after, .data = {}, .size = after}));
-  Fallocate::Reply reply = std::move(**answers[done.front()]);
+    TRY_VOID(io_.write(call, held, fd, {.offset = after, .data = {}, .size = after}));
+  Fallocate::Reply reply = std::move(**answers[agreeing(answers, done).front()]);
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, after);
   return reply;
@@ -68,9 +75,28 @@ Result<PrePostReply> Disperse::write_zeros(Call& call, HeldLock& held, const FdP
   return reply;
 }
 
+/// As write_zeros() within the file, but skips the holes after the first MiB, which it writes in
+/// any case to change the times. cost  as write_zeros(), and 2 round trips for each hole. Suspends.
+Result<PrePostReply> Disperse::clear_data(Call& call, HeldLock& held, const FdPtr& fd,
+                                          std::uint64_t begin, std::uint64_t end) {
+  const auto find = [&](SeekWhat what, std::uint64_t offset) -> Result<std::uint64_t> {
+    if (offset >= end) return end;
+    const Result<Seek::Reply> found = seek(call, held, {.fd = fd, .offset = offset, .what = what});
+    if (!found && found.error() != Errno::nxio) return std::unexpected(found.error());
+    return found ? std::min(found->offset, end) : end;
+  };
+  PrePostReply reply;
+  for (std::uint64_t stop = std::min(end, group_.align_up(begin + zeros_at_a_time)); begin < end;) {
+    TRY(reply, write_zeros(call, held, fd, begin, stop));
+    TRY(begin, find(SeekWhat::data, stop));
+    TRY(stop, find(SeekWhat::hole, begin + group_.stripe_bytes()));
+  }
+  return reply;
+}
+
 /// Writes zeros first, because a hole on only some bricks would not decode to zeros. Then frees the
 /// space.
-/// cost  1 round trip for each MiB, and 1. Suspends.
+/// cost  1 round trip for each MiB of data, and 1. Suspends.
 Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.size == 0 || op.offset > Extent::infinity - op.size) return raise(Errno::inval);
@@ -85,7 +111,7 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   const std::uint64_t end = std::min(op.offset + op.size, size);
   PrePostReply reply;
   if (op.offset < end) {
-    TRY(reply, write_zeros(call, *held, fd, op.offset, end));
+    TRY(reply, clear_data(call, *held, fd, op.offset, end));
   } else {
     TRY(const StatReply now, attributes_locked(*held, fd));
     return PrePostReply{.prestat = now.stat, .poststat = now.stat};
@@ -104,7 +130,8 @@ Result<Discard::Reply> Disperse::fop(Call& call, Discard& op) {
   return reply;
 }
 
-/// cost  1 round trip for each MiB. Suspends.
+/// A long range is allocated first, so that one that cannot fit fails before zeros fill the bricks.
+/// cost  1 round trip for each MiB of data, and 2 for a long range. Suspends.
 Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   if (!op.fd) return raise(Errno::badf);
   if (op.size == 0 || op.offset > Extent::infinity - op.size) return raise(Errno::inval);
@@ -116,7 +143,16 @@ Result<Zerofill::Reply> Disperse::fop(Call& call, Zerofill& op) {
   const Turn turn(good_bricks_.state(*inode).bytes, Extent::whole(ChangeType::data));
   std::lock_guard one_at_a_time(held->writing);
   const std::uint64_t before = held->size();
-  TRY(PrePostReply reply, write_zeros(call, *held, fd, op.offset, op.offset + op.size));
+  bool is_allocated = false;
+  if (op.size > zeros_at_a_time) {
+    const auto allocated = allocate(call, *held, {.fd = fd, .offset = op.offset, .size = op.size});
+    if (!allocated && allocated.error() != Errno::opnotsupp)
+      return std::unexpected(allocated.error());
+    is_allocated = allocated.has_value();
+  }
+  const std::uint64_t end = op.offset + op.size;
+  TRY(PrePostReply reply, is_allocated ? clear_data(call, *held, fd, op.offset, end)
+                                       : write_zeros(call, *held, fd, op.offset, end));
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, held->size());
   return reply;
@@ -132,12 +168,16 @@ Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
   const InodePtr inode = fd->inode();
   TRY(HeldLockPtr acquired, locks_.acquire_for_reading(inode, fd, call));
   const LockRef held(locks_, std::move(acquired));
-  if (op.offset >= held->size()) return raise(Errno::nxio);
+  return seek(call, *held, op);
+}
+
+Result<Seek::Reply> Disperse::seek(Call& call, const HeldLock& held, const Seek& op) {
+  if (op.offset >= held.size()) return raise(Errno::nxio);
   Seek part = op;
   part.offset = group_.in_fragment(group_.align_down(op.offset));
-  const std::uint64_t end = group_.fragment_bytes(held->size());
+  const std::uint64_t end = group_.fragment_bytes(held.size());
   for (bool is_found = false; !is_found;) {
-    const Answers<Seek> answers = group_.wind_all(held->members(), call, part);
+    const Answers<Seek> answers = group_.wind_all(held.members(), call, part);
     const ChildSet answered = succeeded(answers) | failed_with(answers, Errno::nxio);
     if (!group_.is_enough(answered)) return std::unexpected(group_.relevant_error(answers));
     std::uint64_t lowest = end, highest = part.offset;
@@ -151,8 +191,8 @@ Result<Seek::Reply> Disperse::fop(Call& call, Seek& op) {
     part.offset = op.what == SeekWhat::data ? lowest : highest;
   }
   const std::uint64_t found = part.offset * group_.needed();
-  if (op.what == SeekWhat::data && found >= held->size()) return raise(Errno::nxio);
-  return Seek::Reply{.offset = std::clamp(found, op.offset, held->size())};
+  if (op.what == SeekWhat::data && found >= held.size()) return raise(Errno::nxio);
+  return Seek::Reply{.offset = std::clamp(found, op.offset, held.size())};
 }
 
 }  // namespace ashlar::disperse

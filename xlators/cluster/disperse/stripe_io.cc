@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "core/reached.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 
 namespace ashlar::disperse {
@@ -81,6 +82,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       }
       if (group_.is_enough(good)) continue;
       if (good.empty()) got.stat = reply.stat;
+      if (owner_and_mode(got.stat) != owner_and_mode(reply.stat)) got.is_disputed = true;
       fragments[child] = reply.data;
       good.add(child);
     }
@@ -259,7 +261,7 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
   held.exclude(held.members() - counting);
   held.wrote(counting, size, step);
   if (!held.has_atomic_writes()) TRY_VOID(held.confirm(counting, ChangeType::data));
-  const Write::Reply& one = **answers[counting.front()];
+  const Write::Reply& one = **answers[agreeing(answers, counting).front()];
   return PrePostReply{.prestat = one.prestat, .poststat = one.poststat, .xdata = one.xdata};
 }
 
@@ -276,7 +278,7 @@ Result<PrePostReply> StripeIo::cut(Call& call, HeldLock& held, const FdPtr& fd,
   if (done.empty()) return std::unexpected(group_.relevant_error(answers));
   held.exclude(targets - succeeded(answers));
   if (!held.confirm(done, ChangeType::data)) return std::unexpected(group_.relevant_error(answers));
-  return std::move(**answers[done.front()]);
+  return std::move(**answers[agreeing(answers, done).front()]);
 }
 
 Result<Void> StripeIo::truncate_stale_tail(Call& call, HeldLock& held, const FdPtr& fd) {

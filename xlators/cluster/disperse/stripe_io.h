@@ -18,7 +18,8 @@ class StripeIo {
 
   struct ReadResult {
     IoBuf data;
-    Iatt stat;  ///< The attributes of one fragment.
+    Iatt stat;                 ///< The attributes of one fragment.
+    bool is_disputed = false;  ///< Another fragment has another owner or mode.
   };
   /// Reads bytes [begin, end). Both are stripe-aligned, and `end` is not beyond the last stripe.
   /// cost  1 round trip; 1 more when a brick fails. Suspends.

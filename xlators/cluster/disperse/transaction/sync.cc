@@ -4,6 +4,7 @@
 #include "core/reached.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
+#include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
@@ -142,7 +143,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   unsynced_since_.reset();
   group_.has_unsynced_writes(*lock_.inode) = false;
   leaves_records_ |= std::exchange(has_undo_log_, false);
-  return std::move(**answers[done.front()]);
+  return std::move(**answers[agreeing(answers, done).front()]);
 }
 
 Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {

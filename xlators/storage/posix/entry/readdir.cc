@@ -6,7 +6,9 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <ranges>
 
+#include "protocol/cluster/listed_names.h"
 #include "protocol/listing_keys.h"
 #include "protocol/s3/sorted_window.h"
 #include "xlators/storage/posix/backend/back_refs.h"
@@ -237,6 +239,23 @@ Readdir::Reply read_window(SortedDirectories& sorted, const Log& log, const Read
   return reply;
 }
 
+/// See listing_keys::listed_names. An entry that cannot be examined is left out.
+/// cost  1 syscall for each name
+Readdir::Reply find_listed_names(int dirfd, bool is_root, std::string_view list) {
+  Readdir::Reply reply{.at_end = true};
+  reply.xdata.set_int(listing_keys::listed_names, 1);
+  for (const auto part : std::views::split(list, '/')) {
+    if (reply.entries.size() > size_default / entry_bytes) break;
+    std::string name(part.begin(), part.end());
+    if (name == ".." || name.contains('\0') || (is_root && name == names::private_dir)) continue;
+    struct stat st{};
+    if (::fstatat(dirfd, name.c_str(), &st, AT_SYMLINK_NOFOLLOW) == 0)
+      reply.entries.push_back(
+          {.d_ino = st.st_ino, .d_type = IFTODT(st.st_mode), .name = std::move(name)});
+  }
+  return reply;
+}
+
 /// GlusterFS's sharding lists a directory through an fd that it never opened.
 Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
   if (!fd || !fd->is_anonymous()) return fd;
@@ -263,6 +282,10 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
     reply.xdata.set_uint(listing_keys::digest, digest >> 1);
     return reply;
   }
+  if (const auto list = op.xdata.get_bytes(listing_keys::listed_names))
+    return offload_brief([&, is_root = op.fd->inode()->is_root()] {
+      return find_listed_names(directory->fd(), is_root, *list);
+    });
   if (op.xdata.contains(sorted_window::from))
     return read_window(sorted_directories_, log_, op, directory->fd());
   const NameRequest request{

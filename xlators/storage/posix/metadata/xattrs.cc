@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "protocol/cluster/unreadable_content.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/names/xattr_listing.h"
@@ -76,7 +77,7 @@ Result<Void> add_text(std::string_view key, Result<std::string> text, Dict& repl
   return Void{};
 }
 
-void add_content(const Brick& brick, const Gfid& gfid, Node& node, const struct stat& st,
+void add_content(const XattrRequest& request, const Gfid& gfid, Node& node, const struct stat& st,
                  const DictValue* limit, Dict& reply) {
   const auto* unsigned_limit = std::get_if<std::uint64_t>(limit);
   const auto* signed_limit = std::get_if<std::int64_t>(limit);
@@ -89,9 +90,13 @@ void add_content(const Brick& brick, const Gfid& gfid, Node& node, const struct 
   if (node.open_for_xattrs() != Errno::ok) return;
   std::string bytes(size + 1, '\0');  // the short read proves that the last block ends here
   // The content is optional. Without it the client reads the file, and gets the error then.
-  const ssize_t got =
-      DataFile(brick, gfid, node, st.st_ino).read(std::as_writable_bytes(std::span(bytes)), 0);
-  if (got < 0) return;
+  const ssize_t got = DataFile(request.brick, gfid, node, st.st_ino)
+                          .read(std::as_writable_bytes(std::span(bytes)), 0);
+  if (got < 0) {
+    if (request.keys.contains(lookup_keys::content_error))
+      reply.set_int(lookup_keys::content_error, -got);
+    return;
+  }
   bytes.resize(std::min(static_cast<std::uint64_t>(got), size));
   reply.set_bytes(keys::content, std::move(bytes));
 }
@@ -107,7 +112,7 @@ Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, 
                          const struct stat& st, const Gfid& gfid, Dict& reply) {
   const std::string_view key = entry.first.text();
   if (key == keys::content.text) {
-    add_content(request.brick, gfid, node, st, &entry.second, reply);
+    add_content(request, gfid, node, st, &entry.second, reply);
   } else if (key == keys::get_size.text) {
     if (S_ISREG(st.st_mode)) reply.set_uint(keys::get_size, static_cast<std::uint64_t>(st.st_size));
   } else if (key == keys::request_link_count.text) {

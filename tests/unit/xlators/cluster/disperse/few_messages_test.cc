@@ -1,4 +1,5 @@
 // Where one message does the work of several, or a few bricks answer for all.
+#include "core/reply_attributes.h"
 #include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
@@ -120,7 +121,7 @@ TEST_F(FewMessagesTest, NoBrickTellsAloneThatANameIsAbsentAfterAChangeInDoubt) {
         }));
 }
 
-TEST_F(FewMessagesTest, OneBrickTellsWhoBelievesItForASecond) {
+TEST_F(FewMessagesTest, SomeBricksAnswerACallerThatCachesForASecond) {
   REQUIRE_BRICKS(simulate(4, any_four_of_six, [](SimGroup& group) {
     auto graph = group.start_client();
     GroupClient client(*graph, 1);
@@ -140,7 +141,7 @@ TEST_F(FewMessagesTest, OneBrickTellsWhoBelievesItForASecond) {
       return take_lookups(*graph);
     };
     EXPECT_EQ(count_lookups(true, 0), 6u) << "nobody knows whether anything waits for heal";
-    EXPECT_EQ(count_lookups(true, 0), 1u);
+    EXPECT_EQ(count_lookups(true, 0), 3u) << "one more than may be wrong";
     EXPECT_EQ(count_lookups(true, 65536), 4u) << "as many as the file needs";
     EXPECT_EQ(count_lookups(false, 0), 6u);
     this_fiber::sleep_for(2s);
@@ -154,6 +155,43 @@ TEST_F(FewMessagesTest, OneBrickTellsWhoBelievesItForASecond) {
     settle();
     EXPECT_EQ(count_lookups(true, 0), 6u);
     EXPECT_EQ(count_lookups(true, 0), 6u);
+    graph->stop();
+  }));
+}
+
+TEST_F(FewMessagesTest, NoReplyShowsTheModeOfTwoWrongFragments) {
+  const SimGroup::Plan plan{.bricks = 6, .redundancy = 2, .options = {{"background-heals", "0"}}};
+  REQUIRE_BRICKS(simulate(5, plan, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    for (std::size_t first = 0; first < 6; ++first) {
+      const std::string name = std::to_string(first);
+      make_file(client, name, "hello");
+      this_fiber::sleep_for(3s);
+      const std::uint32_t mode = client.lookup(name).value().stat.mode;
+      for (const std::size_t brick : {first, (first + 1) % 6})
+        ASSERT_EQ(::chmod((group.path(brick) + "/" + name).c_str(), 0751), 0);
+      const auto check = [&](const auto& op) {
+        const auto reply = client.send(op);
+        ASSERT_TRUE(reply) << op.name;
+        EXPECT_EQ(attributes_in(*reply)->mode, mode) << op.name << " of " << name;
+      };
+      Lookup look{.loc = Loc::of(client.root(), name)};
+      look.xdata.set_int(lookup_keys::may_be_old, 1);
+      check(look);
+      const auto listed = client.send(Readdirp{.fd = Fd::anonymous(client.root(), O_RDONLY)});
+      for (const DirEntry& entry : listed.value().entries)
+        EXPECT_TRUE(!entry.stat.is_regular() || entry.stat.mode == mode) << entry.name;
+      const FdPtr fd = open_file(client, name);
+      check(Read{.fd = fd, .size = 5});
+      check(Write{.fd = fd, .data = Payload(IoBuf::copy_of("x"))});
+      check(Fstat{.fd = fd});
+      check(Fsync{.fd = fd});
+      check(Ftruncate{.fd = fd, .offset = 3});
+      check(Fallocate{.fd = fd, .size = 10});
+      check(Fsetattr{.fd = fd, .valid = setattr_valid::mtime});
+    }
     graph->stop();
   }));
 }

@@ -1,0 +1,48 @@
+// Chooses the brick whose attributes a reply shows. The versions do not reveal an owner or a mode
+// that has changed on a brick itself, so the majority decides.
+#pragma once
+
+#include <array>
+#include <tuple>
+
+#include "core/reply_attributes.h"
+#include "xlators/cluster/common/child_group.h"
+
+namespace ashlar::disperse {
+
+inline auto owner_and_mode(const Iatt& stat) { return std::tuple(stat.mode, stat.uid, stat.gid); }
+
+/// The owners and modes of all objects that a reply describes.
+template <class Reply>
+auto owners_and_modes(const Reply& reply) {
+  std::array<decltype(owner_and_mode({})), 3> all{};
+  if (const Iatt* object = attributes_in(reply)) all[0] = owner_and_mode(*object);
+  if constexpr (requires { reply.prestat; }) {
+    all[1] = owner_and_mode(reply.prestat);
+    if constexpr (requires { reply.stat; }) all[2] = owner_and_mode(reply.stat);
+  } else if constexpr (requires { reply.postparent; }) {
+    all[1] = owner_and_mode(reply.postparent);
+  } else if constexpr (requires { reply.postoldparent; }) {
+    all[1] = owner_and_mode(reply.postoldparent);
+    all[2] = owner_and_mode(reply.postnewparent);
+  } else if (const Iatt* after = reply.xdata.get_iatt(ashlar::keys::poststat)) {
+    all[1] = owner_and_mode(*after);
+  }
+  return all;
+}
+
+/// Those of `children`, which have succeeded, whose reply shows each object as most of them do.
+template <class Answers>
+cluster::ChildSet agreeing(const Answers& answers, cluster::ChildSet children) {
+  std::array<decltype(owners_and_modes(**answers[0])), cluster::children_max> shown;
+  for (const std::size_t child : children) shown[child] = owners_and_modes(**answers[child]);
+  cluster::ChildSet best = children;
+  for (std::size_t object = 0; object < shown[0].size(); ++object) {
+    const cluster::ChildSet most =
+        cluster::most_alike(children, [&](std::size_t child) { return shown[child][object]; });
+    if (!(best & most).empty()) best &= most;
+  }
+  return best;
+}
+
+}  // namespace ashlar::disperse
