@@ -139,6 +139,8 @@ Result<typename F::Reply> Posix::serve_and_sync(Call& call, F& op) {
     record_write();  // the descriptor may leave the cache meanwhile
     Result<typename F::Reply> reply = serve_change(call, op);
     record_write();  // a sync that ran meanwhile may not have covered this change
+    if constexpr (std::same_as<F, Write>)
+      if (reply && !is_synchronous(op)) pace_stream(call, op, *reply);
     if (!reply || !is_synchronous(op)) return reply;
     const Result<Fsync::Reply> synced = sync_file(call, fd, false);
     Errno lost = writeback_errors_.report_current_to(gfid, writer, failures_seen_by(*fd));

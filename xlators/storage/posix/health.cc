@@ -60,25 +60,45 @@ struct Probe {
   }
   /// Returns timedout or canceled if the probe is still running. Suspends.
   Errno wait(Nanos timeout) {
-    const Nanos deadline = timeout.count() > 0 ? Lane::current().now() + timeout : never;
+    const Nanos deadline = Lane::current().now() + timeout;
     const Wake wake = done.wait_until([this] { return outcome.has_value(); }, deadline);
     return outcome.value_or(wake == Wake::canceled ? Errno::canceled : Errno::timedout);
   }
+  /// As wait(), but gives up only when the devices have completed no request for `timeout`, and
+  /// never if that is 0. It counts its own rounds instead of reading the clock, so that a pause of
+  /// the process counts as one second. Suspends.
+  Errno wait_while_busy(const std::vector<std::string>& devices, seconds timeout) {
+    std::optional<CompletedRequests> before;
+    for (seconds idle(0); timeout == seconds(0) || idle < timeout;) {
+      if (const Errno ended = wait(seconds(1)); outcome || ended == Errno::canceled) return ended;
+      const CompletedRequests now = completed_requests(devices);
+      idle = std::exchange(before, now) == now ? idle + seconds(1) : seconds(0);
+    }
+    return Errno::timedout;
+  }
 };
 
+/// A full disk must not keep the brick from starting, and the next probe tries again. Blocks.
+void Posix::prepare_disk_probe() {
+  block_devices_ = block_devices_of(*brick_);
+  if (const Errno written = write_through_to_disk(*brick_, probe_file_); written != Errno::ok)
+    log_.info("cannot prepare the probe of the disk of {}: {}", brick_->path(), describe(written));
+}
+
 /// Answers lag::probe_disk_ipc. A busy disk may delay the probe's own write for long, so the writes
-/// of others count too. Suspends.
+/// of others count too. Reads do not count, because a frozen file system serves them. Suspends.
 Result<Ipc::Reply> Posix::await_disk_progress() {
   constexpr Nanos counter_interval = std::chrono::milliseconds(200);
   if (!disk_probe_ || disk_probe_->outcome)
-    disk_probe_ = Probe::start(nursery_, [this] { return write_through_to_disk(*brick_); });
+    disk_probe_ =
+        Probe::start(nursery_, [this] { return write_through_to_disk(*brick_, probe_file_); });
   const std::shared_ptr<Probe> probe = disk_probe_;
   std::optional<std::uint64_t> writes_before;
   for (;;) {
     const Errno outcome = probe->wait(counter_interval);
     if (outcome == Errno::ok) return Ipc::Reply{};
     if (probe->outcome || outcome == Errno::canceled) return raise(outcome);
-    const std::optional<std::uint64_t> writes = completed_writes(brick_->device());
+    const std::uint64_t writes = completed_requests(block_devices_).writes;
     if (writes_before && writes != writes_before) return Ipc::Reply{};
     writes_before = writes;
   }
@@ -88,20 +108,23 @@ Result<Void> Posix::check_health() {
   constexpr std::size_t direct_read_bytes = std::size_t{64} * 1024;
   const seconds timeout(settings_->options.health_check_timeout.count);
   const auto write = Probe::start(nursery_, [this] { return write_health_stamp(*brick_); });
-  Errno outcome = write->wait(timeout);
+  Errno outcome = write->wait_while_busy(block_devices_, timeout);
   while (outcome == Errno::timedout && !write->outcome) {
     outcome = Probe::start(nursery_, [this] {
                 IoBuf buffer = IoBuf::allocate(direct_read_bytes);
                 return read_health_stamp(*brick_, buffer);
-              })->wait(timeout);
+              })->wait_while_busy(block_devices_, timeout);
     if (outcome != Errno::ok) break;
-    log_.warning("the file system of {} serves reads but blocks writes; it may be frozen",
-                 brick_->path());
-    outcome = write->wait(timeout);
+    if (!write->outcome)
+      log_.warning("the file system of {} serves reads but blocks writes; it may be frozen",
+                   brick_->path());
+    outcome = write->wait_while_busy(block_devices_, timeout);
   }
   if (outcome == Errno::timedout)
-    return raise(Errno::timedout, "the health check of " + brick_->path() + " took longer than " +
-                                      std::to_string(timeout.count()) + " s");
+    return raise(
+        Errno::timedout,
+        fmt::format("the health check of {} failed: the disk has completed no request for {} s",
+                    brick_->path(), timeout.count()));
   for (const Errno harmless :
        {Errno::ok, Errno::canceled, Errno::again, Errno::intr, Errno::nospc, Errno::dquot})
     if (outcome == harmless) return Void{};

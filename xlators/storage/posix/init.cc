@@ -78,6 +78,7 @@ Result<Void> Posix::init() {
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",
                                                   brick_->path(), describe(loaded.error())));
   TRY_VOID(recent_.emplace(*brick_, log_).load());
+  offload_brief([this] { prepare_disk_probe(); });
   fds_.fit_to_limit();
   scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
                     [this](const Gfid& gfid) { sync_suspect_file(gfid); });

@@ -71,7 +71,8 @@ struct Options {
           "Seconds between health checks; 0 for none")
           .range(0, 1e9),
       key("health-check-timeout", &Options::health_check_timeout,
-          "Seconds that a health check may take; 0 for no limit")
+          "Seconds for which a health check waits while the disk completes no request; 0 for no "
+          "limit")
           .range(0, 1e9),
       key("reserve", &Options::reserve, "Space kept free: percent below 100, else bytes"),
       key("batch-fsync-mode", &Options::batch_fsync_mode,

@@ -23,6 +23,7 @@
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
 #include "xlators/storage/posix/data/data_file.h"
+#include "xlators/storage/posix/data/stream_meter.h"
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/entry/busy_names.h"
 #include "xlators/storage/posix/entry/removal_log.h"
@@ -80,6 +81,7 @@ class Object final : public Slot {
   /// stay on their inode until then, because the holder of the file's lock may still use it.
   std::uint64_t creations_in_use = 0;
   bool is_synced_by_migrator = false;
+  StreamMeter stream;
   RecentIndex::State recent;
   /// On a directory: held while one of its names is removed or renamed, so that the name still
   /// leads to the object that was examined. On a file: held while one of its names is removed, so
@@ -357,6 +359,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Void> apply_repair(const Fsync& op);
   Result<Fsync::Reply> add_earlier_errors(const Call& call, const Fsync& op,
                                           Result<Fsync::Reply> reply);
+  void pace_stream(const Call& call, const Write& op, const Write::Reply& reply);
   void sync_for_migrator(const Call& call, const FdPtr& fd);
   Result<Ipc::Reply> serve_lost_writes(const Call& call, const Ipc& op);
   // space.cc
@@ -468,6 +471,7 @@ class Posix final : public EveryFopXlator<Posix> {
   void janitor_loop();
 
   // health.cc
+  void prepare_disk_probe();
   void health_loop();
   Result<Void> check_health();
   void fail_brick(const Error& error);
@@ -528,6 +532,8 @@ class Posix final : public EveryFopXlator<Posix> {
   std::atomic<bool> is_full_ = false;   ///< Only the reserve is left.
   std::optional<bool> shares_extents_;  ///< Empty until a test of the file system has told.
   std::shared_ptr<Probe> disk_probe_;   ///< The latest of await_disk_progress().
+  Descriptor probe_file_;               ///< Used only by that probe, in the thread pool.
+  std::vector<std::string> block_devices_;
   bool is_failed_ = false;
   Condition settings_changed_;
 };

@@ -347,17 +347,30 @@ Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_fai
   const Errno synced = node_.sync(is_data_only);
   if (synced == Errno::ok) return synced;
   on_failure(synced);
+  drop_unwritten(synced);
+  return synced;
+}
+
+void DataFile::start_write_back(const std::function<void(Errno)>& on_failure) const {
+  if (::sync_file_range(fd(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
+    return;
+  const Errno error = last_errno();
+  if (error == Errno::nosys || error == Errno::perm) return;  // a sandbox does not offer the call
+  on_failure(error);
+  drop_unwritten(error);
+}
+
+void DataFile::drop_unwritten(Errno error) const {
   // The lock keeps the scrubber from computing new checksums until the cached pages are gone.
   std::shared_ptr<FileChecksums> file;
   std::optional<FileChecksums::Lock> whole;
   if (brick_.checksums().epochs().is_enabled()) file = checksums().value_or(nullptr);
   if (file) {
     whole.emplace(*file, Blocks{});
-    file->invalidate(node_, synced);
+    file->invalidate(node_, error);
     brick_.checksums().damage().remove_suspects(gfid_);
   }
   ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);
-  return synced;
 }
 
 }  // namespace ashlar::posix

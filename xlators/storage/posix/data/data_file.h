@@ -64,8 +64,12 @@ class DataFile {
   /// of any unsynced block, so the file loses its checksums and its cached pages.
   /// on_failure  is called before either is dropped
   Errno sync(bool is_data_only, const std::function<void(Errno)>& on_failure) const;
+  /// Waits for the write-back that is in progress, and starts that of the other changed pages. This
+  /// makes nothing durable. A failed write-back has the same effects as in sync().
+  void start_write_back(const std::function<void(Errno)>& on_failure) const;
 
  private:
+  void drop_unwritten(Errno error) const;
   struct Edit;
   template <class Apply>
   ssize_t change(Edit edit, Apply apply) const;

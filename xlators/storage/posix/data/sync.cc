@@ -164,6 +164,20 @@ Result<Void> Posix::apply_repair(const Fsync& op) {
   return Void{};
 }
 
+/// A commit of the journal waits behind all data in the disk's queue, so a stream may have only one
+/// piece there. The file's writers receive a failure from their own next sync.
+/// cost  0, or 3 syscalls for each piece. May suspend.
+void Posix::pace_stream(const Call& call, const Write& op, const Write::Reply& reply) {
+  const bool is_stream = call.pid == pids::self_heal || call.pid == pids::rebalance ||
+                         reply.poststat.size > reply.prestat.size;
+  if (!object_of(*op.fd->inode()).stream.completes_piece(op.offset, reply.written, is_stream))
+    return;
+  WritebackErrors::Sync sync(writeback_errors_, op.fd->gfid(), false);
+  run_sync(sync, call.priority, [&] { sync.start_write_back(*brick_); });
+  if (sync.error() != Errno::ok)
+    log_.error("write-back of <gfid:{}> failed: {}", sync.gfid().text(), describe(sync.error()));
+}
+
 /// Only a sync reveals a failed write-back. The migrator syncs the file before it copies it, and
 /// this does the same for what clients have written since. Suspends.
 void Posix::sync_for_migrator(const Call& call, const FdPtr& fd) {

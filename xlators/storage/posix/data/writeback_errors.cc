@@ -75,6 +75,16 @@ Errno WritebackErrors::Sync::run(const Brick& brick, const Node& node, bool is_d
   return outcome;
 }
 
+/// On a client's descriptor, this could take the error from a concurrent fsync.
+void WritebackErrors::Sync::start_write_back(const Brick& brick) {
+  const Descriptor own = brick.open_file(gfid_, O_RDONLY | O_CLOEXEC | O_NOATIME);
+  if (!own) return;  // the kernel writes the data back later
+  const Node node = Node::of_fd(own.get());
+  DataFile(brick, gfid_, node).start_write_back([&](Errno error) {
+    announce_failure(node, error);
+  });
+}
+
 /// Readers must know of the damage before the cached pages are dropped.
 void WritebackErrors::Sync::announce_failure(const Node& node, Errno error) {
   if (error_ != Errno::ok) return;

@@ -50,6 +50,9 @@ class WritebackErrors {
     void begin();
     /// Syncs the open file. Any thread; blocks.
     Errno run(const Brick& brick, const Node& node, bool is_data_only);
+    /// Takes the place of run() for DataFile::start_write_back(), after which the file's writes
+    /// still count as unsynced. Any thread; blocks.
+    void start_write_back(const Brick& brick);
     /// Call this after the last run(), to record the outcome.
     void end();
 
