@@ -17,6 +17,7 @@
 #include "protocol/mount/epoch_keys.h"
 #include "protocol/mount/getspec_keys.h"
 #include "rpc/tls/secure_access.h"
+#include "volfiles/brick_place.h"
 #include "volfiles/text_file.h"
 #include "volfiles/volfile.h"
 #include "volfiles/volfile_names.h"
@@ -427,6 +428,8 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
   add_implicit_xlators(spec, arguments);
   for (const XlatorOverride& override : arguments.overrides)
     TRY_VOID(apply_override(spec, override));
+  // glusterd writes the files of geo-replication, which copies shards as they are.
+  if (!arguments.volfile.empty() && arguments.process_name != "georep") add_places(spec);
   // The daemons and tools walk their graphs, and expect the translators that the volfile names.
   if (!arguments.mount_point.empty() || arguments.process_name.starts_with("gfapi"))
     add_span_xlators(spec);

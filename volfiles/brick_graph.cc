@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "volfiles/brick_place.h"
 #include "volfiles/generate.h"
 #include "volfiles/graph_builder.h"
 
@@ -157,6 +158,7 @@ class BrickGraph {
     graph_.copy_if_set(server, "auth.reject", "auth.addr." + brick_.path + ".reject");
     if (const std::string peers = relay_peers(); !peers.empty())
       server.set("ashlar.relay-peers", peers);
+    server.set("ashlar.place", place_of(volume_, brick_));
   }
 
   // The other data bricks of this brick's replica set, which it reaches over TCP. A name with a

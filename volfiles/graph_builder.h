@@ -118,4 +118,7 @@ std::string_view transport_text(VolumeTransport transport);
 /// The transport of graphs that use only one: rdma for volumes that have nothing else.
 VolumeTransport default_transport(const Volume& volume);
 
+/// The names of a replica set's members in its pending xattrs, trusted.afr.NAME.
+std::string pending_names(const Volume& volume, std::span<const Brick> set);
+
 }  // namespace ashlar

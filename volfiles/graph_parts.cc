@@ -30,23 +30,9 @@ void copy_ssl_options(const GraphBuilder& graph, VolumeBlock& block) {
   for (const Renamed& option : ssl_options) graph.copy_if_set(block, option.key, option.name);
 }
 
-// The names of a replica set's members in its pending xattrs, trusted.afr.NAME.
-std::string pending_names(const Volume& volume, std::span<const Brick> group,
-                          const Brick* thin_arbiter) {
-  std::string names;
-  for (const Brick& brick : group) {
-    if (!names.empty()) names += ',';
-    names += leaf_name(volume, brick);
-  }
-  if (thin_arbiter != nullptr) {
-    names += ',' + thin_arbiter_name(volume, group) + '.' + volume.id.text();
-  }
-  return names;
-}
-
 void set_replicate_options(const Volume& volume, VolumeBlock& block, std::span<const Brick> group,
                            const Brick* thin_arbiter) {
-  block.set("afr-pending-xattr", pending_names(volume, group, thin_arbiter));
+  block.set("afr-pending-xattr", pending_names(volume, group));
   block.set("volume-id", volume.id.text());
   if (const std::uint32_t arbiters = geometry_of(volume, group.front()).arbiter; arbiters != 0)
     block.set("arbiter-count", std::to_string(arbiters));
@@ -89,6 +75,18 @@ std::uint64_t digest_of_bricks(const Volume& volume) {
 }
 
 }  // namespace
+
+std::string pending_names(const Volume& volume, std::span<const Brick> set) {
+  std::string names;
+  for (const Brick& brick : set) {
+    if (!names.empty()) names += ',';
+    names += leaf_name(volume, brick);
+  }
+  if (!volume.thin_arbiters.empty()) {
+    names += ',' + thin_arbiter_name(volume, set) + '.' + volume.id.text();
+  }
+  return names;
+}
 
 VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view host,
                       std::string_view remote_subvolume, const LeafStyle& style) {

@@ -273,8 +273,9 @@ TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {
       const auto ours = files.find(entry.path().filename());
       ASSERT_NE(ours, files.end()) << entry.path();
       std::string text = ours->second;
-      for (std::size_t at = 0; (at = text.find("    option ashlar.generation ")) != text.npos;)
-        text.erase(at, text.find('\n', at) + 1 - at);
+      for (const char* own : {"    option ashlar.generation ", "    option ashlar.place "})
+        for (std::size_t at = 0; (at = text.find(own)) != text.npos;)
+          text.erase(at, text.find('\n', at) + 1 - at);
       EXPECT_EQ(text, text_of(entry.path())) << entry.path();
     }
     EXPECT_EQ(files.size(), count) << name;

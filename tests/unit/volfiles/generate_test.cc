@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "volfiles/brick_place.h"
 #include "volfiles/recorded.h"
 #include "volfiles/volfile_names.h"
 
@@ -149,7 +150,7 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   for (VolumeBlock& block : generated->volumes)
     std::erase_if(block.options, [](const auto& option) {
       return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
-             option.key == "ashlar.generation";
+             option.key == "ashlar.generation" || option.key == "ashlar.place";
     });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);
@@ -203,8 +204,10 @@ TEST(GeneratedVolfile, OfASnapshotKeepsTheOriginsLeafNamesAndIsReadOnly) {
   std::size_t count = 0;
   for (const auto& entry : fs::directory_iterator(folder)) {
     const std::string file = entry.path().filename();
-    const std::optional<Volfile> generated = generate(volume, file);
+    std::optional<Volfile> generated = generate(volume, file);
     ASSERT_TRUE(generated) << file;
+    std::erase_if(generated->volumes.back().options,
+                  [](const auto& option) { return option.key == "ashlar.place"; });
     // GlusterFS's index watches for the snapshot's name, which no pending xattr contains.
     std::string expected = recorded::volfile_text(entry.path());
     const std::string watched = "trusted.afr." + name;
@@ -288,6 +291,32 @@ TEST(GeneratedVolfile, ParsesAgainWhateverTheOperatorTyped) {
   EXPECT_EQ(*again->volumes.back().option("auth.addr./bricks/rep3/b1.allow"), "#x");
   // No boolean: counts as the default, which is off.
   EXPECT_EQ(client_volfile(volume, false).find("rep3-io-cache"), nullptr);
+}
+
+TEST(BrickPlace, IsTheSameInTheVolumeAndInItsClientGraph) {
+  std::vector<Volume> volumes;
+  for (const Recording& recording : recordings()) volumes.push_back(volume_of(recording));
+  Volume& thin =
+      volumes.emplace_back(Volume{.name = "v", .type = VolumeType::replicate, .replica = 2});
+  for (const std::uint32_t id : {0U, 1U, 3U, 4U})
+    thin.bricks.push_back({.host = "h" + std::to_string(id), .path = "/b", .id = id});
+  thin.thin_arbiters.push_back({.host = "t", .path = "/t"});
+  for (const Volume& volume : volumes) {
+    GraphSpec spec;
+    const Volfile volfile = client_volfile(volume, false);
+    for (const VolumeBlock& block : volfile.volumes) {
+      spec.push_back({block.name, block.type, {}, block.subvolumes});
+      for (const VolfileOption& option : block.options)
+        spec.back().options[option.key] = option.value;
+    }
+    add_places(spec);
+    for (const Brick& brick : volume.bricks) {
+      const auto leaf = std::ranges::find(spec, volume.name + "-client-" + std::to_string(brick.id),
+                                          &XlatorSpec::name);
+      ASSERT_NE(leaf, spec.end());
+      EXPECT_EQ(leaf->options["ashlar.place"], place_of(volume, brick));
+    }
+  }
 }
 
 }  // namespace

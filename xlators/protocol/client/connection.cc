@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "core/process.h"
+#include "protocol/brick/place_key.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
@@ -313,6 +314,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   const std::string text(dict.get_text("ERROR").value_or("no reason given"));
   if (reply.op_ret < 0) {
     if (dict.contains(lag::is_stalled)) report_lag(lag::State::away);
+    if (dict.contains(handshake_keys::place)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }
@@ -389,6 +391,13 @@ bool ProtocolClient::attempt_failed(const Error& error) {
       log_.error("cannot use brick {}: {}", options_.remote_subvolume, error.detail);
     if (!was_ever_up_ && !std::exchange(reported_down_, true))
       notify_parents(AuthFailed{.reason = error.detail});
+    return true;
+  }
+  if (error.origin == "volfile") {
+    if (why_lost_ != before) log_.error("{}", error.detail);
+    // The mount must fail even if the other bricks of the set accept the client.
+    if (!was_ever_up_ && !std::exchange(reported_down_, true))
+      graph().notify_top(*this, AuthFailed{.reason = error.detail});
     return true;
   }
   const bool is_refusal =

@@ -4,6 +4,7 @@
 
 #include "core/process.h"
 #include "core/report.h"
+#include "protocol/brick/place_key.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
@@ -32,6 +33,17 @@ constexpr Nanos fence_time = std::chrono::seconds(20);
 std::string identity_of(std::string_view uid) {
   const std::size_t end = uid.find("-RECON_NO:");
   return end == std::string_view::npos ? "" : std::string(uid.substr(0, end));
+}
+
+/// Copies what a client says about itself.
+void read_description(const Dict& dict, Session& session) {
+  session.subdir_path = normal_path(text(dict, "subdir-mount"));
+  session.username = text(dict, "username");
+  session.password = text(dict, "password");
+  session.process_name = text(dict, "process-name");
+  session.version = text(dict, "client-version");
+  session.op_version = dict.get_int("opversion").value_or(0);
+  session.place = text(dict, handshake_keys::place.text);
 }
 
 }  // namespace
@@ -119,12 +131,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
   throttle_.peer_of(*session->client).host = connection.peer().host;
-  session->subdir_path = normal_path(text(dict, "subdir-mount"));
-  session->username = text(dict, "username");
-  session->password = text(dict, "password");
-  session->process_name = text(dict, "process-name");
-  session->version = text(dict, "client-version");
-  session->op_version = dict.get_int("opversion").value_or(0);
+  read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
   session->accepts_lag_notices = dict.get_int(lag::notices) == 1;
@@ -134,6 +141,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
+  }
+  if (Result<Void> placed = check_place(*session); !placed) {
+    answer.set_int(handshake_keys::place, 1);
+    return placed;
   }
   if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
     answer.set_int(lag::is_stalled, 1);
@@ -255,6 +266,26 @@ bool Server::is_brick_of_volume(const Applicant& applicant) const {
          judge_certificate(raw_options_, brick, applicant) != Verdict::reject &&
          judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
              Verdict::reject;
+}
+
+/// A client with another view of the volume would take other locks, record blame where heal does
+/// not look, or store data where no other client finds it.
+Result<Void> Server::check_place(const Session& session) const {
+  if (session.place.empty() || options_.place.empty() || session.place == options_.place)
+    return Void{};
+  return raise(
+      Errno::inval,
+      fmt::format("the client's volfile does not match the volume: it has brick {} as \"{}\", "
+                  "but the volume has it as \"{}\"; mount SERVER:/VOLNAME, or correct the volfile",
+                  session.brick->name(), session.place, options_.place));
+}
+
+void Server::disconnect_misplaced_clients() {
+  rpc_->for_each([&](Connection& connection) {
+    if (const auto* session = connection.state<Session>())
+      if (const Result<Void> placed = check_place(*session); !placed)
+        connection.close(placed.error());
+  });
 }
 
 /// Walks down to the directory that the client wants as its root. Suspends.

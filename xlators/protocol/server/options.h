@@ -41,6 +41,7 @@ struct Options {
   std::string qos_rules;
   std::string relay_peers;
   std::string generation;
+  std::string place;
   std::string request_log;
 
   static constexpr auto keys = std::tuple{
@@ -96,6 +97,8 @@ struct Options {
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
       key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
+      key("ashlar.place", &Options::place,
+          "The translators that a client must have above the brick"),
       key("request-log", &Options::request_log,
           "File that keeps the outcomes of recent requests across a restart"),
   };

@@ -152,6 +152,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
   follow_generation(before.generation);
+  disconnect_misplaced_clients();
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));

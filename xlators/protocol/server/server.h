@@ -109,6 +109,8 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> check_request(const Dict& dict, Xlator*& brick) const;
   Result<Void> open_request_log();
   void offer_request_log(Session& session, Dict& answer);
+  Result<Void> check_place(const Session& session) const;
+  void disconnect_misplaced_clients();
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
