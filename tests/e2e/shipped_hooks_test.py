@@ -103,3 +103,68 @@ def test_a_volume_is_shared_through_samba_on_request(box):
         change()
         wait_until(available)
     assert config.read_text().count("available =") == 2 and config.read_text().endswith("guest ok = yes\n")
+
+
+def run_hook(node, name, step, volume, *words):
+    """Runs the script directly, so that the test knows when it has ended."""
+    script = node.run(["find", node.product.prefix, "-path", f"*/hooks/{name}"]).stdout.strip()
+    return node.run([script, *step.split("/"), f"--volname={volume}", *words], check=False)
+
+
+def test_samba_shares_are_recognized_as_samba_does(box):
+    node = box.node()
+    samba = give_own_etc(box, node) / "samba"
+    config, included = samba / "smb.conf", samba / "host.conf"
+    config.unlink()
+    Volume.create(node)
+
+    def hook(step):
+        done = run_hook(node, "samba", step, "vol", "user.smb=on")
+        assert done.returncode == 0, done
+
+    own = b"[gluster-vol]\npath = /public\n"
+    included.write_bytes(own + b"include = /etc/samba/smb.conf\n")
+    for text in (own.replace(b"\n", b"\r\n"), own.upper(), b"[gluster-vol];mine\npath = /public\n",
+                 b"[global]\n Include = /etc/samba/host.conf\r\n", b"[global]\ninclude=/etc/samba/%m.conf\n"):
+        config.write_bytes(text)
+        hook("start/post")
+        assert config.read_bytes() == text
+
+    config.write_text("[global]\n")
+    hook("start/post")
+    edited = config.read_text().replace("[gluster", "[Gluster") + "Available = Yes\n"
+    included.write_bytes(edited.replace("\n", "\r\n").encode())
+    config.write_text("[global]\ninclude = /etc/samba/host.conf\n")
+    ask = ["testparm", "-s", "--section-name", "gluster-vol", "--parameter-name", "available"]
+    hook("stop/pre")
+    assert "available = no" in included.read_text() and "Available" not in included.read_text()
+    hook("start/post")
+    assert run_hook(node, "samba", "stop/pre", "VOL").returncode == 0
+    assert node.run(ask).stdout.strip() == "Yes" and "gluster-vol" not in config.read_text()
+
+
+def test_entries_of_fstab_are_recognized_as_mount_does(box):
+    node = box.node()
+    fstab = give_own_etc(box, node) / "fstab"
+    for line in (f"  node:/{STORAGE} {POINT}", f"node:{STORAGE}\t{POINT}//"):
+        fstab.write_text(f"{FSTAB}\n{line} glusterfs defaults 0 0\r\n")
+        assert run_hook(node, "mounts", "stop/pre", STORAGE).returncode == 0
+        assert fstab.read_text() == FSTAB + "\n"
+    fstab.write_text(f"/dev/sdb1 {POINT} xfs defaults 0 0\n")
+    assert "another file system" in run_hook(node, "mounts", "start/post", STORAGE).stderr
+
+
+def test_exports_are_recognized_as_ganesha_does(box):
+    node = box.node()
+    etc = give_own_etc(box, node)
+    node.run(["sh", "-c", f"mkdir -p {POINT} && mount -t tmpfs tmpfs {POINT} && mkdir {POINT}/nfs-ganesha"])
+    config = f"{POINT}/nfs-ganesha/ganesha.conf"
+    (etc / "site").write_text('EXPORT { export_id =\r\n 0x20; Pseudo = "/own"; } EXPORT { Export_Id = 3; } # Export_Id = 90;')
+    kept = '%include "/etc/site"\n%include "/etc/exports/export.vol.conf"\n'
+    node.run(["tee", config], stdin=kept + "%include exports/export.vol.conf\r\n")
+    done = run_hook(node, "ganesha", "start/post", "vol", "ganesha.enable=on")
+    assert done.returncode == 0, done
+    assert "Export_Id = 33;" in node.run(["cat", f"{POINT}/nfs-ganesha/exports/export.vol.conf"]).stdout
+    assert "already has an export" in run_hook(node, "ganesha", "start/post", "own", "ganesha.enable=on").stderr
+    text = node.run(["cat", config]).stdout
+    assert text.startswith(kept) and text.count("%include") == 3, text
