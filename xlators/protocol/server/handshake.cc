@@ -4,6 +4,7 @@
 
 #include "core/process.h"
 #include "core/report.h"
+#include "protocol/brick/place_key.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
@@ -44,6 +45,17 @@ void read_lag_keys(const Dict& request, Connection& connection, Session& session
   session.ping_timeout_s = std::clamp<std::int64_t>(
       timeout_s.value_or(answers_pings ? lag::default_ping_timeout_s : 0), 0, timeout_s_max);
   if (answers_pings || timeout_s) connection.enable_progress_pings();
+}
+
+/// Copies what a client says about itself.
+void read_description(const Dict& dict, Session& session) {
+  session.subdir_path = normal_path(text(dict, "subdir-mount"));
+  session.username = text(dict, "username");
+  session.password = text(dict, "password");
+  session.process_name = text(dict, "process-name");
+  session.version = text(dict, "client-version");
+  session.op_version = dict.get_int("opversion").value_or(0);
+  session.place = text(dict, handshake_keys::place.text);
 }
 
 }  // namespace
@@ -131,12 +143,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
   throttle_.peer_of(*session->client).host = connection.peer().host;
-  session->subdir_path = normal_path(text(dict, "subdir-mount"));
-  session->username = text(dict, "username");
-  session->password = text(dict, "password");
-  session->process_name = text(dict, "process-name");
-  session->version = text(dict, "client-version");
-  session->op_version = dict.get_int("opversion").value_or(0);
+  read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
@@ -144,6 +151,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   if (!authorize(connection, *session, auth_name(*brick))) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return raise(Errno::acces, "Authentication failed");
+  }
+  if (Result<Void> placed = check_place(*session); !placed) {
+    answer.set_int(handshake_keys::place, 1);
+    return placed;
   }
   if (dict.contains(lag::may_refuse) && dict.contains(lag::heal_due)) stall_watch_.await_recovery();
   if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
@@ -266,6 +277,26 @@ bool Server::is_brick_of_volume(const Applicant& applicant) const {
          judge_certificate(raw_options_, brick, applicant) != Verdict::reject &&
          judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
              Verdict::reject;
+}
+
+/// A client with another view of the volume would take other locks, record blame where heal does
+/// not look, or store data where no other client finds it.
+Result<Void> Server::check_place(const Session& session) const {
+  if (session.place.empty() || options_.place.empty() || session.place == options_.place)
+    return Void{};
+  return raise(
+      Errno::inval,
+      fmt::format("the client's volfile does not match the volume: it has brick {} as \"{}\", "
+                  "but the volume has it as \"{}\"; mount SERVER:/VOLNAME, or correct the volfile",
+                  session.brick->name(), session.place, options_.place));
+}
+
+void Server::disconnect_misplaced_clients() {
+  rpc_->for_each([&](Connection& connection) {
+    if (const auto* session = connection.state<Session>())
+      if (const Result<Void> placed = check_place(*session); !placed)
+        connection.close(placed.error());
+  });
 }
 
 /// Walks down to the directory that the client wants as its root. Suspends.
