@@ -86,7 +86,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'console/access.cc', 'console/actions.cc', 'console/commands.cc', 'console/console.cc', 'console/details.cc',
   'console/listener.cc', 'health/lagging_bricks.cc',
   'health/ok_to_stop.cc', 'health/stop_verdict.cc', 'health/thin_arbiter.cc',
-  'pool/channels.cc',
+  'pool/channels.cc', 'commands/checks/existing_files.cc', 'handlers/peer_rename.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -11,6 +11,7 @@
 #include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
+#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::cli {
 namespace {
@@ -80,6 +81,15 @@ Output show_peer_maintenance(const Exchange& exchange) {
   return show_simple(exchange, {"peer maintenance", "peerMaintenance", "success", ""});
 }
 
+Parsed parse_peer_rename(Session&, Args args) {
+  if (args.size() != 2) return std::unexpected(Refusal::usage());
+  return request(cli_protocol::op::peer_rename, {{"hostname", args[0]}, {"new_hostname", args[1]}});
+}
+
+Output show_peer_rename(const Exchange& exchange) {
+  return show_simple(exchange, {"peer rename", "peerRename", "success", ""});
+}
+
 }  // namespace
 
 std::span<const Command> peer_setting_commands() {
@@ -92,6 +102,10 @@ std::span<const Command> peer_setting_commands() {
        .usage = pattern::peer_maintenance,
        .parse = parse_peer_maintenance,
        .show = show_peer_maintenance},
+      {.words = "peer rename",
+       .usage = pattern::peer_rename,
+       .parse = parse_peer_rename,
+       .show = show_peer_rename},
   };
   return commands;
 }

@@ -23,7 +23,7 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 constexpr std::string_view later_commands[] = {
     "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
     "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
-    "volume check", "volume class", "health mute",   "health unmute"};
+    "volume check", "volume class", "health mute",   "health unmute",     "peer rename"};
 
 }  // namespace
 

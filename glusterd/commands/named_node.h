@@ -10,14 +10,21 @@
 
 namespace ashlar::glusterd {
 
-/// Returns the UUID of the node, possibly this one, that has the name or address in the field
-/// `hostname`. Suspends.
-inline Outcome<Gfid> named_node(Services& services, const Fields& fields) {
-  TRY(const std::string host, fields.text("hostname"));
+/// Returns the UUID of the node, possibly this one, that has the name or address. Suspends.
+inline std::optional<Gfid> node_of_host(Services& services, const std::string& host) {
   if (host == "localhost" || offload([&] { return services.node.is_local(host); }))
     return services.cluster.state().node;
   if (const std::optional<Pool::Node> node = services.pool.find_host(host))
     return node->contact.uuid;
+  // A former name of this node may no longer resolve.
+  if (has_name(services.pool.own_contact(), host)) return services.cluster.state().node;
+  return std::nullopt;
+}
+
+/// The same for the field `hostname`. Suspends.
+inline Outcome<Gfid> named_node(Services& services, const Fields& fields) {
+  TRY(const std::string host, fields.text("hostname"));
+  if (const std::optional<Gfid> node = node_of_host(services, host)) return *node;
   return refuse(fmt::format("{} is not part of cluster; see 'gluster pool list'", host));
 }
 

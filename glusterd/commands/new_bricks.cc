@@ -67,6 +67,12 @@ nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,
                               brick_name(*beside))}};
 }
 
+nlohmann::json with_warning(nlohmann::json done, const std::string& text) {
+  if (text.empty()) return done;
+  done["warning"] = done.contains("warning") ? text_in(done, "warning") + ". " + text : text;
+  return done;
+}
+
 std::vector<Brick> directories_in_use(const Services& services, const Volume& volume) {
   std::vector<Brick> bricks = services.cluster.state().local_directories(volume.id);
   for (Brick& brick : services.bricks.local_bricks(volume)) bricks.push_back(std::move(brick));

@@ -25,6 +25,9 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
 nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,
                                        const std::vector<Brick>& bricks);
 
+/// Appends the text, which may be empty, to the `warning` of a reply.
+nlohmann::json with_warning(nlohmann::json done, const std::string& text);
+
 /// Whether the brick's directory has a volume id. False if its node is not connected. Suspends.
 bool is_claimed(Services& services, const Brick& brick);
 

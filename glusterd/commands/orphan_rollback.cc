@@ -1,12 +1,14 @@
 // The delayed checks that stop orphaned bricks and release orphaned brick directories.
 #include "glusterd/commands/orphan_rollback.h"
 
+#include "glusterd/pool/longest_pause.h"
+
 namespace ashlar::glusterd {
 namespace {
 
 // If `volume start` takes longer, bricks that started early are stopped, and start again when the
 // command commits.
-constexpr Nanos bricks_wait = std::chrono::seconds(30);
+constexpr Nanos bricks_wait = longest_pause + std::chrono::seconds(15);
 // Longer than any command takes from claiming its first directory to its commit.
 constexpr Nanos directories_wait = std::chrono::minutes(4);
 
@@ -18,7 +20,8 @@ void OrphanRollback::schedule_brick_check(const Volume& volume, const std::vecto
     const VolumeRecord* record = cluster_.state().find(volume.name);
     if (record != nullptr && record->volume.status == VolumeStatus::started) return;
     log_.warning(
-        "the start of volume {} was not committed within 30 s; stopping its bricks on this node",
+        "the start of volume {} was not committed within a minute; stopping its bricks on this "
+        "node",
         volume.name);
     const Shield shield;
     bricks_.stop_unwanted(volume, bricks);

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 
 #include "core/log.h"
@@ -10,6 +11,7 @@
 #include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"
+#include "protocol/cluster/stray_objects.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -53,6 +55,37 @@ void report_down(Services& services, const Volume& volume, const Brick& brick, b
                        ? fmt::format("See {}; 'gluster volume start {} force' starts it again",
                                      names.log_file, volume.name)
                        : "Solve the problem with its directory before you start it");
+}
+
+void check_set_aside(const Brick& brick, Findings& findings) {
+  const std::string directory = brick.path + "/.glusterfs/" + strays::directory;
+  const Result<std::vector<std::string>> ids = offload([&] { return list_directory(directory); });
+  if (ids && ids->empty()) return;
+  findings.warning(
+      coded("files-set-aside"),
+      ids ? fmt::format("self-heal has moved files or directories of brick {} aside, because they "
+                        "were not part of the volume: {}",
+                        brick_name(brick), ids->size())
+          : fmt::format("cannot list the files that self-heal has moved aside on brick {}: {}",
+                        brick_name(brick), describe(ids.error())),
+      fmt::format("Copy what you need from {} to a mount, and then delete that directory",
+                  directory));
+}
+
+void check_file_system_journal(const Brick& brick, const FileSystemFacts& disk,
+                               Findings& findings) {
+  const bool lacks_journal = offload([&] {
+    std::error_code error;  // leaves the name empty, as for a file system without a device
+    const std::string device = std::filesystem::canonical(disk.device, error).filename();
+    return read_file("/sys/fs/ext4/" + device + "/journal_task").value_or("").starts_with("<none>");
+  });
+  if (!lacks_journal) return;
+  findings.warning(
+      "durability",
+      fmt::format("brick {} is on {} without a journal, so a power loss can damage its files",
+                  brick_name(brick), disk.type),
+      fmt::format("Stop the brick, unmount its disk, and run 'tune2fs -O has_journal {}'",
+                  disk.device));
 }
 
 bool check_directory(const Volume& volume, const Brick& brick, Findings& findings) {
@@ -116,8 +149,9 @@ void check_brick_directories(Services& services, const NodeFacts& facts, Finding
     Findings findings = all.about(name);
     check_volume(services, record.volume, findings);
     for (const BrickFacts& one : facts.bricks)
-      if (const Brick* brick = find_brick(record.volume, one.name); brick != nullptr && one.disk)
-        check_directory(record.volume, *brick, findings);
+      if (const Brick* brick = find_brick(record.volume, one.name);
+          brick != nullptr && one.disk && check_directory(record.volume, *brick, findings))
+        check_set_aside(*brick, findings);
   }
 }
 
@@ -146,7 +180,11 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
       continue;
     }
     const bool has_directory = check_directory(*volume, *brick, findings);
-    if (has_directory) check_attributes(*brick, findings);
+    if (has_directory) {
+      check_attributes(*brick, findings);
+      check_file_system_journal(*brick, one.disk->space, findings);
+      check_set_aside(*brick, findings);
+    }
     if (!one.is_up) report_down(services, *volume, *brick, one.is_held, has_directory, findings);
     if (one.disk->heals_pending > 0)
       findings.warning(

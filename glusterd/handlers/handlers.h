@@ -17,6 +17,7 @@ std::span<const Operation> volume_provisioner_operations();
 std::span<const Operation> volume_maintenance_operations();
 std::span<const Operation> peer_operations();
 std::span<const Operation> peer_setting_operations();
+std::span<const Operation> peer_rename_operations();
 std::span<const Operation> get_state_operations();
 std::span<const Operation> system_operations();
 std::span<const Operation> export_operations();
@@ -36,6 +37,7 @@ class BasicCommands final : public Feature {
             volume_maintenance_operations(),
             peer_operations(),
             peer_setting_operations(),
+            peer_rename_operations(),
             get_state_operations(),
             system_operations(),
             export_operations()};

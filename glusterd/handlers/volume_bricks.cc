@@ -5,7 +5,9 @@
 
 #include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/commands/checks/encryption.h"
+#include "glusterd/commands/checks/existing_files.h"
 #include "glusterd/commands/checks/failure_domains.h"
+#include "glusterd/commands/named_node.h"
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/georep/losses.h"
@@ -125,6 +127,8 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(check_bricks_encrypted(services, before, command.bricks));
   if (is_raise)
     TRY_VOID(check_deleted_files(services.bricks, before, next.find(command.volume)->volume));
+  TRY(const FileImport files,
+      check_existing_files(services.bricks, next.find(command.volume)->volume, command.bricks));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("add-brick", arguments);
@@ -134,6 +138,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
       TRY_VOID(set_dirty(services, before, command.bricks));
       TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, command.bricks));
     }
+    TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, files.empty_replicas));
     TRY_VOID(services.cluster.commit(command));
     return Void{};
   };
@@ -145,19 +150,13 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(start_new_bricks(services, after, fresh));
   if (is_raise && after.status == VolumeStatus::started) trigger_heal(services, after.name);
   services.hooks.after("add-brick", arguments);
-  return warning_of_thin_arbiter(services, after, fresh);
+  return with_warning(warning_of_thin_arbiter(services, after, fresh), files.warning);
 }
 
 // --- replace-brick, reset-brick -----------------------------------------------------------------
 
 Json done_with(std::string_view operation) {
   return {{"message", fmt::format("{} operation successful", operation)}};
-}
-
-Json with_warning(Json done, const std::string& text) {
-  if (text.empty()) return done;
-  done["warning"] = done.contains("warning") ? text_in(done, "warning") + ". " + text : text;
-  return done;
 }
 
 // The administrator may erase the old brick next.
@@ -182,6 +181,11 @@ Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volu
 
 /// Calls put_in_place(), and returns all warnings about `loss`, that of check_may_be_emptied().
 Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, LossWarning loss) {
+  TRY(const ClusterState next, services.cluster.preview(command));
+  const Volume& after = next.find(command.volume)->volume;
+  // A brick without redundancy is restored from a backup, which shares directories with the others.
+  if (geometry_of(after, *find_brick(after, brick_name(command.target))).is_redundant())
+    TRY_VOID(check_existing_files(services.bricks, after, {command.target}));
   if (loss.is_evident) {
     TRY(const std::string sessions, record_loss_of_files(services, command.volume));
     if (!sessions.empty()) loss.text += "; " + sessions;
@@ -322,14 +326,17 @@ Outcome<Brick> on_current_node(Services& services, const Brick& brick) {
                             replace_advice(brick.host)));
 }
 
+Outcome<Void> check_is_stopped(Services& services, const Volume& volume, const Brick& brick) {
+  if (!services.bricks.is_online(volume.name, brick)) return Void{};
+  return refuse(
+      "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
+      "<dst-brick> start.");
+}
+
 Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volume& volume,
                            const Brick& old, bool force) {
   TRY(const Brick brick, on_current_node(services, old));
-  if (services.bricks.is_online(command.volume, brick)) {
-    return refuse(
-        "Source brick must be stopped. Please use gluster volume reset-brick <volname> "
-        "<dst-brick> start.");
-  }
+  TRY_VOID(check_is_stopped(services, volume, brick));
   // This comes first, because the next refusal recommends `force`.
   TRY(const LossWarning loss, check_may_be_emptied(services, volume, old));
   if (!force && is_claimed(services, brick)) {
@@ -351,6 +358,33 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volu
   return with_warning(replaced_with(services, operation, old, command.target), warning);
 }
 
+/// Gives the brick another name of its node. If it still has its files, no copy is given up.
+Outcome<Json> reset_to_host(Services& services, const Volume& before, const Brick& old,
+                            const std::string& host, bool force) {
+  TRY_VOID(check_connected(services, services.pool.find(old.node)));
+  TRY_VOID(check_is_stopped(services, before, old));
+  const RenameHost rename{.node = old.node, .from = old.host, .to = host, .path = old.path};
+  TRY(const ClusterState next, services.cluster.preview(rename));
+  const Volume& after = next.find(before.name)->volume;
+  Brick brick = old;
+  brick.host = host;
+  const bool has_files = state_of_brick(services.bricks, old) == CopyState::present;
+  services.bricks.stop(before, {old});  // it may be waiting for a restart
+  TRY_VOID(services.cluster.commit(rename));
+  if (has_files) {
+    TRY_VOID(start_new_bricks(services, after, {brick}));
+    return done_with(force ? "reset-brick commit force" : "reset-brick commit");
+  }
+  ReplaceBrick command;
+  command.volume = after.name;
+  command.source = brick_name(brick);
+  Outcome<Json> done = reset_commit(services, command, after, brick, force);
+  if (!done)
+    done.error().text = fmt::format("the brick is now called {}, but has not been reset: {}",
+                                    command.source, done.error().text);
+  return done;
+}
+
 Outcome<Json> reset_brick(Services& services, const Fields& fields) {
   ReplaceBrick command;
   TRY(command.volume, fields.text("volname"));
@@ -370,6 +404,9 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
   if (action != "start") {
     if (target == command.source)
       return reset_commit(services, command, volume, *found, action == "commit force");
+    TRY(const Brick renamed, parse_brick(target));
+    if (renamed.path == found->path && node_of_host(services, renamed.host) == found->node)
+      return reset_to_host(services, volume, *found, renamed.host, action == "commit force");
     return refuse(
         "When destination brick is new, please use gluster volume replace-brick "
         "<volname> <src-brick> <dst-brick> commit force");

@@ -2,8 +2,10 @@
 #include <fmt/format.h>
 
 #include "glusterd/commands/checks/brick_rules.h"
+#include "glusterd/commands/checks/existing_files.h"
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/commands/new_bricks.h"
+#include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
@@ -54,9 +56,15 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
   return command;
 }
 
-Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force) {
+Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force,
+                          const FileImport& files) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
   TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, force));
+  if (!files.empty_replicas.empty()) {
+    TRY(const ClusterState next, services.cluster.preview(command));
+    TRY_VOID(
+        blame_new_replicas(services, next.find(command.volume.name)->volume, files.empty_replicas));
+  }
   TRY_VOID(services.cluster.commit(command));
   return Void{};
 }
@@ -69,13 +77,16 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   command.force = force || is_well_placed_stripe(command.volume, command.volume.bricks);
   TRY(const ClusterState next, services.cluster.preview(command));
   TRY_VOID(services.graph_check.check(next.find(command.volume.name)->volume));
+  TRY(const FileImport files,
+      check_existing_files(services.bricks, next.find(command.volume.name)->volume,
+                           command.volume.bricks));
   const Volume before{.name = command.volume.name, .id = command.volume.id};
   TRY_VOID(journaled(services, before, command.volume.bricks,
-                     [&] { return make_volume(services, command, force); }));
+                     [&] { return make_volume(services, command, force, files); }));
   services.hooks.after("create", {"--volname=" + command.volume.name});
   nlohmann::json reply = warning_of_thin_arbiter(services, command.volume, command.volume.bricks);
   reply.update({{"volname", command.volume.name}, {"id", command.volume.id.text()}});
-  return reply;
+  return with_warning(std::move(reply), files.warning);
 }
 
 }  // namespace

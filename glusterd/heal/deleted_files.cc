@@ -41,9 +41,10 @@ std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const
   for (std::size_t i = 0; i < set.size(); ++i)
     assumed[i] = state_in(answers[i]) == CopyState::unknown;
   std::map<std::string, std::vector<bool>> holders;
+  // A node of release 0.3.0 also lists names that are not gfids.
   for (std::size_t i = 0; i < set.size(); ++i)
     for (const nlohmann::json& gfid : list_in(answers[i], "gfids"))
-      if (gfid.is_string())
+      if (gfid.is_string() && Gfid::parse(gfid.get<std::string>()))
         holders.try_emplace(gfid.get<std::string>(), assumed).first->second[i] = true;
   if (holders.empty()) return {};
   const auto keys = std::views::keys(holders);

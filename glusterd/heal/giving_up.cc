@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "glusterd/heal/set_survey.h"
+#include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
 
@@ -53,7 +54,11 @@ class SetVerdict {
       return occasion_ == Occasion::command && Lane::current().now() - began > limit;
     };
     survey_ = survey_set(volume_, set, is_leaving, asker_of(bricks_, snapshot_), is_decided);
-    if (occasion_ == Occasion::command) return judge_command();
+    if (occasion_ == Occasion::command) {
+      TRY(LossWarning warning, judge_command());
+      if (!warning.text.empty()) TRY_VOID(confirm_unreachable());
+      return warning;
+    }
     if (occasion_ == Occasion::restore) return judge_restore();
     std::string obstacle = shortcomings(survey_);
     if (obstacle.empty() && (!survey_.at_risk.empty() || survey_.has_fault_mark) &&
@@ -88,7 +93,11 @@ class SetVerdict {
   }
 
   std::string risk() const {
-    const std::string causes = shortcomings(survey_);
+    std::string causes = shortcomings(survey_);
+    for (const SurveyedCopy& copy : survey_.copies)
+      if (copy.has_damage && !copy.is_leaving)
+        causes += fmt::format("{}another brick of the set has damaged files ({})",
+                              causes.empty() ? "" : ", and ", brick_name(copy.brick));
     return fmt::format("the files and directories at risk include {}{}{}",
                        fmt::join(survey_.at_risk, ", "), causes.empty() ? "" : ", because ",
                        causes);
@@ -126,6 +135,26 @@ class SetVerdict {
                           2 * count == std::ssize(survey_.copies) &&
                           is_unreliable(survey_.copies.front());
     return wins_tie || count >= write_quorum(part);
+  }
+
+  /// A loss is accepted only if the leaving bricks are gone, and not if their nodes are slow. This
+  /// waits for a node that has just fallen silent. Suspends.
+  Outcome<Void> confirm_unreachable() const {
+    for (const SurveyedCopy& copy : survey_.copies) {
+      if (!copy.is_leaving || copy.state != CopyState::unreachable) continue;
+      while (const std::optional<Pool::Node> node = bricks_.peer_of(copy.brick)) {
+        if (node->is_connected)
+          return refuse(fmt::format(
+              "{} may have changes that the other bricks lack, and its node is connected but has "
+              "not answered in time. Repeat this command. If the node hangs, power it off first",
+              brick_name(copy.brick)));
+        if (!node->silent_since || Lane::current().now() > *node->silent_since + longest_pause)
+          break;
+        if (this_fiber::sleep_for(std::chrono::milliseconds(200)) == Wake::canceled)
+          return refuse("glusterd is stopping");
+      }
+    }
+    return Void{};
   }
 
   LossWarning unchecked_warning() const {

@@ -32,7 +32,7 @@ struct LossWarning {
 };
 
 /// Checks each set of `volume` that has a leaving brick. Suspends; for a command, up to 45 s for a
-/// set.
+/// set, and as long again for a node that has just fallen silent.
 /// snapshot  for a restore; `volume` is then its origin
 /// errors    the files and bricks at risk, and what the administrator can do
 Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,

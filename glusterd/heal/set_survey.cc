@@ -8,12 +8,14 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "core/name_text.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/disperse_keys.h"
 #include "volfiles/graph_builder.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -23,9 +25,12 @@ using Json = nlohmann::json;
 class Surveyor {
  public:
   Surveyor(const Volume& volume, std::span<const Brick> set, const AskCopy& ask)
-      : geometry_(geometry_of(volume, set.front())), ask_(ask) {
+      : geometry_(geometry_of(volume, set.front())),
+        has_checksums_(is_enabled(volume, "features.bitrot")),
+        ask_(ask) {
     for (const Brick& brick : set) {
-      survey.copies.push_back({.brick = brick, .is_arbiter = is_arbiter(volume, brick)});
+      survey.copies.push_back(
+          {.brick = brick, .state = CopyState::present, .is_arbiter = is_arbiter(volume, brick)});
       names_.push_back("trusted.afr." + leaf_name(volume, brick));
     }
     names_.emplace_back(keys::afr_dirty.text);
@@ -33,24 +38,29 @@ class Surveyor {
   }
 
   void run(const std::function<bool(const SetSurvey&)>& is_decided) {
-    parallel(survey.copies, [&](SurveyedCopy& copy) {
-      const Json answer = ask_(copy.brick, {{"question", copy_question::state}});
-      copy.state = state_in(answer);
-      copy.is_unverified = flag_in(answer, "is_unverified");
-      return Void{};
-    });
     // A new, empty copy of the root may not be in any index yet.
-    examine(std::array{Json(Gfid::root())});
-    for (const bool of_leaving : {true, false}) {
-      for (SurveyedCopy& copy : survey.copies)
-        if (copy.is_leaving == of_leaving && !examine_index(copy, is_decided)) return;
-      survey.has_read_leaving = true;
+    std::set<Json> unlisted = {Json(Gfid::root())};
+    const std::vector<Json> before = read_states();
+    for (std::size_t i = 0; i < before.size(); ++i)
+      for (const Json& gfid : list_in(before[i], "corrupted")) {
+        damaged_.emplace(i, gfid);
+        unlisted.insert(gfid);
+      }
+    examine(std::vector(unlisted.begin(), unlisted.end()));
+    examine_indices(is_decided);
+    // The root stands for the objects that heal has added to the indices after they were listed.
+    const std::vector<Json> after = read_states();
+    bool has_changed = false;
+    for (std::size_t i = 0; i < after.size(); ++i) {
+      if (is_read(i) && text_in(after[i], "heal_stamp") != text_in(before[i], "heal_stamp"))
+        being_filled_.insert(i);
+      has_changed = has_changed || after[i] != before[i];
     }
+    if (has_changed) examine(std::array{Json(Gfid::root())});
   }
 
   std::vector<std::vector<bool>> find_stale_deleted(std::span<const Json> gfids) {
     are_deleted_ = true;
-    for (SurveyedCopy& copy : survey.copies) copy.state = CopyState::present;
     const auto [first, latest] = read_twice(gfids);
     std::vector<Behind> stale(gfids.size());
     for (std::size_t i = 0; i < gfids.size(); ++i)
@@ -75,10 +85,27 @@ class Surveyor {
 
   /// A copy that fails is not asked again.
   Json ask(SurveyedCopy& copy, const Json& args) const {
-    if (copy.state != CopyState::present) return Json::object();
+    if (copy.state != CopyState::present) return answer_with(copy.state);
     Json answer = ask_(copy.brick, args);
     copy.state = state_in(answer);
     return answer;
+  }
+
+  std::vector<Json> read_states() {
+    return parallel(survey.copies, [&](SurveyedCopy& copy) {
+      Json answer =
+          ask(copy, {{"question", copy_question::state}, {"has_checksums", has_checksums_}});
+      copy.is_unverified = copy.is_unverified || flag_in(answer, "is_unverified");
+      return answer;
+    });
+  }
+
+  void examine_indices(const std::function<bool(const SetSurvey&)>& is_decided) {
+    for (const bool of_leaving : {true, false}) {
+      for (SurveyedCopy& copy : survey.copies)
+        if (copy.is_leaving == of_leaving && !examine_index(copy, is_decided)) return;
+      survey.has_read_leaving = true;
+    }
   }
 
   /// Returns false if the survey is to end.
@@ -101,8 +128,12 @@ class Surveyor {
                        {"gfids", std::vector<Json>(gfids.begin(), gfids.end())},
                        {"names", names_},
                        {"are_deleted", are_deleted_}};
-    const auto answers = parallel(
-        survey.copies, [&](SurveyedCopy& copy) { return list_in(ask(copy, args), "objects"); });
+    std::vector<std::vector<Json>> answers;
+    for (const Json& answer :
+         parallel(survey.copies, [&](SurveyedCopy& copy) { return ask(copy, args); })) {
+      for (const Json& gfid : list_in(answer, "damaged")) damaged_.emplace(answers.size(), gfid);
+      answers.push_back(list_in(answer, "objects"));
+    }
     std::vector<Sample> samples(gfids.size(), Sample(answers.size()));
     for (std::size_t copy = 0; copy < answers.size(); ++copy)
       for (std::size_t i = 0; i < std::min(gfids.size(), answers[copy].size()); ++i) {
@@ -190,11 +221,15 @@ class Surveyor {
       std::size_t good = 0;
       for (std::size_t i = 0; i < behind.size(); ++i) {
         SurveyedCopy& copy = survey.copies[i];
-        copy.is_stale = copy.is_stale || behind[i];
-        if (behind[i] && is_read(i)) name_object(gfid, awaiting_heal_, survey.awaiting_heal);
+        const bool is_stale = behind[i] || being_filled_.contains(i);
+        const bool is_damaged = damaged_.contains({i, gfid});
+        copy.is_stale = copy.is_stale || is_stale;
+        copy.has_damage = copy.has_damage || is_damaged;
+        if (is_stale && is_read(i)) name_object(gfid, awaiting_heal_, survey.awaiting_heal);
         const bool has_it = copy.state == CopyState::unknown || !latest[i].empty() ||
                             (is_dispersed() && is_read(i));
-        if (has_it && !behind[i] && !copy.is_leaving && !copy.is_arbiter && !copy.is_unverified)
+        if (has_it && !is_stale && !is_damaged && !copy.is_leaving && !copy.is_arbiter &&
+            !copy.is_unverified)
           ++good;
       }
       are_enough = are_enough && good >= needed;
@@ -219,7 +254,10 @@ class Surveyor {
   }
 
   const Geometry geometry_;
+  const bool has_checksums_;
   const AskCopy& ask_;
+  std::set<std::pair<std::size_t, Json>> damaged_;  ///< Each has a copy and a gfid.
+  std::set<std::size_t> being_filled_;              ///< The copies whose heal stamps have changed.
   std::vector<std::string> names_;
   bool are_deleted_ = false;  ///< The objects are files that are deleted but still open.
   std::vector<Json> at_risk_, awaiting_heal_;

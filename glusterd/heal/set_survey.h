@@ -20,7 +20,8 @@ struct SurveyedCopy {
   CopyState state = CopyState::unreachable;
   bool is_arbiter = false;
   bool is_unverified = false;
-  bool is_stale = false;  ///< It lacks a change that another copy has.
+  bool is_stale = false;    ///< It lacks a change that another copy has.
+  bool has_damage = false;  ///< It has a file with corrupted or unreadable blocks.
 };
 
 struct SetSurvey {
@@ -38,7 +39,8 @@ struct SetSurvey {
 /// Asks a copy one of the questions of copy_reader.h. Suspends.
 using AskCopy = std::function<nlohmann::json(const Brick&, const nlohmann::json& args)>;
 
-/// Examines the root and each object in the heal indices of the set. Suspends.
+/// Examines the root and each object in the heal indices and damage lists of the set. A copy on
+/// which heal creates objects meanwhile is stale. Suspends.
 /// is_decided  is called after each batch of objects, and can end the survey
 /// cost        1 request to each copy for 1,000 objects
 SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,

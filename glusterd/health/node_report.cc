@@ -24,7 +24,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestartFacts, crashes, signal, h
                                                 is_restarting, failure)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
-                                                load, restarts, is_unverified)
+                                                load, restarts, is_unverified,
+                                                clients_without_arbiter)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WalkFacts, kind, permille, seconds_left)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s, percent,
@@ -53,14 +54,16 @@ NodeReport report_of(const NodeFacts& facts) {
       report.volumes[volume.name].is_self_heal_down = true;
   for (const BrickFacts& brick : facts.bricks) {
     const DiskFacts disk = brick.disk.value_or(DiskFacts{});
-    report.volumes[brick.volume].bricks[brick.name] = {.state = state_of_brick(brick),
-                                                       .size_bytes = disk.space.bytes_total,
-                                                       .free_bytes = disk.space.bytes_free,
-                                                       .unusable_bytes = disk.space.bytes_unusable,
-                                                       .is_out_of_inodes = brick.is_out_of_inodes,
-                                                       .heal_pending = disk.heals_pending,
-                                                       .restarts = brick.restarts,
-                                                       .is_unverified = disk.is_unverified};
+    report.volumes[brick.volume].bricks[brick.name] = {
+        .state = state_of_brick(brick),
+        .size_bytes = disk.space.bytes_total,
+        .free_bytes = disk.space.bytes_free,
+        .unusable_bytes = disk.space.bytes_unusable,
+        .is_out_of_inodes = brick.is_out_of_inodes,
+        .heal_pending = disk.heals_pending,
+        .restarts = brick.restarts,
+        .is_unverified = disk.is_unverified,
+        .clients_without_arbiter = brick.clients_without_arbiter};
     if (disk.is_unverified)
       report.volumes[brick.volume].walks.push_back(
           {brick.volume, "verification", disk.compared_permille, disk.comparison_left_s});

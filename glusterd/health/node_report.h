@@ -27,6 +27,7 @@ struct BrickReport {
   BrickLoad load;
   RestartFacts restarts;
   bool is_unverified = false;
+  std::vector<std::string> clients_without_arbiter = {};
 };
 
 struct TaskReport {

@@ -49,9 +49,9 @@ class StopInquiry {
     for (VolumeToCheck& one : volumes) {
       const std::vector<std::span<const Brick>> sets = brick_sets(one.volume);
       for (std::size_t i = 0; i < sets.size(); ++i)
-        if (needs_facts(one.volume, sets[i], node_))
+        if (needs_facts(one, sets[i], node_))
           steps.emplace_back([this, &one, i, set = sets[i]] {
-            SetFacts facts = facts_of(one.volume, set);
+            SetFacts facts = facts_of(one, set);
             one.sets[i] = std::move(facts);
           });
     }
@@ -65,8 +65,14 @@ class StopInquiry {
  private:
   // The clients come first. One that connects between the two steps may have written without the
   // brick until then, and the survey must find those changes.
-  SetFacts facts_of(const Volume& volume, std::span<const Brick> set) {
+  SetFacts facts_of(const VolumeToCheck& checked, std::span<const Brick> set) {
+    const Volume& volume = checked.volume;
     SetFacts facts;
+    for (std::size_t i = 0; i < set.size(); ++i) {
+      const BrickReport report = find_brick_report(members_, volume, set[i]);
+      if (is_full_brick(volume, report)) facts.full.insert(i);
+      if (report.restarts.keeps_crashing()) facts.crashing.insert(i);
+    }
     facts.clients = parallel(set, [&](const Brick& brick) { return clients_of(volume, brick); });
     const Nanos until = services_.lane.now() + stop_survey_time;
     const auto is_leaving = [&](const Brick& brick) { return brick.node == node_; };
@@ -75,7 +81,7 @@ class StopInquiry {
         [&](const Brick& brick, const Json& args) { return read_copy(volume, brick, args); },
         [&](const SetSurvey& so_far) {
           facts.is_survey_cut_short = services_.lane.now() > until;
-          return facts.is_survey_cut_short || !has_current_quorum(volume, facts, so_far);
+          return facts.is_survey_cut_short || !has_current_quorum(checked, facts, so_far);
         });
     if (std::ranges::count(facts.survey.copies, CopyState::unknown, &SurveyedCopy::state) > 0)
       add_heal_info(volume, facts);
@@ -178,6 +184,9 @@ Outcome<Json> Health::ok_to_stop(const Gfid& node) {
   std::vector<VolumeToCheck> volumes;
   for (const auto& [name, record] : services_.cluster.state().volumes)
     if (record.volume.status == VolumeStatus::started) volumes.push_back({record.volume});
+  for (VolumeToCheck& one : volumes)
+    one.loses_thin_arbiter = !one.volume.thin_arbiters.empty() &&
+                             node_of_host(services_, one.volume.thin_arbiters.front().host) == node;
   StopInquiry(services_, nursery_, members, node).examine(volumes);
   return stop_verdict(node, members, volumes,
                       find_value(services_.cluster.state().options, "cluster.server-quorum-ratio"));

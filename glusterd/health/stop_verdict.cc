@@ -26,10 +26,11 @@ using Json = nlohmann::json;
 /// Selects bricks by their position in the set.
 using BrickChoice = std::function<bool(std::size_t)>;
 
-bool forms_quorum(const Volume& volume, const Brick& of_set, const BrickChoice& is_chosen) {
-  const Volume part = part_with(volume, geometry_of(volume, of_set));
+bool forms_quorum(const VolumeToCheck& checked, const Brick& of_set, const BrickChoice& is_chosen) {
+  const Volume part = part_with(checked.volume, geometry_of(checked.volume, of_set));
   std::vector<bool> chosen(set_size(part));
   for (std::size_t i = 0; i < chosen.size(); ++i) chosen[i] = is_chosen(i);
+  if (checked.loses_thin_arbiter) return std::ranges::count(chosen, false) == 0;
   return redundancy_of_set(part, chosen) >= 0;
 }
 
@@ -41,7 +42,7 @@ bool was_examined(const SurveyedCopy& copy) {
 bool stays_current(const SetFacts& facts, const SetSurvey& survey, std::size_t brick) {
   const SurveyedCopy& copy = survey.copies[brick];
   return !copy.is_leaving && facts.clients[brick] && was_examined(copy) && !copy.is_stale &&
-         !copy.is_unverified;
+         !copy.is_unverified && !facts.full.contains(brick) && !facts.crashing.contains(brick);
 }
 
 class StopJudge {
@@ -79,7 +80,7 @@ class StopJudge {
   void judge_task();
   void judge_layout(const std::vector<std::span<const Brick>>& sets);
   void judge_set(std::span<const Brick> set, const SetFacts& facts);
-  void judge_brick(const SurveyedCopy& copy, bool has_answered, const SetSurvey& survey);
+  void judge_brick(const SetFacts& facts, std::size_t brick);
   void judge_clients(std::span<const Brick> set, const SetFacts& facts, const BrickChoice& counts);
   std::string heal_remedy() const {
     if (!is_self_heal_enabled(*volume_))
@@ -91,7 +92,8 @@ class StopJudge {
   const PoolMember& node_;
   const std::vector<PoolMember>& members_;
   const std::string* ratio_;
-  const Volume* volume_ = nullptr;  // the one that is being judged
+  const Volume* volume_ = nullptr;          // the one that is being judged
+  const VolumeToCheck* checked_ = nullptr;  // the same, with its facts
   Json obstacles_ = Json::array(), warnings_ = Json::array();
 };
 
@@ -170,7 +172,7 @@ void StopJudge::judge_layout(const std::vector<std::span<const Brick>>& sets) {
   std::vector<std::string> needed;
   for (const std::span<const Brick> set : sets)
     for (const Brick& brick : set)
-      if (brick.node == node_.uuid && !needs_facts(*volume_, set, node_.uuid))
+      if (brick.node == node_.uuid && !needs_facts(*checked_, set, node_.uuid))
         needed.push_back(brick_name(brick));
   if (needed.empty()) return;
   add("no-redundancy",
@@ -182,7 +184,10 @@ void StopJudge::judge_layout(const std::vector<std::span<const Brick>>& sets) {
       Duration::permanent);
 }
 
-void StopJudge::judge_brick(const SurveyedCopy& copy, bool has_answered, const SetSurvey& survey) {
+void StopJudge::judge_brick(const SetFacts& facts, std::size_t brick) {
+  const SetSurvey& survey = facts.survey;
+  const SurveyedCopy& copy = survey.copies[brick];
+  const bool has_answered = facts.clients[brick].has_value();
   const std::string name =
       fmt::format("brick {} of volume {}", brick_name(copy.brick), volume_->name);
   if (!has_answered || !was_examined(copy)) {
@@ -196,6 +201,10 @@ void StopJudge::judge_brick(const SurveyedCopy& copy, bool has_answered, const S
                                             : " does not respond"),
                "Bring it back; 'gluster health' shows how");
   }
+  if (facts.full.contains(brick))
+    add("brick-full", name + " is full", "Free space on its disk, or enlarge the disk");
+  if (facts.crashing.contains(brick))
+    add("brick-crashing", name + " keeps crashing", RestartFacts::crash_remedy(copy.brick.host));
   if (copy.is_unverified)
     add("brick-unverified", name + " may have lost recent changes in a power loss", heal_remedy());
   else if (copy.is_stale)
@@ -207,15 +216,15 @@ void StopJudge::judge_brick(const SurveyedCopy& copy, bool has_answered, const S
 
 void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
   const SetSurvey& survey = facts.survey;
+  const auto own = std::ranges::find(set, node_.uuid, &Brick::node);
   const std::string name =
       fmt::format("the set of brick {} in volume {}",
-                  brick_name(*std::ranges::find(set, node_.uuid, &Brick::node)), volume_->name);
+                  brick_name(own == set.end() ? set.front() : *own), volume_->name);
   const auto is_unexamined = [&](std::size_t i) { return !was_examined(survey.copies[i]); };
-  const bool has_quorum = has_current_quorum(*volume_, facts, survey);
+  const bool has_quorum = has_current_quorum(*checked_, facts, survey);
   if (!has_quorum) {
     for (std::size_t i = 0; i < set.size(); ++i)
-      if (!survey.copies[i].is_leaving)
-        judge_brick(survey.copies[i], facts.clients[i].has_value(), survey);
+      if (!survey.copies[i].is_leaving) judge_brick(facts, i);
   } else if (!survey.at_risk.empty()) {
     add("heal-pending",
         fmt::format("{} would have too few good copies of {}", name,
@@ -225,7 +234,7 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
     add("heal-pending", name + " has files that need heal", heal_remedy());
   } else if (facts.is_survey_cut_short) {
     add("heal-pending", name + " has too many pending files to examine", heal_remedy());
-  } else if (forms_quorum(*volume_, set.front(), is_unexamined)) {
+  } else if (forms_quorum(*checked_, set.front(), is_unexamined)) {
     add("heal-unknown",
         name + " may have changes that are only on bricks whose heal state cannot be read",
         "Start glusterd on the nodes of these bricks; see 'gluster health'");
@@ -246,7 +255,7 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
 void StopJudge::judge_clients(std::span<const Brick> set, const SetFacts& facts,
                               const BrickChoice& counts) {
   constexpr std::size_t named_max = 10;
-  if (!forms_quorum(*volume_, set.front(), counts)) return;
+  if (!forms_quorum(*checked_, set.front(), counts)) return;
   std::map<std::string, std::size_t> sessions;
   // A process that answers no brick is suspended or gone, which says nothing about its links.
   std::set<std::string> answering;
@@ -268,7 +277,7 @@ void StopJudge::judge_clients(std::span<const Brick> set, const SetFacts& facts,
     };
     bool misses_any = false;
     for (std::size_t i = 0; i < set.size(); ++i) misses_any |= counts(i) && !is_ready(i);
-    if (!misses_any || forms_quorum(*volume_, set.front(), is_ready)) continue;
+    if (!misses_any || forms_quorum(*checked_, set.front(), is_ready)) continue;
     for (std::size_t i = 0; i < set.size(); ++i)
       if (counts(i) && !is_ready(i))
         (on(i).reopening > 0 ? reopening : absent)[i].push_back(
@@ -292,11 +301,12 @@ void StopJudge::judge_clients(std::span<const Brick> set, const SetFacts& facts,
 
 void StopJudge::judge_volume(const VolumeToCheck& checked) {
   volume_ = &checked.volume;
+  checked_ = &checked;
   judge_server_quorum();
-  if (std::ranges::count(volume_->bricks, node_.uuid, &Brick::node) == 0) return;
   const std::vector<std::span<const Brick>> sets = brick_sets(*volume_);
   judge_layout(sets);
   for (const auto& [number, facts] : checked.sets) judge_set(sets.at(number), facts);
+  if (std::ranges::count(volume_->bricks, node_.uuid, &Brick::node) == 0) return;
   for (const ThinArbiterProblem& problem : thin_arbiter_problems(*volume_, members_))
     if (std::ranges::any_of(sets[problem.set], [&](const Brick& brick) {
           return brick.node == node_.uuid && &brick != problem.stale;
@@ -307,13 +317,14 @@ void StopJudge::judge_volume(const VolumeToCheck& checked) {
 
 }  // namespace
 
-bool needs_facts(const Volume& volume, std::span<const Brick> set, const Gfid& node) {
-  return std::ranges::count(set, node, &Brick::node) > 0 &&
-         forms_quorum(volume, set.front(), [&](std::size_t i) { return set[i].node != node; });
+bool needs_facts(const VolumeToCheck& checked, std::span<const Brick> set, const Gfid& node) {
+  return (checked.loses_thin_arbiter || std::ranges::count(set, node, &Brick::node) > 0) &&
+         forms_quorum(checked, set.front(), [&](std::size_t i) { return set[i].node != node; });
 }
 
-bool has_current_quorum(const Volume& volume, const SetFacts& facts, const SetSurvey& survey) {
-  return forms_quorum(volume, survey.copies.front().brick,
+bool has_current_quorum(const VolumeToCheck& checked, const SetFacts& facts,
+                        const SetSurvey& survey) {
+  return forms_quorum(checked, survey.copies.front().brick,
                       [&](std::size_t i) { return stays_current(facts, survey, i); });
 }
 

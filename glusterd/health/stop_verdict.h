@@ -5,6 +5,7 @@
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,7 +24,7 @@ struct BrickClient {
 /// By a description of the process, which is the same on all bricks.
 using BrickClients = std::map<std::string, BrickClient>;
 
-/// The state of a set that has a brick on the node that is to stop.
+/// The state of a set that has a brick or its thin arbiter on the node that is to stop.
 struct SetFacts {
   /// By brick. An element is empty unless the brick is online and has answered.
   std::vector<std::optional<BrickClients>> clients = {};
@@ -33,17 +34,22 @@ struct SetFacts {
   bool is_survey_cut_short = false;
   bool has_heal_info_entries = false;  ///< These do not show which copy is stale.
   std::string deleted_files = {};      ///< See deleted_files_at_risk().
+  /// The positions of the bricks that run, but cannot be relied on for the next change.
+  std::set<std::size_t> full = {}, crashing = {};
 };
 
 struct VolumeToCheck {
   Volume volume;                              ///< It is started.
   std::map<std::size_t, SetFacts> sets = {};  ///< By number; those for which needs_facts() holds.
+  bool loses_thin_arbiter = false;  ///< The thin arbiter runs on the node that is to stop.
 };
 
-/// Whether the set has a brick on the node, and could do without that node if all went well.
-bool needs_facts(const Volume& volume, std::span<const Brick> set, const Gfid& node);
-/// Whether the bricks that stay, and are not known to be offline or stale, form a quorum.
-bool has_current_quorum(const Volume& volume, const SetFacts& facts, const SetSurvey& survey);
+/// Whether the set has a brick or its thin arbiter on the node, and could do without that node if
+/// all went well.
+bool needs_facts(const VolumeToCheck& checked, std::span<const Brick> set, const Gfid& node);
+/// Whether the bricks that stay, and are not known to be offline, full or stale, form a quorum.
+bool has_current_quorum(const VolumeToCheck& checked, const SetFacts& facts,
+                        const SetSurvey& survey);
 
 /// Returns the reply to `peer-ok-to-stop`. `members` are all nodes, and include `node`.
 /// quorum_ratio  the option cluster.server-quorum-ratio, or null

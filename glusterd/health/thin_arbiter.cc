@@ -1,15 +1,19 @@
-// Merges the daemons' reports on a thin arbiter, and words each problem and its remedy.
+// Merges the reports of daemons and clients on a thin arbiter, and words each problem.
 #include "glusterd/health/thin_arbiter.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "core/name_text.h"
+#include "glusterd/health/volume_health.h"
 #include "protocol/monitoring/heal_progress.h"
 
 namespace ashlar::glusterd {
@@ -27,6 +31,19 @@ std::uint64_t thin_arbiter_state(const Volume& volume, const std::vector<PoolMem
   return state;
 }
 
+/// Names the first few of the clients that have told a brick of the set that they lack the link.
+std::string clients_without_arbiter(const Volume& volume, const std::vector<PoolMember>& members,
+                                    std::span<const Brick> set) {
+  constexpr std::size_t named_max = 10;
+  std::set<std::string> names;
+  for (const Brick& brick : set) {
+    const BrickReport report = find_brick_report(members, volume, brick);
+    for (const std::string& client : report.clients_without_arbiter)
+      if (names.size() < named_max) names.insert(name_text::for_terminal(client));
+  }
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
 }  // namespace
 
 std::vector<ThinArbiterProblem> thin_arbiter_problems(const Volume& volume,
@@ -37,10 +54,18 @@ std::vector<ThinArbiterProblem> thin_arbiter_problems(const Volume& volume,
   const std::vector<std::span<const Brick>> sets = brick_sets(volume);
   for (std::size_t set = 0; set < sets.size(); ++set) {
     const std::uint64_t state = thin_arbiter_state(volume, members, set);
-    if (state == HealProgress::arbiter_ready) continue;
+    const std::string clients = clients_without_arbiter(volume, members, sets[set]);
+    if (state == HealProgress::arbiter_ready && clients.empty()) continue;
     ThinArbiterProblem& problem = problems.emplace_back();
     problem.set = set;
-    if (state >= HealProgress::arbiter_first_stale) {
+    if (!clients.empty() && state != HealProgress::arbiter_unreachable) {
+      problem.text =
+          fmt::format("clients of set {} of volume {} cannot reach its thin arbiter {}: {}", set,
+                      volume.name, arbiter, clients);
+      problem.remedy =
+          "Check the network and the firewall between these clients and the thin arbiter. Until "
+          "then they need both bricks";
+    } else if (state >= HealProgress::arbiter_first_stale) {
       problem.stale = &sets[set][state == HealProgress::arbiter_first_stale ? 0 : 1];
       problem.text = fmt::format("the thin arbiter of volume {} has brick {} recorded as stale",
                                  volume.name, brick_name(*problem.stale));

@@ -1,4 +1,4 @@
-// Words what the self-heal daemons report on a volume's thin arbiter.
+// Words what the self-heal daemons and the clients report on a volume's thin arbiter.
 #pragma once
 
 #include <cstddef>

@@ -207,9 +207,7 @@ void VolumeJudge::judge_space(std::span<const Brick> set, std::size_t number) {
   std::size_t full = 0;
   for (const Brick& brick : set) {
     const BrickReport report = find_brick_report(members_, volume_, brick);
-    const bool is_full =
-        report.is_out_of_inodes ||
-        is_out_of_space(volume_, report.size_bytes, report.free_bytes, report.unusable_bytes);
+    const bool is_full = is_full_brick(volume_, report);
     full += is_full ? 1 : 0;
     is_writable.push_back(report.state == "online" && !is_full);
   }
@@ -413,6 +411,11 @@ Json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
   Json entry = judge.judge();
   for (Problem& problem : judge.take_problems()) problems.push_back(std::move(problem));
   return entry;
+}
+
+bool is_full_brick(const Volume& volume, const BrickReport& report) {
+  return report.is_out_of_inodes ||
+         is_out_of_space(volume, report.size_bytes, report.free_bytes, report.unusable_bytes);
 }
 
 }  // namespace ashlar::glusterd

@@ -20,4 +20,7 @@ BrickReport find_brick_report(const std::vector<PoolMember>& members, const Volu
 nlohmann::json volume_health(const Volume& volume, const std::vector<PoolMember>& members,
                              std::vector<Problem>& problems);
 
+/// Whether the brick refuses changes for lack of space or inodes.
+bool is_full_brick(const Volume& volume, const BrickReport& report);
+
 }  // namespace ashlar::glusterd

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <mutex>
 
+#include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/reporting.h"
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/monitor/node_metrics.h"
@@ -25,6 +26,18 @@ constexpr Nanos disk_timeout = seconds(2);
 // A hung disk gets no further probe until this time has passed.
 constexpr Nanos probe_timeout = std::chrono::hours(1);
 constexpr Nanos listen_retry_interval = seconds(3);
+
+/// Suspends.
+void ask_for_arbiter_links(Services& services, BrickFacts& brick) {
+  const VolumeRecord* record = services.cluster.state().find(brick.volume);
+  if (record == nullptr || record->volume.thin_arbiters.empty()) return;
+  const Result<Json> answer =
+      ask_brick(services, brick, msg::brick_status, {{"what", "client-list"}}, disk_timeout);
+  brick.is_responsive = answer || answer.error() != Errno::timedout;
+  for (const Json& session : list_in(answer.value_or(Json()), "processes"))
+    if (flag_in(session, "lacks_thin_arbiter"))
+      brick.clients_without_arbiter.push_back(describe_client(session));
+}
 
 }  // namespace
 
@@ -210,6 +223,7 @@ void Monitor::ask_for_traffic(NodeFacts& facts) {
     // A brick of another release may lack the counters, or have them in another form.
     if (Result<Traffic> traffic = value_of_json<Traffic>(answer.value_or(Json()), brick.name))
       brick.traffic = *std::move(traffic);
+    if (brick.is_responsive) ask_for_arbiter_links(services_, brick);
     return Void{};
   });
 }

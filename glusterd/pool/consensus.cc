@@ -204,6 +204,11 @@ Outcome<Void> Consensus::submit(const std::string& proposal, const std::function
   while (!is_done()) {
     const Nanos now = lane_.now();
     const Gfid leader = this->leader();
+    if (raft_ != nullptr && raft_->failure())
+      return may_be_accepted ? uncertain()
+                             : refuse(fmt::format("this node cannot write the pool's journal: {}. "
+                                                  "Free space on its disk, or use another node",
+                                                  describe(*raft_->failure())));
     const bool is_lost = leader.is_null() && now > leader_seen_ + leader_wait;
     if (is_lost || now > deadline || is_closing_ || !is_member())
       return may_be_accepted ? uncertain() : no_majority(members_);

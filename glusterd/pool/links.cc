@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "glusterd/pool/longest_pause.h"
 #include "glusterd/raft/codec.h"
 #include "rpc/transport/source_address.h"
 
@@ -72,6 +73,13 @@ bool Links::is_connected(const Gfid& member) const {
   return found != links_.end() && found->second->is_connected;
 }
 
+std::optional<Nanos> Links::silent_since(const Gfid& member) const {
+  const auto found = links_.find(member);
+  if (found == links_.end() || found->second->is_connected || found->second->is_refused)
+    return std::nullopt;
+  return found->second->lost_at;
+}
+
 void Links::send(const raft::Message& message) {
   const auto link = links_.find(message.to);
   if (link != links_.end() && link->second->is_connected)
@@ -82,11 +90,16 @@ void Links::send(const raft::Message& message) {
 
 void Links::maintain(Link& link) {
   Nanos retry = first_retry;
+  link.lost_at = lane_.now();
   while (!link.is_over && !nursery_.is_closing()) {
     const Result<Void> served = connect_and_serve(link);
     const bool was_connected = std::exchange(link.is_connected, false);
     if (link.is_over || nursery_.is_closing()) return;
-    if (was_connected) hooks_.connection_changed();
+    if (was_connected) link.lost_at = lane_.now();
+    const bool is_refused =
+        !served && (served.error() == Errno::connrefused || served.error() == Errno::acces);
+    if (std::exchange(link.is_refused, is_refused) != is_refused || was_connected)
+      hooks_.connection_changed();
     const std::string name = name_of(contact_of(link.member));
     if (was_connected) {
       log_.warning("lost the connection to {}", name);
@@ -95,7 +108,9 @@ void Links::maintain(Link& link) {
       log_.debug("no connection to {}: {}", name, describe(served.error()));
     }
     link.mailbox.changed.wait_until([&] { return link.is_over; }, lane_.now() + retry);
-    retry = std::min(2 * retry, longest_retry);
+    // Bricks that wait for server quorum must continue as soon as an outage ends.
+    if (is_refused || lane_.now() > link.lost_at + longest_pause)
+      retry = std::min(2 * retry, longest_retry);
   }
 }
 

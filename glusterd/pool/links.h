@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "core/log.h"
@@ -54,7 +55,7 @@ class Links {
     /// A member rejected this node's link because it does not consider it a member. Must not
     /// suspend.
     std::function<void(const raft::Member&, const cli_protocol::Reply&)> refused;
-    /// A member connected or disconnected. Must not suspend.
+    /// A member connected, disconnected or began to refuse connections. Must not suspend.
     std::function<void()> connection_changed;
   };
   /// `lane` must outlive this object.
@@ -69,6 +70,9 @@ class Links {
   /// Maintains links to all members except `self`, and closes all other links. Does not suspend.
   void follow(const raft::Members& members, const Gfid& self);
   bool is_connected(const Gfid& member) const;
+  /// When the link to the member was lost. Empty if the member is connected, or if its host has
+  /// refused the last attempt to connect, which proves that the member is not merely slow.
+  std::optional<Nanos> silent_since(const Gfid& member) const;
   /// Drops the message when the member is not connected. Does not suspend.
   void send(const raft::Message& message);
   /// Serves a link that the member opened. Suspends until the connection ends.
@@ -102,6 +106,8 @@ class Links {
     raft::Member member;
     Mailbox mailbox;
     bool is_connected = false;
+    bool is_refused = false;
+    Nanos lost_at{0};
     bool is_over = false;
   };
 

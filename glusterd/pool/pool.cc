@@ -144,8 +144,9 @@ std::vector<Pool::Node> Pool::others() const {
   std::vector<Node> nodes;
   for (const raft::Member& member : consensus_.members().list) {
     if (member.role == Role::removed || member.id == consensus_.self()) continue;
-    nodes.push_back(
-        {.contact = cached_contact(member), .is_connected = links_.is_connected(member.id)});
+    nodes.push_back({.contact = cached_contact(member),
+                     .is_connected = links_.is_connected(member.id),
+                     .silent_since = links_.silent_since(member.id)});
   }
   return nodes;
 }
@@ -169,6 +170,27 @@ std::optional<Pool::Node> Pool::find_host(const std::string& host) const {
           if (std::ranges::find(wanted, address) != wanted.end()) return node;
     return std::nullopt;
   });
+}
+
+bool Pool::answers_at(const Node& node, const std::string& host) const {
+  Contact contact = node.contact;
+  contact.hostnames = {host};
+  return links_.dial(contact).has_value();
+}
+
+Outcome<Void> Pool::rename(const Gfid& uuid, const std::string& from, const std::string& to) {
+  const std::lock_guard lock(changing_);
+  for (raft::Member member : consensus_.members().list) {
+    Contact contact = contact_of(member);
+    if (member.role == Role::removed || contact.uuid != uuid) continue;
+    std::erase_if(contact.hostnames, [&](const std::string& name) {
+      return is_same_name(name, from) || is_same_name(name, to);
+    });
+    contact.hostnames.insert(contact.hostnames.begin(), to);
+    member.about = encode(contact);
+    return consensus_.change(member);
+  }
+  return Void{};  // a standalone node has no host names
 }
 
 Gfid Pool::leader() const {

@@ -45,6 +45,8 @@ class Pool {
   struct Node {
     Contact contact;
     bool is_connected = false;
+    /// See Links::silent_since().
+    std::optional<Nanos> silent_since = {};
     std::string name() const;
   };
   /// The other members. Empty on a standalone node.
@@ -82,6 +84,11 @@ class Pool {
   /// Adds the host in place of the lost node of that name, and returns the UUID that it takes over.
   /// Suspends. errors  as probe
   Outcome<Gfid> replace(const std::string& host, const std::string& token);
+
+  /// Makes `to` the first host name of the node, which may be this one, and drops `from`. Suspends.
+  Outcome<Void> rename(const Gfid& uuid, const std::string& from, const std::string& to);
+  /// Whether the node itself answers under that host name. Suspends.
+  bool answers_at(const Node& node, const std::string& host) const;
 
   /// Removes the named members by force after the permanent loss of a majority. Suspends.
   Outcome<Void> recover(const std::vector<std::string>& lost);

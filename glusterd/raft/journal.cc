@@ -19,8 +19,9 @@ Result<PersistentState> Journal::load() {
         fmt::format("{}: {}; move it away, then detach this node from the pool and probe it again",
                     path_, saved.error().detail));
   }
-  // Drop a torn last line now, because later records must not follow it.
-  if (intact_bytes < text.size()) TRY_VOID(replace(*saved));
+  // Drop a torn last line now, because later records must not follow it. The disk may be full.
+  if (intact_bytes < text.size()) TRY_VOID(ops_.truncate_file(path_, intact_bytes));
+  pending_.clear();
   return saved;
 }
 

@@ -25,6 +25,7 @@ struct BrickFacts {
   std::optional<DiskFacts> disk;
   std::optional<Traffic> traffic;
   RestartFacts restarts;
+  std::vector<std::string> clients_without_arbiter = {};  // they do not reach the thin arbiter
 };
 
 struct VolumeFacts {

@@ -52,6 +52,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"brick-unverified", "heals", "bricks may have lost recent changes", of_volume, true},
     {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
+    {"files-set-aside", "heals", "self-heal has moved files out of volumes", of_volume},
     {"checksums-off", "checksums", "bricks do not keep checksums", of_volume},
     {"checksums-incomplete", "checksums", "files have no checksums yet", of_volume},
     {"corrupted-files", "checksums", "bricks have corrupted files", of_volume},

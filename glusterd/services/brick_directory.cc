@@ -10,6 +10,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cerrno>
@@ -125,13 +126,34 @@ Gfid read_volume_id(const std::string& path) {
   return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
 }
 
+Result<DirectoryContents> read_directory_contents(const std::string& path) {
+  Result<std::vector<std::string>> names = list_directory(path);
+  if (!names && (names.error() == Errno::notdir || names.error() == Errno::nametoolong))
+    return DirectoryContents{};
+  if (!names) return std::unexpected(names.error());
+  const std::string prefix = path + '/';
+  std::erase_if(*names, [&](const std::string& name) {
+    if (name != "lost+found") return name == ".glusterfs" || name.starts_with(".glusterfs-");
+    const Result<std::vector<std::string>> found = list_directory(prefix + name);
+    return found && found->empty();
+  });
+  const bool has_gfids = std::ranges::any_of(
+      *names, [&](const std::string& name) { return has_xattr(prefix + name, gfid_xattr); });
+  return DirectoryContents{.names = *std::move(names), .has_gfids = has_gfids};
+}
+
 Outcome<Void> check_xattrs(const Brick& brick) {
   const char value[] = "working";
   if (::lsetxattr(brick.path.c_str(), test_xattr, value, sizeof value, 0) != 0) {
+    const int code = errno;
+    constexpr const char* privilege =
+        " A brick needs trusted.* attributes, which only a process with CAP_SYS_ADMIN in the "
+        "host's user namespace may set. Run glusterd as root on the host or in a privileged "
+        "container.";
     return refuse(fmt::format(
         "Glusterfs is not supported on brick: {}:{}.\nSetting extended attributes failed, reason: "
-        "{}.",
-        brick.host, brick.path, reason(errno)));
+        "{}.{}",
+        brick.host, brick.path, reason(code), code == EPERM ? privilege : ""));
   }
   if (::lremovexattr(brick.path.c_str(), test_xattr) != 0) {
     return refuse(fmt::format(

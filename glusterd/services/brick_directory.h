@@ -19,6 +19,14 @@ std::string real_path_of(const std::string& path);
 /// errors  GlusterFS's texts
 Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, bool force);
 
+struct DirectoryContents {
+  /// The sorted entries, without a brick's own directories and an empty lost+found.
+  std::vector<std::string> names;
+  bool has_gfids = false;  ///< An entry has been part of a volume.
+};
+/// A directory that does not exist has no contents.
+Result<DirectoryContents> read_directory_contents(const std::string& path);
+
 /// Checks that the file system supports the trusted.* xattrs that bricks need.
 /// errors  GlusterFS's texts
 Outcome<Void> check_xattrs(const Brick& brick);

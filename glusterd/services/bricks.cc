@@ -96,6 +96,23 @@ Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>
   return first_failure;
 }
 
+void Bricks::keep_starting(const Volume& volume, const std::vector<Brick>& bricks) {
+  if (start_local(volume, bricks, false)) return;  // it logs each failure, and wakes supervise()
+  for (const Brick& brick : bricks)
+    if (const auto found = entries_.find(key_of(volume.name, brick));
+        found != entries_.end() && !found->second.outage.failure.empty())
+      found->second.outage.is_retried = true;
+}
+
+void Bricks::set_paused(const Volume& volume, bool is_paused) {
+  // A brick that is starting must be paused too. One that continues must not wait for others.
+  std::unique_lock lock(changing_, std::defer_lock);
+  if (is_paused) lock.lock();
+  for (const Brick& brick : local_bricks(volume))
+    if (const auto process = ProcessSupervisor::find(key_of(volume.name, brick)))
+      process->set_paused(is_paused);
+}
+
 Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool force) {
   held_.erase(key_of(volume.name, brick));
   Entry& entry = entry_of(volume, brick);
@@ -305,8 +322,8 @@ void Bricks::bring_up() {
     if (volume.status != VolumeStatus::started) {
       // A crash during `volume stop` may have left them running.
       stop_unwanted(volume, volume.bricks);
-    } else if (const auto started = start_local(volume, volume.bricks, false); !started) {
-      log_.error("volume {}: {}", volume.name, started.error().text);
+    } else {
+      keep_starting(volume, volume.bricks);
     }
   }
   // The pool may have changed the volumes in the meantime.

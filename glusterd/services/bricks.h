@@ -46,7 +46,7 @@ inline constexpr const char* reset_rebalance = "reset-rebalance";
 }  // namespace brick_action
 
 /// Commands and follow() add and remove the bricks. supervise() restarts those that
-/// cluster.brick-restart covers, and retries the failed starts of follow().
+/// cluster.brick-restart covers, and retries the failed starts of keep_starting().
 class Bricks : public ProcessSupervisor {
  public:
   /// The arguments must outlive this object.
@@ -79,6 +79,11 @@ class Bricks : public ProcessSupervisor {
   /// start() and stop() for those of `bricks` that are on this node.
   Outcome<Void> start_local(const Volume& volume, const std::vector<Brick>& bricks, bool force);
   void stop_local(const Volume& volume, const std::vector<Brick>& bricks);
+  /// As start_local(), for a start that no administrator awaits. supervise() retries a brick that
+  /// fails, because its disk may be mounted later. Suspends.
+  void keep_starting(const Volume& volume, const std::vector<Brick>& bricks);
+  /// Calls ServiceProcess::set_paused for the volume's local bricks. Suspends.
+  void set_paused(const Volume& volume, bool is_paused);
   /// Stops the local ones of `bricks` that should not run according to the configuration at the
   /// time when the lock is acquired. Suspends.
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
@@ -110,6 +115,8 @@ class Bricks : public ProcessSupervisor {
   bool is_in_maintenance(const Brick& brick) const {
     return cluster_.state().settings.of_node(brick.node).is_in_maintenance;
   }
+  /// Empty if the brick is local, or if its node has left the pool.
+  std::optional<Pool::Node> peer_of(const Brick& brick) const { return pool_.find(brick.node); }
   /// Runs CopyReader::read for the brick's directory, on its node. Suspends.
   nlohmann::json read_copy(const Brick& brick, const nlohmann::json& args);
   void close() override;
@@ -150,6 +157,8 @@ class Bricks : public ProcessSupervisor {
   bool should_restart(const Volume& volume, const Brick& brick) const;
   Result<nlohmann::json> ask_one(const Volume& volume, const Brick& brick,
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
+  /// Whether the directory is that of a local brick whose process does not run.
+  bool is_down(const std::string& path);
   void follow_one(const std::string& name);
   void await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks);
   void end(const Volume& volume, const std::vector<Brick>& bricks);

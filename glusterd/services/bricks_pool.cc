@@ -80,8 +80,15 @@ Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume
   return data;
 }
 
+bool Bricks::is_down(const std::string& path) {
+  for (const auto& [name, record] : cluster_.state().volumes)
+    for (const Brick& brick : record.volume.bricks)
+      if (is_local(brick) && brick.path == path) return !is_online(name, brick);
+  return false;
+}
+
 Json Bricks::read_copy(const Brick& brick, const Json& args) {
-  if (is_local(brick)) return copy_reader_.read(brick.path, args);
+  if (is_local(brick)) return copy_reader_.read(brick.path, args, is_down(brick.path));
   const std::optional<Pool::Node> node = pool_.find(brick.node);
   if (node && node->is_connected && node->contact.version < heal_survey_version)
     return answer_with(CopyState::unknown);
@@ -127,14 +134,9 @@ void Bricks::follow_one(const std::string& name) {
     const std::string key = key_of(name, brick);
     if (!entries_.contains(key) && !held_.contains(key)) missing.push_back(brick);
   }
-  bool has_started_some = false;
-  for (const Brick& brick : missing) {
-    if (start_local(volume, {brick}, false))
-      has_started_some = true;
-    else
-      entry_of(volume, brick).outage.is_retried = true;  // start_local() has woken supervise()
-  }
-  if (has_started_some) follow_one(name);  // the volume may have been stopped meanwhile
+  if (missing.empty()) return;
+  keep_starting(volume, missing);
+  follow_one(name);  // the volume may have been stopped meanwhile
 }
 
 }  // namespace ashlar::glusterd

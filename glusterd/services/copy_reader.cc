@@ -7,44 +7,68 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
+#include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <deque>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "core/files.h"
 #include "core/log.h"
+#include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_watch.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
+#include "protocol/bitrot.h"
+#include "protocol/cluster/heal_stamp.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/sync_mark.h"
 
 namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
 
-constexpr Nanos copy_read_timeout = std::chrono::seconds(30);
+/// Returns an empty text if the object lacks the xattr. Blocks.
+Result<std::string> read_short_xattr(const std::string& path, KeyName name) {
+  std::array<char, 256> value{};
+  const ssize_t size =
+      ::lgetxattr(path.c_str(), std::string(name.text).c_str(), value.data(), value.size());
+  if (size >= 0) return std::string(value.data(), static_cast<std::size_t>(size));
+  if (errno == ENODATA || errno == ENOENT) return std::string();
+  return fail_errno("getxattr", path);
+}
 
-/// The directory of a brick or of its copy. All members block.
+/// The directory of a brick or of its copy. All members but objects_read() block.
 class StoredCopy {
  public:
-  explicit StoredCopy(std::string root) : root_(std::move(root)) {}
+  StoredCopy(std::string root, bool is_down) : root_(std::move(root)), is_down_(is_down) {}
 
-  Result<Json> answer(const Json& args) const {
+  /// Another thread may call this during answer().
+  std::uint64_t objects_read() const { return objects_read_; }
+
+  Result<Json> answer(const Json& args) {
+    const std::string question = text_in(args, "question");
+    if (question == copy_question::contents) return contents(args);
     if (::lgetxattr(root_.c_str(), "trusted.gfid", nullptr, 0) < 0) {
       const bool is_blank = errno == ENODATA && !has_volume_id(root_);
       return answer_with(is_blank ? CopyState::blank : CopyState::lost);
     }
-    const std::string question = text_in(args, "question");
     Json answer = answer_with(CopyState::present);
     if (question == copy_question::state) {
-      answer["is_unverified"] = is_unverified_brick(root_);
+      answer["is_unverified"] = is_unverified_brick(root_, is_down_);
+      TRY(answer["heal_stamp"], read_short_xattr(root_ + "/.glusterfs/indices", heal_stamp::key));
+      if (flag_in(args, "has_checksums")) {
+        TRY(answer["corrupted"], corrupted_files());
+      }
     } else if (question == copy_question::index) {
       TRY(answer["gfids"], index_after(text_in(args, "after")));
     } else if (question == copy_question::deleted) {
@@ -53,6 +77,7 @@ class StoredCopy {
     const std::vector<Json> names = list_in(args, "names");
     for (const Json& text : list_in(args, "gfids")) {
       TRY(const Gfid gfid, value_of_json<Gfid>(text, "gfid"));
+      ++objects_read_;
       if (question == copy_question::paths) {
         answer["paths"].push_back(path_of(gfid));
         continue;
@@ -60,6 +85,8 @@ class StoredCopy {
       Result<Json> counters = counters_of(gfid, names, flag_in(args, "are_deleted"));
       if (!counters && counters.error() != Errno::noent && counters.error() != Errno::notdir)
         return counters;
+      TRY(const bool is_damaged, counters ? is_damaged_fragment(gfid) : false);
+      if (is_damaged) answer["damaged"].push_back(text);
       answer["objects"].push_back(std::move(counters).value_or(nullptr));
     }
     return answer;
@@ -72,6 +99,38 @@ class StoredCopy {
   std::string handle_of(const Gfid& gfid) const {
     return fmt::format("{}/.glusterfs/{:02x}/{:02x}/{}", root_, gfid.bytes[0], gfid.bytes[1],
                        gfid.text());
+  }
+
+  Result<Json> contents(const Json& args) const {
+    TRY(DirectoryContents found, read_directory_contents(root_));
+    if (args.contains("among")) {
+      TRY(const auto among, value_of_json<std::set<std::string>>(args["among"], "names"));
+      std::erase_if(found.names, [&](const std::string& name) { return !among.contains(name); });
+    }
+    found.names.resize(std::min(found.names.size(), copy_question::contents_page));
+    Json answer = answer_with(CopyState::present);
+    answer.update({{"volume_id", read_volume_id(root_).text()},
+                   {"names", found.names},
+                   {"has_gfids", found.has_gfids}});
+    return answer;
+  }
+
+  Result<std::set<std::string>> corrupted_files() const {
+    const Result<std::string> state = read_file(root_ + "/.glusterfs/checksums/scrub");
+    if (!state && state.error() != Errno::noent) return std::unexpected(state.error());
+    const std::string text = state.value_or("");
+    std::set<std::string> gfids;
+    // Only the lines of the damage list decode.
+    for (const auto line : std::views::split(text, '\n'))
+      for (const auto& [gfid, blocks] : bitrot::decode_damage({line.begin(), line.end()}))
+        gfids.insert(gfid.text());
+    return gfids;
+  }
+
+  Result<bool> is_damaged_fragment(const Gfid& gfid) const {
+    TRY(const std::string bytes, read_short_xattr(handle_of(gfid), disperse_keys::sync_mark));
+    const SyncMark mark = bytes.empty() ? SyncMark{} : SyncMark::decode(bytes);
+    return mark.has_failed || mark.is_unreadable;
   }
 
   Result<std::vector<std::string>> index_after(const std::string& after) const {
@@ -91,6 +150,7 @@ class StoredCopy {
     const std::string directory = deleted_directory();
     TRY(std::vector<std::string> names, list_directory(directory));
     std::erase_if(names, [&](const std::string& name) {
+      if (!Gfid::parse(name)) return true;  // the brick keeps some of its own state here
       struct stat status{};
       if (::lstat((directory + name).c_str(), &status) != 0) return errno == ENOENT;
       return (status.st_mode & ALLPERMS) == S_ISVTX;
@@ -192,6 +252,8 @@ class StoredCopy {
   }
 
   const std::string root_;
+  const bool is_down_;
+  std::atomic<std::uint64_t> objects_read_ = 0;
 };
 
 }  // namespace
@@ -204,24 +266,36 @@ CopyState state_in(const Json& answer) {
                                                                 : static_cast<CopyState>(state);
 }
 
-Json CopyReader::read(const std::string& directory, const Json& args) {
+Json CopyReader::read(const std::string& directory, const Json& args, bool is_down) {
+  constexpr const char* is_hung = "its disk does not respond";
+  const auto failed = [](const std::string& reason) {
+    Json answer = answer_with(CopyState::lost);
+    answer["failure"] = reason;
+    return answer;
+  };
   if (nursery_.is_closing()) return answer_with(CopyState::unreachable);
-  if (hung_.contains(directory)) return answer_with(CopyState::lost);
+  if (hung_.contains(directory)) return failed(is_hung);
+  const auto copy = std::make_shared<StoredCopy>(directory, is_down);
   const auto result = std::make_shared<std::optional<Result<Json>>>();
-  nursery_.spawn([this, directory, args, result] {
-    result->emplace(offload([&] { return StoredCopy(directory).answer(args); }));
+  nursery_.spawn([this, directory, args, copy, result] {
+    result->emplace(offload([&] { return copy->answer(args); }));
     hung_.erase(directory);
     answered_.notify_all();
   });
-  const Wake wake = answered_.wait_until([&] { return result->has_value(); },
-                                         Lane::current().now() + copy_read_timeout);
-  if (wake == Wake::canceled) return answer_with(CopyState::unreachable);
+  // The wait has many steps, so that a pause of glusterd itself counts as only one of them.
+  constexpr std::chrono::seconds step(1);
+  for (Nanos idle{0}; !*result && idle < longest_pause;) {
+    const std::uint64_t before = copy->objects_read();
+    if (answered_.wait_until([&] { return result->has_value(); }, Lane::current().now() + step) ==
+        Wake::canceled)
+      return answer_with(CopyState::unreachable);
+    idle = copy->objects_read() == before ? idle + step : Nanos(0);
+  }
   if (*result && **result) return std::move(***result);
   if (!*result) hung_.insert(directory);
-  Log("management")
-      .warning("cannot read the heal state of {}: {}", directory,
-               *result ? describe((*result)->error()) : "its disk does not respond");
-  return answer_with(CopyState::lost);
+  const std::string reason = *result ? describe((*result)->error()) : is_hung;
+  Log("management").warning("cannot read the state of {}: {}", directory, reason);
+  return failed(reason);
 }
 
 }  // namespace ashlar::glusterd

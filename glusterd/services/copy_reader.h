@@ -24,21 +24,28 @@ enum class CopyState : std::uint8_t {
   unknown = 4,  ///< Its node runs a release that cannot read it.
 };
 
-/// Every answer has a `state`. The other members exist only if that is `present`.
+/// Every answer has a `state`. The other members exist only if that is `present`, except for the
+/// `failure` of a disk.
 namespace copy_question {
-/// Answers `is_unverified`.
+/// Answers `is_unverified` and `heal_stamp`. With `has_checksums`, it also answers `corrupted`: the
+/// gfids of the files on the damage list.
 inline constexpr const char* state = "state";
 /// Answers `gfids`: the sorted entries of the heal index that follow `after`, up to a page.
 inline constexpr const char* index = "index";
 inline constexpr std::size_t index_page = 200'000;
 /// Answers `objects`, with null for each of `gfids` that the copy lacks. Each other element has,
 /// for each of the xattrs in `names`, the list of its counters. With `are_deleted`, the objects
-/// are files that are deleted but still open.
+/// are files that are deleted but still open. `damaged` has those that are fragments with a failed
+/// write or read.
 inline constexpr const char* counters = "counters";
 /// Answers `paths`, with an empty text for each of `gfids` whose path is not known.
 inline constexpr const char* paths = "paths";
 /// Answers `gfids`: the first page of the sorted files that are deleted but still open.
 inline constexpr const char* deleted = "deleted";
+/// For any directory, even one that is missing. Answers `volume_id`, `names` and `has_gfids`; see
+/// DirectoryContents. It gives a page of the names, and with `among` only those in that list.
+inline constexpr const char* contents = "contents";
+inline constexpr std::size_t contents_page = 10'000;
 }  // namespace copy_question
 
 nlohmann::json answer_with(CopyState state);
@@ -46,8 +53,10 @@ CopyState state_in(const nlohmann::json& answer);
 
 class CopyReader {
  public:
-  /// Answers the `question` of `args` about a directory of this node. Suspends for 30 s at most.
-  nlohmann::json read(const std::string& directory, const nlohmann::json& args);
+  /// Answers the `question` of `args` about a directory of this node. Suspends until the disk has
+  /// answered, or has made no progress for `longest_pause`.
+  /// is_down  the directory is a brick whose process does not run
+  nlohmann::json read(const std::string& directory, const nlohmann::json& args, bool is_down);
   /// Suspends.
   void close() { nursery_.close(); }
 

@@ -5,6 +5,7 @@
 
 #include "core/files.h"
 #include "core/gfid.h"
+#include "core/mount_identity.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/record.h"
 
@@ -30,9 +31,11 @@ DiskFacts read_disk_facts(const DiskWatch::Query& query) {
 
 }  // namespace
 
-bool is_unverified_brick(const std::string& brick_path) {
+bool is_unverified_brick(const std::string& brick_path, bool is_down) {
   const std::optional<RecoveryRecord> record = recovery_record_of(brick_path);
-  return record && record->is_unverified;
+  if (!record) return false;
+  return record->is_unverified ||
+         (is_down && record->has_lost_cache(mount_identity(brick_path + "/.glusterfs/indices")));
 }
 
 std::uint64_t count_pending_heals(const std::string& brick_path) {

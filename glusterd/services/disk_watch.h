@@ -28,8 +28,8 @@ inline constexpr std::uint64_t heals_counted_max = 100'000;
 
 /// Blocks.
 std::uint64_t count_pending_heals(const std::string& brick_path);
-/// Blocks.
-bool is_unverified_brick(const std::string& brick_path);
+/// A brick that is down also counts if it will find itself unverified when it starts. Blocks.
+bool is_unverified_brick(const std::string& brick_path, bool is_down);
 
 class DiskWatch {
  public:

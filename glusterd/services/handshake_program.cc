@@ -68,10 +68,20 @@ Spec HandshakeProgram::find_volfile(const std::string& key, bool is_trusted,
   const std::vector<VolfilePlace> places =
       volfile_places(cluster_.state().volumes, key, is_trusted);
   const std::string directory = cluster_.directory();
+  const Gfid node = cluster_.state().node;
+  std::map<std::string, Volume> unwritten;  // by VolfilePlace::directory
+  for (const auto& [name, record] : cluster_.state().volumes)
+    if (cluster_.has_stale_volfiles(name)) unwritten.emplace("vols/" + name, record.volume);
+  const auto text_at = [&](const VolfilePlace& place) -> Result<std::string> {
+    if (!unwritten.contains(place.directory))
+      return read_file(fmt::format("{}/{}/{}", directory, place.directory, place.file));
+    const VolfileSet files = make_volfiles(unwritten.at(place.directory), node, directory);
+    if (!files.contains(place.file)) return fail(Errno::noent);
+    return files.at(place.file);
+  };
   return offload([&]() -> Spec {
     for (const VolfilePlace& place : places) {
-      Result<std::string> text =
-          read_file(fmt::format("{}/{}/{}", directory, place.directory, place.file));
+      Result<std::string> text = text_at(place);
       if (!text) continue;
       if (!is_trusted && !place.is_public) return std::unexpected(EACCES);
       return *std::move(text);

@@ -1,4 +1,4 @@
-// Evaluates server quorum, and stops or starts the local bricks accordingly.
+// Evaluates server quorum, and pauses, stops or starts the local bricks accordingly.
 #include "glusterd/services/server_quorum.h"
 
 #include <algorithm>
@@ -6,7 +6,9 @@
 #include <cstdlib>
 
 #include "core/units.h"
+#include "glusterd/pool/longest_pause.h"
 #include "glusterd/state/pool_version.h"
+#include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -17,6 +19,13 @@ namespace {
 constexpr Nanos startup_grace = std::chrono::seconds(10);
 // How long the bricks of a volume without spares wait for the pool's configuration at startup.
 constexpr Nanos configuration_wait = std::chrono::seconds(5);
+
+/// The bricks stay paused for as long as their clients wait for them.
+Nanos pause_limit_of(const Volume& volume) {
+  const auto ping_timeout_s = parse_time_s(effective_value(volume, "network.ping-timeout"));
+  return std::max(longest_pause,
+                  std::chrono::seconds(static_cast<std::int64_t>(ping_timeout_s.value_or(0))));
+}
 
 }  // namespace
 
@@ -36,6 +45,14 @@ bool ServerQuorum::is_met() const {
   const auto reached = std::ranges::count_if(others, &Pool::Node::is_connected);
   return others.empty() ||
          is_quorum(static_cast<std::size_t>(reached) + 1, others.size() + 1,
+                   find_value(cluster_.state().options, "cluster.server-quorum-ratio"));
+}
+
+bool ServerQuorum::may_be_met() const {
+  const std::vector<Pool::Node> others = pool_.others();
+  const auto possible = std::ranges::count_if(
+      others, [](const Pool::Node& node) { return node.is_connected || node.silent_since; });
+  return is_quorum(static_cast<std::size_t>(possible) + 1, others.size() + 1,
                    find_value(cluster_.state().options, "cluster.server-quorum-ratio"));
 }
 
@@ -88,35 +105,58 @@ std::vector<Volume> ServerQuorum::started_volumes() const {
 
 void ServerQuorum::supervise() {
   const Nanos grace_end = lane_.now() + startup_grace;
+  // The previous glusterd may have left the bricks paused.
+  for (const Volume& volume : started_volumes())
+    if (is_wanted(volume)) paused_until_[volume.name] = grace_end + pause_limit_of(volume);
   release_at_startup();
   woken_.wait_until([this] { return is_closing_ || is_met(); }, grace_end);
   while (!is_closing_) {
-    const Nanos retry_at = catch_up() ? never : lane_.now() + std::chrono::seconds(1);
-    for (const Volume& volume : started_volumes()) apply(volume);
-    await_wake(retry_at);
+    const bool has_caught_up = catch_up();
+    const std::vector<Volume> volumes = started_volumes();
+    std::erase_if(paused_until_, [&](const auto& entry) {
+      return std::ranges::count(volumes, entry.first, &Volume::name) == 0;
+    });
+    for (const Volume& volume : volumes) apply(volume);
+    await_wake(has_caught_up && paused_until_.empty() ? never
+                                                      : lane_.now() + std::chrono::seconds(1));
   }
 }
 
 void ServerQuorum::apply(const Volume& volume) {
   const std::vector<Brick> here = bricks_.local_bricks(volume);
-  if (here.empty()) return;
-  if (!allows(volume)) {
-    // A restart that is in progress has already passed may_start().
-    const bool is_running = std::ranges::any_of(here, [&](const Brick& brick) {
-      return bricks_.restart_facts(volume, brick).is_restarting ||
-             bricks_.facts_of(volume.name, brick).is_online;
-    });
-    held_.insert(volume.name);
-    if (!is_running) return;
-    log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
-    bricks_.stop_local(volume, here);
-  } else if (!may_be_outdated(volume) && held_.erase(volume.name) > 0) {
-    log_.info("{}: starting this node's bricks of volume {}",
-              is_wanted(volume) ? "server quorum is regained" : "the wait for the pool has ended",
-              volume.name);
-    // start_local() logs each brick that fails to start.
-    (void)bricks_.start_local(volume, here, false);
+  if (here.empty()) {
+    paused_until_.erase(volume.name);
+    return;
   }
+  if (!allows(volume)) return withdraw(volume, here);
+  if (may_be_outdated(volume)) return;
+  if (paused_until_.erase(volume.name) > 0) bricks_.set_paused(volume, false);
+  if (held_.erase(volume.name) == 0) return;
+  log_.info("{}: starting this node's bricks of volume {}",
+            is_wanted(volume) ? "server quorum is regained" : "the wait for the pool has ended",
+            volume.name);
+  bricks_.keep_starting(volume, here);
+}
+
+void ServerQuorum::withdraw(const Volume& volume, const std::vector<Brick>& here) {
+  // A restart that is in progress has already passed may_start().
+  const bool is_running = std::ranges::any_of(here, [&](const Brick& brick) {
+    return bricks_.restart_facts(volume, brick).is_restarting ||
+           bricks_.facts_of(volume.name, brick).is_online;
+  });
+  const bool is_new_loss = held_.insert(volume.name).second;
+  const Nanos until =
+      paused_until_.try_emplace(volume.name, lane_.now() + pause_limit_of(volume)).first->second;
+  if (is_running && may_be_met() && lane_.now() < until) {
+    if (is_new_loss)
+      log_.warning("server quorum is in doubt: pausing this node's bricks of volume {}",
+                   volume.name);
+    return bricks_.set_paused(volume, true);
+  }
+  paused_until_.erase(volume.name);
+  if (!is_running) return;
+  log_.error("server quorum is lost: stopping this node's bricks of volume {}", volume.name);
+  bricks_.stop_local(volume, here);
 }
 
 }  // namespace ashlar::glusterd

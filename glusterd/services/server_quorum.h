@@ -1,8 +1,12 @@
 // Server quorum. The bricks of a volume with cluster.server-quorum-type=server run only while their
 // node reaches enough of the pool, so a partitioned minority accepts no writes. A node that returns
 // also holds its bricks until it knows that they have not been replaced.
+//
+// While the missing nodes are only silent, the bricks are paused and not stopped, so that a short
+// outage costs their clients no open file and no lock.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,7 +36,7 @@ class ServerQuorum : public Component {
   /// Like allows(), for a brick that is about to start. A denied brick starts when quorum returns.
   bool may_start(const Volume& volume);
 
-  /// Stops and starts bricks as quorum is lost and regained, until close(). Suspends.
+  /// Pauses, stops and starts bricks as quorum is lost and regained, until close(). Suspends.
   void supervise() override;
 
  private:
@@ -42,6 +46,9 @@ class ServerQuorum : public Component {
   void release_at_startup();
   std::vector<Volume> started_volumes() const;
   void apply(const Volume& volume);
+  /// Whether this node would have quorum if all silent nodes returned.
+  bool may_be_met() const;
+  void withdraw(const Volume& volume, const std::vector<Brick>& here);
 
   Lane& lane_;
   Cluster& cluster_;
@@ -51,6 +58,7 @@ class ServerQuorum : public Component {
   std::set<std::string> held_;  // volumes whose bricks wait for quorum
   bool is_current_ = false;     // this node has caught up with the pool since it last had no quorum
   bool is_starting_ = true;
+  std::map<std::string, Nanos> paused_until_;  // by volume
 };
 
 }  // namespace ashlar::glusterd

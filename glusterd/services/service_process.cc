@@ -10,6 +10,7 @@
 #include "core/exit_cause.h"
 #include "core/log_settings.h"
 #include "core/report.h"
+#include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
@@ -23,10 +24,9 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Nanos start_wait = seconds(60);  // a brick may first have to repair its directory
-constexpr Nanos connect_wait = seconds(5);
+constexpr Nanos connect_poll = seconds(1);
 constexpr Nanos terminate_wait = seconds(2);
 constexpr Nanos end_wait = seconds(5);
-constexpr Nanos exit_wait = seconds(15);
 constexpr Nanos end_poll = milliseconds(10);
 
 // FNV-1a. The socket name only has to be short and stable across restarts.
@@ -121,10 +121,11 @@ std::optional<pid_t> ServiceProcess::find_pid() const {
 bool ServiceProcess::adopt() {
   if (!offload([&] { return find_pid(); })) return false;
   if (client_ == nullptr) connect();
-  if (wait_online(connect_wait)) {
+  if (wait_online()) {
     log_.info("{} is already running", service_.label);
     return true;
   }
+  if (this_fiber::stopping()) return true;  // the next glusterd decides
   log_.error("{} does not respond on {}; stopping it", service_.label, service_.socket);
   stop();
   return false;
@@ -134,7 +135,7 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
   log_.info("starting {}", service_.label);
   // A predecessor that was killed may still hold the lock of the pid file.
   const std::optional<pid_t> previous = offload([&] { return read_pid_file(service_.pid_file); });
-  const Nanos deadline = lane_.now() + exit_wait;
+  const Nanos deadline = lane_.now() + longest_pause;
   while (previous && lane_.now() < deadline &&
          offload_brief([&] { return is_process_exiting(*previous); }))
     if (this_fiber::sleep_for(end_poll) == Wake::canceled) return fail(Errno::canceled, "glusterd");
@@ -152,7 +153,7 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
   }
   if (client_ == nullptr) connect();
   client_->retry_now();
-  if (wait_online(connect_wait)) return Void{};
+  if (wait_online()) return Void{};
   return fail_to_start(Errno::timedout,
                        fmt::format("{} started but does not answer on {}; see {}", service_.label,
                                    service_.socket, service_.log_file));
@@ -194,23 +195,35 @@ void ServiceProcess::connect() {
   client_->start({}, {});
 }
 
-bool ServiceProcess::wait_online(Nanos time) {
-  const Nanos deadline = lane_.now() + time;
-  return changed_.wait_until([this] { return is_online(); }, deadline) == Wake::signaled;
+// This and wait_gone() count their steps, so that a pause of glusterd itself does not end the wait.
+bool ServiceProcess::wait_online() {
+  for (Nanos waited{0}; waited < longest_pause; waited += connect_poll) {
+    const Wake wake =
+        changed_.wait_until([this] { return is_online(); }, lane_.now() + connect_poll);
+    if (wake != Wake::timed_out || !offload([&] { return find_pid(); })) break;
+  }
+  return is_online();
 }
 
 bool ServiceProcess::wait_gone(pid_t pid, Nanos time) {
-  const Nanos deadline = lane_.now() + time;
-  while (offload_brief([&] { return is_process_alive(pid); })) {
-    if (lane_.now() >= deadline) return false;
+  const Shield shield;
+  for (Nanos waited{0}; offload_brief([&] { return is_process_alive(pid); }); waited += end_poll) {
+    if (waited >= time) return false;
     this_fiber::sleep_for(end_poll);
   }
   return true;
 }
 
-void ServiceProcess::stop() {
+void ServiceProcess::set_paused(bool is_paused) {
   const std::optional<pid_t> pid = offload([&] { return find_pid(); });
-  if (pid && is_online()) {
+  is_paused_ = is_paused && pid;
+  if (pid) ::kill(*pid, is_paused ? SIGSTOP : SIGCONT);
+}
+
+void ServiceProcess::stop() {
+  const bool was_paused = std::exchange(is_paused_, false);
+  const std::optional<pid_t> pid = offload([&] { return find_pid(); });
+  if (pid && is_online() && !was_paused) {
     msg::BrickOpRequest request{.name = service_.name};
     const ConnectionPtr connection = client_->connection();
     const auto reply = connection->ask<msg::BrickOpReply>(msg::programs::brick_op, msg::terminate,
@@ -219,7 +232,7 @@ void ServiceProcess::stop() {
   }
   announce(false);
   disconnect();
-  if (pid && !wait_gone(*pid, terminate_wait)) {
+  if (pid && (was_paused || !wait_gone(*pid, terminate_wait))) {
     ::kill(*pid, SIGTERM);
     ::kill(*pid, SIGCONT);  // a suspended process could not handle it
     if (!wait_gone(*pid, service_.stop_wait)) {

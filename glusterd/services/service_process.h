@@ -56,7 +56,7 @@ class ServiceProcess {
   void on_down(std::function<void()> listener) { down_ = std::move(listener); }
 
   /// Connects to an already running process. Returns false if there is none; one that does not
-  /// respond is stopped first. Suspends.
+  /// respond for `longest_pause` is stopped first. Suspends.
   virtual bool adopt();
   /// Starts the process and waits until it responds. Suspends.
   /// errors  the program cannot be run · it failed during startup; its log has the reason
@@ -64,6 +64,9 @@ class ServiceProcess {
   /// Stops the process with a terminate request, then SIGTERM, then SIGKILL after `stop_wait`.
   /// Suspends.
   virtual void stop();
+  /// Suspends or continues the process with a signal. While it is paused, it serves nothing, but
+  /// keeps its connections, open files and locks. Suspends.
+  void set_paused(bool is_paused);
   /// Closes the connection and leaves the process running. Suspends.
   void disconnect();
   /// Reads and removes what the process recorded when it ended; see core/exit_cause.h. Suspends.
@@ -79,7 +82,7 @@ class ServiceProcess {
   void connect();
   void announce(bool is_connected);
   std::unexpected<Error> fail_to_start(Errno code, const std::string& reason) const;
-  bool wait_online(Nanos time);
+  bool wait_online();
   bool wait_gone(pid_t pid, Nanos time);
 
   Lane& lane_;
@@ -91,6 +94,7 @@ class ServiceProcess {
   /// because they may outlive this object.
   std::shared_ptr<bool> refuses_unknown_;
   bool is_announced_ = false;  // the last event was SVC_CONNECTED or BRICK_CONNECTED
+  bool is_paused_ = false;
   Condition changed_;
 };
 

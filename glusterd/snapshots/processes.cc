@@ -62,7 +62,9 @@ ProcessSpecs SnapshotProcesses::brick_specs(const Snapshot& snapshot) {
       wake();
       return Void{};
     };
-    specs[brick.path] = {.names = names_of_brick(settings_, volume, brick), .launch = launch};
+    specs[brick.path] = {.names = names_of_brick(settings_, volume, brick),
+                         .revision = brick.host,
+                         .launch = launch};
   }
   return specs;
 }

@@ -24,11 +24,10 @@ constexpr Nanos examination_timeout = std::chrono::seconds(5);
 
 /// Blocks.
 Outcome<DirectoryFacts> read_directory_facts(const std::string& path) {
-  TRY(std::vector<std::string> names, or_refuse(list_directory(path)));
-  std::erase(names, ".glusterfs");
+  TRY(const DirectoryContents contents, or_refuse(read_directory_contents(path)));
   const bool has_served = ::lgetxattr(path.c_str(), "trusted.gfid", nullptr, 0) >= 0;
   const FileSystemFacts space = file_system_of(path);
-  return DirectoryFacts{.is_empty = names.empty() && !has_served,
+  return DirectoryFacts{.is_empty = contents.names.empty() && !has_served,
                         .is_reserved = has_volume_id(path),
                         .bytes_free = space.bytes_free,
                         .bytes_used = space.bytes_total - space.bytes_free};

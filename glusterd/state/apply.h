@@ -15,6 +15,7 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command);
 Outcome<Change> apply_command(ClusterState& state, const Decommission& command);
 Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command);
+Outcome<Change> apply_command(ClusterState& state, const RenameHost& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveThinArbiter& command);
 Outcome<Change> apply_command(ClusterState& state, const DeleteSnapshot& command);
 Outcome<Change> apply_command(ClusterState& state, const BeginSnapshot& command);

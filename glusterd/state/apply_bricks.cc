@@ -1,10 +1,11 @@
-// State transitions of add-brick, remove-brick and replace-brick.
+// State transitions of add-brick, remove-brick and replace-brick, and new host names for bricks.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "glusterd/state/apply.h"
 #include "glusterd/state/classes/checks.h"
+#include "glusterd/state/snapshot_bricks.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -239,6 +240,47 @@ void fit_thin_arbiters(Volume& volume) {
   volume.thin_arbiters.assign(volume.bricks.size() / group_size(volume), one);
 }
 
+// --- A new host name ----------------------------------------------------------------------------
+
+bool is_renamed(const RenameHost& command, const Brick& brick) {
+  return brick.node == command.node && brick.host == command.from &&
+         (command.path.empty() || brick.path == command.path);
+}
+
+/// Returns whether the volume has changed.
+Outcome<bool> rename_in_volume(VolumeRecord& record, const RenameHost& command) {
+  bool is_changed = false;
+  for (Brick& brick : record.volume.bricks) {
+    if (!is_renamed(command, brick)) continue;
+    if (brick.is_decommissioned)
+      return refuse(
+          fmt::format("brick {} is being removed; commit or stop that first", brick_name(brick)));
+    auto extras = record.brick_extras.extract(brick_name(brick));
+    brick.host = command.to;
+    TRY_VOID(check_lengths(record.volume, {brick}));
+    if (extras) record.brick_extras[brick_name(brick)] = std::move(extras.mapped());
+    is_changed = true;
+  }
+  if (is_changed) ++record.volume.version;
+  return is_changed;
+}
+
+Outcome<Void> rename_in_snapshot(Snapshot& snapshot, const RenameHost& command) {
+  if (snapshot.phase == SnapshotPhase::capturing)
+    return refuse(
+        fmt::format("{} is still being created; try again when it has ended", snapshot.name));
+  for (std::vector<Brick>* bricks : {&snapshot.origin.bricks, &snapshot.new_bricks})
+    for (Brick& brick : *bricks) {
+      if (!is_renamed(command, brick)) continue;
+      const std::string old_name = brick_name(brick);
+      brick.host = command.to;
+      for (auto* names :
+           {&snapshot.pending_bricks, &snapshot.missing_bricks, &snapshot.stale_bricks})
+        if (names->erase(old_name) > 0) names->insert(brick_name(brick));
+    }
+  return Void{};
+}
+
 }  // namespace
 
 Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
@@ -350,6 +392,29 @@ Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command) 
   *old = std::move(target);
   ++volume.version;
   return Change{.volumes = {volume.name}};
+}
+
+Outcome<Change> apply_command(ClusterState& state, const RenameHost& command) {
+  const auto is_affected = [&](const Brick& brick) { return is_renamed(command, brick); };
+  ClusterState next = state;
+  Change change;
+  for (auto& [name, record] : next.volumes) {
+    TRY(const bool is_changed, rename_in_volume(record, command));
+    if (is_changed) change.volumes.push_back(name);
+  }
+  for (Shared<Snapshot>& snapshot : next.snapshot_catalog.list) {
+    if (std::ranges::none_of(involved_bricks(*snapshot), is_affected)) continue;
+    TRY_VOID(rename_in_snapshot(snapshot.edit(), command));
+    change.snapshots = true;
+  }
+  for (auto& [volume, spares] : next.settings.spares)
+    for (Brick& spare : spares) {
+      if (!is_affected(spare)) continue;
+      spare.host = command.to;
+      change.settings = true;
+    }
+  state = std::move(next);
+  return change;
 }
 
 }  // namespace ashlar::glusterd

@@ -100,6 +100,15 @@ struct ReplaceBrick {
   std::vector<std::string> node_names;
 };
 
+/// Changes the host name in a node's bricks, in its spares, and in the records of snapshots.
+/// path  if it is not empty, only the brick with this directory gets the new name
+struct RenameHost {
+  Gfid node;
+  std::string from;
+  std::string to;
+  std::string path = {};
+};
+
 /// Replaces a brick with a spare.
 /// volume_version  the version for which the leader has checked that this is safe
 /// catch_ups       those of the old brick's node before that check
@@ -183,14 +192,16 @@ struct ResetUuid {
   Gfid uuid;
 };
 
-using Command = std::variant<
-    CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks, Decommission,
-    ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone,
-    EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks,
-    ConfigureSnapshots, ScheduleSnapshots, SetOptions, ResetOptions, ProfileVolume,
-    SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota,
-    SetQuotaLimits, LabelNode, SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
-    ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner,
-    RemoveProvisioner, ChangeClasses, SwitchConsole, AddConsoleToken, RemoveConsoleToken, SetMute>;
+using Command =
+    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
+                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
+                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
+                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
+                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
+                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
+                 SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
+                 ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key,
+                 AddProvisioner, RemoveProvisioner, ChangeClasses, SwitchConsole, AddConsoleToken,
+                 RemoveConsoleToken, SetMute, RenameHost>;
 
 }  // namespace ashlar::glusterd

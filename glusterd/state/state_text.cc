@@ -69,6 +69,7 @@ ASHLAR_COMMAND(AddBricks, "add-bricks", volume, bricks, replica, arbiter, node_n
                class_name, geometry)
 ASHLAR_COMMAND(RemoveBricks, "remove-bricks", volume, bricks, replica)
 ASHLAR_COMMAND(Decommission, "decommission", volume, bricks, is_on)
+ASHLAR_COMMAND(RenameHost, "rename-host", node, from, to, path)
 ASHLAR_COMMAND(ReplaceBrick, "replace-brick", volume, source, target, node_names)
 ASHLAR_COMMAND(RemoveThinArbiter, "remove-thin-arbiter", volume)
 ASHLAR_COMMAND(DeleteSnapshot, "delete-snapshot", volume, name)

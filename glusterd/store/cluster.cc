@@ -14,8 +14,13 @@ Result<Void> Cluster::load() {
   const Gfid fresh = Lane::current().new_gfid();
   const std::lock_guard lock(changing_);
   TRY(state_, offload([&] { return store_.load(fresh); }));
-  ports_ = store_.ports();
+  copy_from_store();
   return Void{};
+}
+
+void Cluster::copy_from_store() {
+  ports_ = store_.ports();
+  stale_volfiles_ = store_.stale_volfiles();
 }
 
 void Cluster::set_committer(Committer committer) {
@@ -48,7 +53,7 @@ Outcome<Change> Cluster::commit(const Command& command) {
   if (Result<Void> saved = offload([&] { return store_.save(next, change); }); !saved)
     return refuse(saved.error());
   state_ = std::move(next);
-  ports_ = store_.ports();
+  copy_from_store();
   for (const Listener& listener : listeners_) listener(change);
   return change;
 }
@@ -70,7 +75,7 @@ void Cluster::adopt(ClusterState next) {
   const Change change = difference_to(next);
   save(next, change);
   state_ = std::move(next);
-  ports_ = store_.ports();
+  copy_from_store();
   if (change.is_empty()) return;
   for (const Listener& listener : listeners_) listener(change);
 }
@@ -109,7 +114,7 @@ std::uint16_t Cluster::port_of(const std::string& volume, const Brick& brick) co
 void Cluster::save_port(const std::string& volume, const Brick& brick, std::uint16_t port) {
   const std::lock_guard lock(changing_);
   offload([&] { store_.save_port(state_, volume, brick, port); });
-  ports_ = store_.ports();
+  copy_from_store();
 }
 
 Result<Void> Cluster::rewrite_volfiles() {
@@ -119,7 +124,9 @@ Result<Void> Cluster::rewrite_volfiles() {
 
 Result<Void> Cluster::upgrade_volfiles(const std::string& release) {
   const std::lock_guard lock(changing_);
-  return offload([&] { return store_.upgrade_volfiles(state_, release); });
+  Result<Void> upgraded = offload([&] { return store_.upgrade_volfiles(state_, release); });
+  copy_from_store();
+  return upgraded;
 }
 
 Result<Void> Cluster::export_to(const ClusterState& state, const std::string& target) {

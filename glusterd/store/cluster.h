@@ -48,6 +48,10 @@ class Cluster {
   std::uint16_t port_of(const std::string& volume, const Brick& brick) const;
   /// Records a brick's port. Suspends.
   void save_port(const std::string& volume, const Brick& brick, std::uint16_t port);
+  /// See Store::stale_volfiles.
+  bool has_stale_volfiles(const std::string& volume) const {
+    return stale_volfiles_.contains(volume);
+  }
   /// Regenerates every volfile. Suspends.
   Result<Void> rewrite_volfiles();
   /// As Store::upgrade_volfiles. Suspends.
@@ -57,6 +61,8 @@ class Cluster {
   const std::string& directory() const { return store_.directory(); }
 
  private:
+  /// The store is changed by other threads, so readers on the lane use copies.
+  void copy_from_store();
   Change difference_to(const ClusterState& next) const;
   void save(const ClusterState& next, Change change);
 
@@ -66,6 +72,7 @@ class Cluster {
   Change unsaved_;
   ClusterState state_;
   BrickPorts ports_;
+  std::set<std::string> stale_volfiles_;
   Mutex changing_;  // guards the store's files, and state_ while the store reads it
   std::vector<Listener> listeners_;
 };

@@ -58,6 +58,11 @@ Result<Void> DiskOps::append_unsynced(const std::string& path, std::string_view 
   return Void{};
 }
 
+Result<Void> DiskOps::truncate_file(const std::string& path, std::size_t bytes) {
+  if (::truncate(path.c_str(), static_cast<off_t>(bytes)) != 0) return fail_errno("truncate", path);
+  return append_file(path, "");
+}
+
 Result<Void> DiskOps::rename(const std::string& from, const std::string& to) {
   if (::rename(from.c_str(), to.c_str()) == 0) return Void{};
   return fail_errno("rename", from);

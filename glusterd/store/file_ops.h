@@ -27,6 +27,8 @@ class FileOps {
   virtual Result<Void> append_file(const std::string& path, std::string_view bytes) = 0;
   /// Like append_file(), without the sync. A power loss may discard some or all of the bytes.
   virtual Result<Void> append_unsynced(const std::string& path, std::string_view bytes) = 0;
+  /// Shortens the file and syncs it. This needs no free space.
+  virtual Result<Void> truncate_file(const std::string& path, std::size_t bytes) = 0;
   virtual Result<Void> rename(const std::string& from, const std::string& to) = 0;
   /// Makes renames and new names in the directory survive a power loss.
   virtual Result<Void> sync_directory(const std::string& path) = 0;
@@ -48,6 +50,7 @@ class DiskOps final : public FileOps {
                               mode_t mode) override;
   Result<Void> append_file(const std::string& path, std::string_view bytes) override;
   Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override;
+  Result<Void> truncate_file(const std::string& path, std::size_t bytes) override;
   Result<Void> rename(const std::string& from, const std::string& to) override;
   Result<Void> sync_directory(const std::string& path) override;
   Result<Void> remove_file(const std::string& path) override;
@@ -80,6 +83,9 @@ class RelaxedSyncOps final : public FileOps {
   }
   Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override {
     return ops_.append_unsynced(path, bytes);
+  }
+  Result<Void> truncate_file(const std::string& path, std::size_t bytes) override {
+    return ops_.truncate_file(path, bytes);
   }
   Result<Void> rename(const std::string& from, const std::string& to) override {
     return ops_.rename(from, to);

@@ -89,8 +89,10 @@ Result<Void> Store::remove_snapshots(const ClusterState& state) {
 
 Result<Void> Store::save_volume(const ClusterState& state, const std::string& name) {
   const VolumeRecord* record = state.find(name);
+  stale_volfiles_.erase(name);
   if (record == nullptr && !is_directory(volume_path(name))) return Void{};
   if (record == nullptr) return delete_volume(name);
+  stale_volfiles_.insert(name);
   if (is_directory(volume_path(name))) return update_volume(state, *record);
   return create_volume(state, *record);
 }
@@ -123,6 +125,7 @@ Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord&
           describe(removed.error()));
     return built;
   }
+  stale_volfiles_.erase(name);
   if (const Result<Void> synced = ops_.sync_directory(path("vols")); !synced)
     log_.error("volume {} may be lost in a power failure: {}", name, describe(synced.error()));
   return Void{};
@@ -141,15 +144,15 @@ Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord&
     log_.error("the change of volume {} may be lost in a power failure: {}", record.volume.name,
                describe(synced.error()));
   if (const Result<Void> derived = write_derived(state, record, info); !derived)
-    log_.error(
-        "cannot update the volfiles of volume {}: {}; they are stale until glusterd restarts",
-        record.volume.name, describe(derived.error()));
+    log_.error("cannot update the volfiles of volume {}: {}; glusterd serves them from memory",
+               record.volume.name, describe(derived.error()));
   return Void{};
 }
 
 Result<Void> Store::write_derived(const ClusterState& state, const VolumeRecord& record,
                                   const std::string& info) {
   const std::string directory = volume_path(record.volume.name);
+  stale_volfiles_.insert(record.volume.name);
   const VolfileSet files = make_volfiles(record.volume, state.node, home_);
   for (const auto& [file, text] : files) {
     const std::string target = fmt::format("{}/{}", directory, file);
@@ -158,6 +161,7 @@ Result<Void> Store::write_derived(const ClusterState& state, const VolumeRecord&
     TRY_VOID(ops_.rename(target + ".tmp", target));
   }
   TRY_VOID(remove_stale_volfiles(record, files));
+  stale_volfiles_.erase(record.volume.name);
   TRY_VOID(remove_stale_bricks(record));
   return replace_file(ops_, directory + "/cksum", checksum_text(info));
 }
@@ -267,6 +271,7 @@ void Store::save_port(const ClusterState& state, const std::string& volume, cons
 }
 
 Result<Void> Store::rewrite_volfiles(const ClusterState& state) {
+  for (const auto& [name, record] : state.volumes) stale_volfiles_.insert(name);
   for (const auto& [name, record] : state.volumes) {
     TRY(const std::string info, read_file(volume_path(name) + "/info"));
     TRY_VOID(write_derived(state, record, info));

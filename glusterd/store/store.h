@@ -12,6 +12,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,8 @@ class Store {
   void save_port(const ClusterState& state, const std::string& volume, const Brick& brick,
                  std::uint16_t port);
   const BrickPorts& ports() const { return ports_; }
+  /// The volumes whose volfiles could not be written, as on a full disk, and must not be served.
+  const std::set<std::string>& stale_volfiles() const { return stale_volfiles_; }
 
   /// Regenerates the volfiles of every volume, after an upgrade. Blocks.
   Result<Void> rewrite_volfiles(const ClusterState& state);
@@ -121,6 +124,7 @@ class Store {
   const std::string home_;
   CatalogFiles catalog_files_{disk_, path("pool")};
   BrickPorts ports_;
+  std::set<std::string> stale_volfiles_;
   Log log_{"management"};
 };
 

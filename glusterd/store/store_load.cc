@@ -27,6 +27,16 @@ Result<std::string> read_if_there(const std::string& path) {
   return text;
 }
 
+// A full disk must not keep the bricks down, so a repair that only adds derived files is optional.
+Result<Void> unless_disk_is_full(Result<Void> repaired) {
+  if (repaired || (repaired.error() != Errno::nospc && repaired.error() != Errno::dquot))
+    return repaired;
+  Log("management")
+      .warning("{}; glusterd starts without this file, and writes it at its next start",
+               describe(repaired.error()));
+  return Void{};
+}
+
 bool exists(const std::string& path) {
   struct stat status{};
   return ::stat(path.c_str(), &status) == 0;
@@ -35,13 +45,13 @@ bool exists(const std::string& path) {
 }  // namespace
 
 Result<ClusterState> Store::load(const Gfid& fresh_node) {
-  TRY_VOID(make_layout());
+  TRY_VOID(unless_disk_is_full(make_layout()));
   TRY_VOID(empty_trash());
   TRY(ClusterState state, read());
   TRY_VOID(complete_files(state, fresh_node));
   TRY_VOID(protect_imported_webhooks());
   for (auto volume = state.volumes.begin(); volume != state.volumes.end();) {
-    const Result<Void> repaired = repair_volume(state, volume->second);
+    const Result<Void> repaired = unless_disk_is_full(repair_volume(state, volume->second));
     if (!repaired) TRY_VOID(leave_to_journal(volume->first, repaired.error()));
     volume = repaired ? std::next(volume) : state.volumes.erase(volume);
   }
@@ -124,9 +134,9 @@ Result<Void> Store::complete_files(ClusterState& state, const Gfid& fresh_node) 
   const std::string upgrade = path("glusterd.upgrade");
   const std::string maximum = fmt::format("maximum-operating-version={}\n", op_version_max);
   TRY(const std::string stored, read_if_there(upgrade));
-  if (stored != maximum) TRY_VOID(replace_file(ops_, upgrade, maximum));
+  if (stored != maximum) TRY_VOID(unless_disk_is_full(replace_file(ops_, upgrade, maximum)));
   TRY(const std::string options, read_if_there(path("options")));
-  if (options.empty()) TRY_VOID(save_options(state));
+  if (options.empty()) TRY_VOID(unless_disk_is_full(save_options(state)));
   return Void{};
 }
 

@@ -10,6 +10,7 @@
 #include "glusterfsd/heap_use.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/seal.h"
+#include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar {
@@ -47,10 +48,13 @@ Json clients_json(const Graph& graph) {
 Json processes_json(const Graph& graph) {
   Json processes = Json::array();
   for (const ConnectedClient& client : clients_of(graph)) {
-    const bool is_reopening = std::ranges::count(client.calls, handshake_keys::reopening_call,
-                                                 &ConnectedClient::PendingCall::fop) > 0;
-    processes.push_back(
-        {{"uid", client.uid}, {"process", client.process}, {"is_reopening", is_reopening}});
+    const auto has_call = [&](std::string_view name) {
+      return std::ranges::count(client.calls, name, &ConnectedClient::PendingCall::fop) > 0;
+    };
+    processes.push_back({{"uid", client.uid},
+                         {"process", client.process},
+                         {"is_reopening", has_call(handshake_keys::reopening_call)},
+                         {"lacks_thin_arbiter", has_call(thin_arbiter_report::connecting_call)}});
   }
   return processes;
 }

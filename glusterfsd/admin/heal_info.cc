@@ -8,10 +8,13 @@
 #include <cstddef>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <string>
 #include <vector>
 
 #include "glusterfsd/admin/heal_index.h"
+#include "protocol/cluster/heal_stamp.h"
+#include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
 #include "protocol/recovery_keys.h"
 
@@ -31,29 +34,98 @@ constexpr std::int64_t summarized_entries_max = 100'000;
 struct BrickIndex {
   std::vector<Gfid> gfids;  // sorted
   bool is_unverified = false;
-  std::int64_t uninspected = 0;  // if it is not 0, the index has not been read
+  std::int64_t uninspected = 0;   // if it is not 0, the index has not been read
+  std::string stamp = {};         // the heal stamp, from before any index of the set was read
+  std::string root_version = {};  // of a dispersed set
 };
 
 /// "heal", "split-brain" or "possibly-healing" for each entry; empty if it needs no heal.
 using HealStates = std::map<Gfid, std::string_view>;
 
-Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf, bool is_summary) {
+/// Returns an empty text for a brick of GlusterFS or of an earlier release.
+Result<std::string> read_heal_stamp(Graph& graph, Xlator& leaf) {
+  const Result<Dict> dict = get_xattr(leaf, graph.inodes().root(), heal_stamp::key.text);
+  if (dict) return std::string(dict->get_text(heal_stamp::key).value_or(""));
+  if (dict.error() == Errno::nodata || dict.error() == Errno::opnotsupp) return std::string();
+  return std::unexpected(dict.error());
+}
+
+Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
+  constexpr std::uint64_t version_bytes = 16;
   Call call = heal_tool_call();
   Lookup lookup{.loc = Loc::of(graph.inodes().root())};
-  TRY_VOID(leaf.fop(call, lookup));
-  // Read this first: a brick is declared verified only after its index lists the remaining work.
+  lookup.xdata.set_uint(disperse_keys::version, version_bytes);
+  TRY(const Lookup::Reply root, leaf.fop(call, lookup));
+  TRY(std::string stamp, read_heal_stamp(graph, leaf));
+  // Read this first: a brick is declared verified only after the indices list the remaining work.
   const Result<Dict> unverified =
       get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
   if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
     return std::unexpected(unverified.error());
+  return BrickIndex{
+      .gfids = {},
+      .is_unverified = unverified.has_value(),
+      .stamp = std::move(stamp),
+      .root_version = std::string(root.xdata.get_bytes(disperse_keys::version).value_or(""))};
+}
+
+Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf, BrickIndex index, bool is_summary) {
   if (is_summary) {
     const std::string_view name = keys::xattrop_index_count.text;
     TRY(const Dict size, get_xattr(leaf, graph.inodes().root(), name));
-    if (const std::int64_t count = size.get_int(name).value_or(0); count > summarized_entries_max)
-      return BrickIndex{.gfids = {}, .uninspected = count};
+    if (const std::int64_t count = size.get_int(name).value_or(0); count > summarized_entries_max) {
+      index.uninspected = count;
+      return index;
+    }
   }
-  TRY(std::vector<Gfid> gfids, indexed_objects(graph, leaf));
-  return BrickIndex{.gfids = std::move(gfids), .is_unverified = unverified.has_value()};
+  TRY(index.gfids, indexed_objects(graph, leaf));
+  return index;
+}
+
+void add_root(BrickIndex& index) {
+  const auto place = std::ranges::lower_bound(index.gfids, Gfid::root());
+  if (place == index.gfids.end() || !place->is_root()) index.gfids.insert(place, Gfid::root());
+}
+
+/// No index lists the root of a new brick of a dispersed set. Only its version shows the need.
+void add_unlisted_root(std::vector<Result<BrickIndex>>& indices) {
+  std::string latest;
+  for (const Result<BrickIndex>& index : indices) {
+    if (!index) continue;
+    if (std::ranges::binary_search(index->gfids, Gfid::root())) return;
+    latest = std::max(latest, index->root_version);
+  }
+  for (Result<BrickIndex>& index : indices)
+    if (index && index->root_version != latest) add_root(*index);
+}
+
+std::vector<Result<BrickIndex>> read_indices(Graph& graph, Xlator& group, bool is_summary) {
+  const std::vector<Result<BrickIndex>> states =
+      parallel(group.children(), [&](Xlator* leaf) { return read_brick_state(graph, *leaf); });
+  std::vector<Result<BrickIndex>> indices =
+      parallel(std::views::iota(std::size_t{0}, states.size()), [&](std::size_t i) {
+        return states[i] ? read_brick_index(graph, *group.children()[i], *states[i], is_summary)
+                         : states[i];
+      });
+  add_unlisted_root(indices);
+  return indices;
+}
+
+/// If heal has finished every entry since the indices were read, the root stands for the objects
+/// that it has added meanwhile.
+void add_running_heal(Graph& graph, Xlator& group, std::vector<Result<BrickIndex>>& indices,
+                      HealStates& states) {
+  if (std::ranges::any_of(states, [](const auto& entry) { return !entry.second.empty(); })) return;
+  for (std::size_t i = 0; i < indices.size(); ++i) {
+    if (!indices[i]) continue;
+    const Result<std::string> stamp = read_heal_stamp(graph, *group.children()[i]);
+    if (!stamp) {
+      indices[i] = std::unexpected(stamp.error());
+    } else if (*stamp != indices[i]->stamp) {
+      add_root(*indices[i]);
+      states[Gfid::root()] = "possibly-healing";
+    }
+  }
 }
 
 std::string_view heal_state_of(Graph& graph, Xlator& group, const Gfid& gfid) {
@@ -138,16 +210,15 @@ Result<Json> heal_info(Graph& graph, std::string_view listed) {
   std::vector<std::vector<Result<BrickIndex>>> indices;
   std::size_t lists = 0;
   for (Xlator* group : groups) {
-    indices.push_back(parallel(group->children(), [&](Xlator* leaf) {
-      return read_brick_index(graph, *leaf, listed == "none");
-    }));
+    indices.push_back(read_indices(graph, *group, listed == "none"));
     for (const Result<BrickIndex>& index : indices.back())
       if (index && !index->gfids.empty()) ++lists;
   }
   const std::size_t room = listed_bytes_max / std::max<std::size_t>(lists, 1);
   Json answer = {{"groups", Json::array()}};
   for (std::size_t g = 0; g < groups.size(); ++g) {
-    const HealStates states = inspect_entries(graph, *groups[g], indices[g]);
+    HealStates states = inspect_entries(graph, *groups[g], indices[g]);
+    add_running_heal(graph, *groups[g], indices[g], states);
     Json bricks = Json::array();
     for (std::size_t i = 0; i < indices[g].size(); ++i) {
       const Result<BrickIndex>& index = indices[g][i];

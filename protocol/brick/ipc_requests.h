@@ -15,6 +15,7 @@
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
+#include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/delegation.h"
 #include "protocol/georep.h"
@@ -91,6 +92,7 @@ inline constexpr auto table = [] {
       {s3::status_ipc, "gateway status", own_process},
       {seal::set_ipc, "seal brick", trusted_client},
       {strays::set_aside_ipc, "set stray aside", any_client},  // every client heals names
+      {thin_arbiter_report::ipc, "report thin arbiter", any_client},
       {unsynced::query_ipc, "query unsynced changes", own_process},
       {unwritten::query_ipc, "query unwritten changes", own_process},
   });

@@ -1,5 +1,5 @@
-// The operations of the CLI protocol for the console, for mutes and for stopping a node. See
-// docs/internals/cli-protocol.md.
+// The operations of the CLI protocol for the console, for mutes, and for stopping or renaming a
+// node. See docs/internals/cli-protocol.md.
 #pragma once
 
 #include <string_view>
@@ -16,5 +16,6 @@ inline constexpr std::string_view health_history = "health-history";
 inline constexpr std::string_view health_mute = "health-mute";
 inline constexpr std::string_view health_unmute = "health-unmute";
 inline constexpr std::string_view peer_ok_to_stop = "peer-ok-to-stop";
+inline constexpr std::string_view peer_rename = "peer-rename";
 
 }  // namespace ashlar::cli_protocol::op

@@ -37,6 +37,12 @@ struct RecoveryRecord {
   std::uint32_t compared = 0;
   std::uint64_t seconds_left = 0;
 
+  /// Whether the process, which has ended, may have left changes that never reached the disk. One
+  /// that was merely killed leaves its changes in the page cache of the same mount.
+  bool has_lost_cache(const std::string& current_mount) const {
+    return !is_stopped && mount != current_mount;
+  }
+
   std::string encode() const {
     std::string text = fmt::format(
         "version {}\ncheckpoint {}\nunverified {:d}\ntoken {}\nstopped {:d}\nmount {}\n",

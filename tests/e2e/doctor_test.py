@@ -5,6 +5,7 @@ import shutil
 
 from lib.case import timeout
 from lib.certificates import Authority
+from lib.disks import DiskVolume
 from lib.pool import PoolVolume, kill_host, make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
@@ -27,7 +28,7 @@ def texts(node, topic, state="problem"):
 @timeout(240)
 def test_every_kind_of_trouble_is_named(box):
     nodes = make_pool(box, 3)
-    volume = PoolVolume.across(nodes, "replica", "3")
+    volume = PoolVolume.across(nodes, "replica", "3", kind="xfs")
     wait_for("the bricks", lambda: volume.online() == 3)
     wait_for("nothing to complain about", lambda: doctor(nodes[0])[0] == 0)
     topics = doctor(nodes[0])[1]
@@ -103,3 +104,11 @@ def test_a_daemon_that_is_down(box):
     assert "systemctl start glusterd" in ran.stdout
     status, found = doctor(node)
     assert status == 1 and list(found) == ["daemon"]
+
+
+def test_ext4_without_a_journal_is_named(box):
+    node = box.node()
+    sound = DiskVolume.on_disks(node, "single", "ext4", name="sound")
+    fragile = DiskVolume.on_disks(node, "single", "ext4-no-journal", name="fragile")
+    found = texts(node, "durability", "warning")
+    assert fragile.brick_name() in found and sound.brick_name() not in found, found

@@ -1,8 +1,24 @@
 """Server quorum: bricks end where too little of the pool can be reached, and come back."""
 
+import subprocess
+from pathlib import Path
+
 from lib.case import timeout
+from lib.lagging import cut_off
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.shell import wait_for
+
+HOLDER = """
+import fcntl, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+fcntl.lockf(fd, fcntl.LOCK_EX)
+os.unlink(sys.argv[1])
+print(0, flush=True)
+for line in sys.stdin.buffer:
+    os.write(fd, line)
+    os.fsync(fd)
+    print(len(os.pread(fd, 99, 0)), flush=True)
+"""
 
 
 def bricks_of(node, volume):
@@ -24,7 +40,7 @@ def test_a_node_that_is_cut_off_ends_its_bricks(box):
     mount = nodes[0].mount(nodes[0], "guarded")
     (mount / "before").write_text("before")
     nodes[2].run(["ip", "link", "set", "eth0", "down"])
-    wait_for("the end of its brick", lambda: counts(nodes, guarded) == [1, 1, 0])
+    wait_for("the end of its brick", lambda: counts(nodes, guarded) == [1, 1, 0], timeout_s=120)
     assert counts(nodes, free) == [1, 1, 1]
     refused = nodes[2].gluster("volume", "set", "guarded", "user.x", "1", check=False)
     assert refused.stderr == "volume set: failed: Quorum not met. Volume operation not allowed.\n", refused
@@ -60,3 +76,25 @@ def test_the_operator_sets_how_many_nodes_are_enough(box):
     assert counts(nodes, volume) == [0, 0, 0]
     nodes[0].gluster("volume", "set", "all", "cluster.server-quorum-ratio", "60%")
     wait_for("the bricks", lambda: counts(nodes, volume) == [1, 1, 0])
+
+
+@timeout(240)
+def test_a_short_outage_pauses_the_bricks_and_costs_no_file(box):
+    nodes = make_pool(box, 3)
+    node = nodes[2]
+    volume = PoolVolume.across([node])
+    volume.set("cluster.server-quorum-type", "server")
+    mount = node.mount(node, "vol")
+    pid = volume.brick_pid()
+    words = ["python3", "-c", HOLDER, mount / "scratch"]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as holder:
+        assert holder.stdout.readline() == b"0\n"
+        for size, restarts_glusterd in ((b"5\n", False), (b"10\n", True)):
+            with cut_off(node):
+                wait_for("the pause", lambda: "T (stopped)" in Path(f"/proc/{pid}/status").read_text())
+                holder.stdin.write(b"data\n")
+                if restarts_glusterd:
+                    node.kill_glusterd()
+                    node.start_glusterd()
+            assert holder.stdout.readline() == size
+    assert bricks_of(node, volume) == [pid]

@@ -178,6 +178,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "peer maintenance <HOSTNAME> {on|off}",
                                          "peer ok-to-stop <HOSTNAME> [wait <DURATION>]",
                                          "peer probe <HOSTNAME> token <TOKEN>",
+                                         "peer rename <HOSTNAME> <NEW-HOSTNAME>",
                                          "peer replace <HOSTNAME> [token <TOKEN>]",
                                          "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {

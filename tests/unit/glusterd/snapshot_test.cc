@@ -215,6 +215,9 @@ class MeteredDisk final : public FileOps {
   Result<Void> append_unsynced(const std::string&, std::string_view) override {
     return fail(Errno::io);
   }
+  Result<Void> truncate_file(const std::string& path, std::size_t bytes) override {
+    return disk_.truncate_file(path, bytes);
+  }
   Result<Void> rename(const std::string& from, const std::string& to) override {
     return --steps_left >= 0 ? disk_.rename(from, to) : fail(Errno::io);
   }

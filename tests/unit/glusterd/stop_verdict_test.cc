@@ -38,7 +38,7 @@ struct PoolToStop {
   /// The codes of the obstacles, separated by blanks.
   std::string obstacles() const {
     VolumeToCheck checked{volume};
-    if (needs_facts(volume, volume.bricks, members[0].uuid)) checked.sets[0] = facts;
+    if (needs_facts(checked, volume.bricks, members[0].uuid)) checked.sets[0] = facts;
     const nlohmann::json verdict = stop_verdict(members[0].uuid, members, {checked}, nullptr);
     std::string codes;
     for (const nlohmann::json& one : verdict["obstacles"])

@@ -36,6 +36,9 @@ class CrashingOps final : public FileOps {
   Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override {
     return append_file(path, bytes);
   }
+  Result<Void> truncate_file(const std::string& path, std::size_t bytes) override {
+    return step() ? disk_.truncate_file(path, bytes) : dead();
+  }
   Result<Void> rename(const std::string& from, const std::string& to) override {
     return step() ? disk_.rename(from, to) : dead();
   }

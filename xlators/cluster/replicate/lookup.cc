@@ -351,8 +351,12 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   }
   if (op.xdata.contains(cluster::settle_name_key)) TRY_VOID(check_no_return(group_, answers));
   if (op.loc.is_named() && !without_gfid(answers).empty()) {
-    if (heal_name_if_possible(call, op, answers) == Healed::split_brain)
-      return std::unexpected(name_in_split_brain(op.loc));
+    const Result<Healed> healed = heal_name_if_possible(call, op, answers);
+    if (healed == Healed::split_brain) return std::unexpected(name_in_split_brain(op.loc));
+    // Only distribute can choose a directory's gfid, and a rebalance would skip an absent name.
+    if (!healed && healed.error() == Errno::io && succeeded(answers).empty() &&
+        call.pid == pids::rebalance)
+      return raise(Errno::nodata, healed.error().detail);
     asked_at = replicas_.epoch();
     answers = send_lookup(call, op);
   }

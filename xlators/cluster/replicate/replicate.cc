@@ -122,6 +122,7 @@ void Replicate::notify(Xlator& from, const Event& event) {
 }
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
+  if (is_up && group_.thin_arbiter() != nullptr) group_.thin_arbiter()->child_connected(child);
   clean_.remove(child);
   group_.connected_at[child] = lane().now();
   lagging_.child_changed(child);

@@ -2,11 +2,13 @@
 #include "index.h"
 
 #include <fcntl.h>
+#include <sys/xattr.h>
 
 #include <algorithm>
 #include <limits>
 
 #include "protocol/bitrot.h"
+#include "protocol/cluster/heal_stamp.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/disperse_keys.h"
@@ -170,6 +172,37 @@ Result<Void> Index::make_directories() {
   }
   return Void{};
 }
+
+// --- The heal stamp -----------------------------------------------------------------------------
+
+/// The gfid differs for each process, so a stamp never recurs.
+std::string Index::current_heal_stamp() const {
+  return fmt::format("{}-{:016x}", gfids_.front().text(), created_by_heal_);
+}
+
+/// The stamp changes before heal gets the reply, and so before the parent leaves the indices.
+/// cost  0, or 1 syscall for heal
+template <class F>
+Result<typename F::Reply> Index::pass_creation(Call& call, F& op) {
+  Result<typename F::Reply> reply = next(call, op);
+  if (!reply || call.pid != pids::self_heal) return reply;
+  ++created_by_heal_;
+  const Errno stored = offload_brief([this, stamp = current_heal_stamp()] {
+    const std::string name(heal_stamp::key.text);
+    const int set = ::setxattr(store_.base().c_str(), name.c_str(), stamp.data(), stamp.size(), 0);
+    return set == 0 ? Errno::ok : last_errno();
+  });
+  if (stored != Errno::ok)
+    log_.warning(
+        "cannot set an xattr of {}: {}; check \"gluster volume heal VOLNAME info\" before you stop "
+        "or replace another brick",
+        store_.base(), describe(stored));
+  return reply;
+}
+
+Result<Mkdir::Reply> Index::fop(Call& call, Mkdir& op) { return pass_creation(call, op); }
+Result<Mknod::Reply> Index::fop(Call& call, Mknod& op) { return pass_creation(call, op); }
+Result<Symlink::Reply> Index::fop(Call& call, Symlink& op) { return pass_creation(call, op); }
 
 // --- xattrop ------------------------------------------------------------------------------------
 
@@ -478,8 +511,12 @@ Result<Fstat::Reply> Index::fop(Call& call, Fstat& op) { return next_with_link_c
 
 Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
   if (Recovery::is_query(op.name_)) return recovery_.answer(call, op);
-  if (!op.name_.starts_with(own_prefix)) return next(call, op);
   Getxattr::Reply reply;
+  if (op.name_ == heal_stamp::key.text) {
+    reply.dict.set_text(heal_stamp::key, current_heal_stamp());
+    return reply;
+  }
+  if (!op.name_.starts_with(own_prefix)) return next(call, op);
   for (std::size_t i = 0; i < index_kinds; ++i)
     if (op.name_ == index_keys::lists[i].text)
       reply.dict.set_bytes(index_keys::lists[i],

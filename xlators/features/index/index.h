@@ -71,6 +71,9 @@ class Index final : public Xlator {
   using Xlator::fop;
   Result<Xattrop::Reply> fop(Call& call, Xattrop& op) override;
   Result<Create::Reply> fop(Call& call, Create& op) override;
+  Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;
+  Result<Mknod::Reply> fop(Call& call, Mknod& op) override;
+  Result<Symlink::Reply> fop(Call& call, Symlink& op) override;
   Result<Inodelk::Reply> fop(Call& call, Inodelk& op) override;
   Result<Finodelk::Reply> fop(Call& call, Finodelk& op) override;
   Result<Put::Reply> fop(Call& call, Put& op) override;
@@ -115,6 +118,9 @@ class Index final : public Xlator {
   void flag_held_locks();
   template <class F>
   Result<XdataReply> pass_lock(Call& call, F& op, const InodePtr& inode);
+  template <class F>
+  Result<typename F::Reply> pass_creation(Call& call, F& op);
+  std::string current_heal_stamp() const;
   bool index_failed_create(const Call& caller, const Gfid& gfid);
   void index_before_unlock(const InodePtr& file, const Flock& range);
   void release_deferred(IndexedInode& state);
@@ -190,6 +196,7 @@ class Index final : public Xlator {
   std::array<std::uint64_t, 2> counts_{};  ///< Entries in `pending` and `dirty`.
   std::array<Nanos, 2> recount_after_{};   ///< For a long index.
   std::uint64_t changes_ = 0;  ///< Counts updates; one during a recount voids that recount.
+  std::uint64_t created_by_heal_ = 0;
 };
 
 }  // namespace ashlar

@@ -31,8 +31,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
                       : settings_.mount;
   const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
   record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
-  // A process that was merely killed leaves its changes in the page cache of the same mount.
-  const bool has_crashed = last && !last->is_stopped && last->mount != record_.mount;
+  const bool has_crashed = last && last->has_lost_cache(record_.mount);
   if (has_crashed)
     log_.warning(
         "the brick did not stop cleanly and its file system has been mounted again: changes that "

@@ -6,6 +6,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/retired_source.h"
 #include "protocol/cluster/seal.h"
+#include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/delegation.h"
@@ -199,6 +200,10 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     const ipc_requests::Row* request = ipc_requests::find(op.op);
     if (request && !may_send(session, call, request->sender))
       return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
+    if (op.op == thin_arbiter_report::ipc) {
+      session.lacks_thin_arbiter = op.xdata.get_int(thin_arbiter_report::is_reached) == 0;
+      return Ipc::Reply{};
+    }
     if (op.op == seal::set_ipc) return server.seal().set(server.lane());
     if (op.op == lag::check_ipc) return server.serve_check(call, op);
   }

@@ -7,6 +7,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/retired_source.h"
 #include "protocol/cluster/seal.h"
+#include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar::server {
@@ -380,6 +381,8 @@ std::vector<ConnectedClient> Server::connected_clients() const {
         client.fds.push_back({.number = signed_number, .pid = fd->pid(), .flags = fd->flags()});
     }
     if (session->is_reopening) client.calls.push_back({.fop = handshake_keys::reopening_call});
+    if (session->lacks_thin_arbiter)
+      client.calls.push_back({.fop = thin_arbiter_report::connecting_call});
     for (const CallInProgress* at = session->calls; at; at = at->next()) {
       const Call& call = at->call();
       client.calls.push_back(

@@ -75,7 +75,8 @@ struct Session final : Slot {
   std::string username, password;
   std::string process_name, version;
   std::int64_t op_version = 0;
-  bool is_reopening = false;  ///< See handshake_keys::reopens.
+  bool is_reopening = false;        ///< See handshake_keys::reopens.
+  bool lacks_thin_arbiter = false;  ///< See thin_arbiter_report::is_reached.
   bool is_trusted = false;
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.

@@ -166,7 +166,7 @@ Result<Place> NameLookup::look_with_fresh_layout(Call& call, const Loc& loc, con
 }
 
 /// Gives a gfid to objects that were created directly on a brick: the gfid that other subvolumes
-/// have for the name, or else the one that the caller offers.
+/// have for the name, or else the one that the caller offers. A rebalance draws one itself.
 /// Suspends; cost 1 round trip when there are any
 Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
                                Answers<Lookup>& answers) {
@@ -177,6 +177,10 @@ Result<Void> NameLookup::adopt(Call& call, const Loc& loc, const Dict& xdata,
   Gfid gfid = xdata.get_gfid(keys::gfid_req).value_or(Gfid::null());
   for (const auto& answer : answers)
     if (answer) gfid = answer->stat.gfid;
+  // The jobs of a rebalance could give different gfids to the copies on several subvolumes.
+  if (gfid.is_null() && options_.rebalance_cmd != 0 &&
+      std::ranges::count_if(answers, lacks_gfid) == 1)
+    gfid = lane().new_gfid();
   if (gfid.is_null()) return Void{};
   Dict keyed = with_own_keys(xdata);
   keyed.set_gfid(keys::gfid_req, gfid);

@@ -238,7 +238,11 @@ bool Rebalance::fill_attributes(Child child, Directory& directory, DirEntry& ent
   Call call = call_;
   Lookup look{.loc = Loc::of(directory.inode, entry.name), .xdata = with_own_keys({})};
   destinations_.add_keys(look.xdata);
+  Lookup again = look;
   Result<Lookup::Reply> found = at(child, call, look);
+  // An object that was put directly on a brick gets its gfid from a lookup on all subvolumes.
+  if (!found && found.error() == Errno::nodata && lookup_.find(call, look.loc, {}))
+    found = at(child, call, again);
   if (found) {
     entry.stat = found->stat;
     entry.dict = std::move(found->xdata);

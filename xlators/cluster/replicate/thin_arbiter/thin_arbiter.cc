@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "core/reached.h"
+#include "protocol/cluster/thin_arbiter_report.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -44,6 +45,25 @@ ThinArbiter::ThinArbiter(ChildGroup& group, Xlator& link, std::string file_name,
 
 void ThinArbiter::start(Nursery& nursery) {
   nursery.spawn([this] { serve(); });
+  if (is_daemon_) return;  // glusterd asks the daemon itself
+  for (const std::size_t child : group_.all())
+    nursery.spawn([this, child] { keep_informed(child); });
+}
+
+void ThinArbiter::child_connected(std::size_t child) {
+  uninformed_.add(child);
+  changed_.notify_all();
+}
+
+void ThinArbiter::keep_informed(std::size_t child) {
+  while (changed_.wait_until([&] { return uninformed_.contains(child); }) != Wake::canceled) {
+    uninformed_.remove(child);
+    Call call{.pid = pids::translator};
+    Ipc report{.op = thin_arbiter_report::ipc};
+    report.xdata.set_int(thin_arbiter_report::is_reached, is_up_ ? 1 : 0);
+    // A brick of an earlier release refuses the report. One that is down gets it when it returns.
+    (void)group_[child].xlator->fop(call, report);
+  }
 }
 
 bool ThinArbiter::handle(const Xlator& from, const Event& event) {
@@ -57,6 +77,7 @@ bool ThinArbiter::handle(const Xlator& from, const Event& event) {
     if (!is_up && (is_up_ || !has_reported_))
       group_.log().warning(
           "the thin arbiter cannot be reached; until it returns, both bricks are needed");
+    if (is_up != is_up_) uninformed_ |= group_.up();
     is_up_ = is_up;
     has_reported_ = must_release_ = true;
     ++session_;

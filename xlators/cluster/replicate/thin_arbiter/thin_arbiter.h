@@ -33,6 +33,8 @@ class ThinArbiter {
   void start(Nursery& nursery);
   /// Handles the events of the connection to the thin arbiter. Returns false for those of others.
   bool handle(const Xlator& from, const Event& event);
+  /// Tells a child that has just connected whether this process reaches the thin arbiter.
+  void child_connected(std::size_t child);
 
   bool is_up() const { return is_up_; }
   /// The child that was stale when the record was last read, or none.
@@ -61,6 +63,7 @@ class ThinArbiter {
   void await_vote(std::size_t child);
   Result<Void> check_not_new(std::size_t child);
   void serve();
+  void keep_informed(std::size_t child);
   void wait_for_next_round(Nanos timeout);
   Result<Void> consult(std::optional<std::size_t> wanted);
   Result<Witness> record_as_stale(std::size_t child);
@@ -82,6 +85,7 @@ class ThinArbiter {
   bool is_up_ = false;
   bool has_reported_ = false;
   std::uint32_t session_ = 0;  ///< Grows with each connect and disconnect.
+  ChildSet uninformed_;        ///< The children that have not been told the current `is_up_`.
 
   ChildSet stale_;
   bool is_locked_ = false;     ///< This process holds `own_lock_`.

@@ -1,0 +1,118 @@
+// Lists the directories of new bricks, and applies the rules for each kind of set.
+#include "glusterd/commands/checks/existing_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "core/name_text.h"
+#include "glusterd/state/json_text.h"
+#include "volfiles/graph_builder.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+/// The answers to copy_question::contents for the new bricks, by brick_name().
+using NewDirectories = std::map<std::string, Json>;
+
+std::unexpected<CommandError> refuse_files(const Brick& brick, std::string_view reason) {
+  return refuse(
+      fmt::format("the directory of brick {} is not empty, and {}. Give an empty directory, and "
+                  "then copy the files to a mount of the volume",
+                  brick_name(brick), reason));
+}
+
+/// Suspends.
+Outcome<Json> ask_for_contents(Bricks& bricks, const Brick& brick, Json args = Json::object()) {
+  args["question"] = copy_question::contents;
+  Json answer = bricks.read_copy(brick, args);
+  if (state_in(answer) != CopyState::unreachable && !answer.contains("failure")) return answer;
+  return refuse(fmt::format("cannot list the directory of brick {}: {}", brick_name(brick),
+                            answer.value("failure", "its node does not answer")));
+}
+
+/// Returns the brick of the set whose files are to be taken in, or null if there is none.
+Outcome<const Brick*> find_brick_with_files(const Volume& volume, std::span<const Brick> set,
+                                            const NewDirectories& directories) {
+  const auto is_new = [&](const Brick& brick) { return directories.contains(brick_name(brick)); };
+  const Brick* source = nullptr;
+  for (const Brick& brick : set) {
+    if (!is_new(brick)) continue;
+    const Json& contents = directories.at(brick_name(brick));
+    const bool was_brick = flag_in(contents, "has_gfids");
+    if (list_in(contents, "names").empty() ||
+        (was_brick && text_in(contents, "volume_id") == volume.id.text()))
+      continue;
+    if (!std::ranges::all_of(set, is_new))
+      return refuse_files(brick, "self-heal would replace its files with those of the volume");
+    if (was_brick) continue;  // a volume is put together from the bricks of a former one
+    if (geometry_of(volume, brick).type == VolumeType::disperse || volume.stripe > 1)
+      return refuse_files(brick, "a brick of this volume type stores only parts of files");
+    if (is_arbiter(volume, brick)) return refuse_files(brick, "an arbiter stores no data");
+    source = &brick;
+  }
+  if (source == nullptr) return source;
+  for (const Brick& brick : set)
+    if (&brick != source && !list_in(directories.at(brick_name(brick)), "names").empty())
+      return refuse_files(brick, fmt::format("its replica {} has files too, which may differ",
+                                             brick_name(*source)));
+  return source;
+}
+
+/// Two subvolumes must not have different files under one name. Suspends.
+Outcome<Void> check_names_are_free(Bricks& bricks, const Volume& volume, const Brick& source,
+                                   const std::vector<Json>& names) {
+  if (brick_sets(volume).size() == 1) return Void{};
+  if (names.size() == copy_question::contents_page)
+    return refuse_files(
+        source, "it has too many entries to compare, unless you move them into one subdirectory");
+  const auto compare = [&](const Brick& other) -> Outcome<Void> {
+    if (brick_name(other) == brick_name(source)) return Void{};
+    TRY(const Json contents, ask_for_contents(bricks, other, {{"among", names}}));
+    if (!contents.contains("names"))
+      return refuse_files(source,
+                          fmt::format("{} must be upgraded to compare its names", other.host));
+    for (const Json& name : list_in(contents, "names"))
+      if (name.is_string())
+        return refuse_files(source, fmt::format("{} has its entry {} too", brick_name(other),
+                                                name_text::for_terminal(name.get<std::string>())));
+    return Void{};
+  };
+  for (const Outcome<Void>& compared : parallel(volume.bricks, compare)) TRY_VOID(compared);
+  return Void{};
+}
+
+}  // namespace
+
+Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
+                                         const std::vector<Brick>& fresh) {
+  NewDirectories directories;
+  const auto list = [&](const Brick& brick) -> Outcome<Void> {
+    TRY(Json contents, ask_for_contents(bricks, brick));
+    directories.emplace(brick_name(brick), std::move(contents));
+    return Void{};
+  };
+  for (const Outcome<Void>& listed : parallel(fresh, list)) TRY_VOID(listed);
+  FileImport files;
+  const std::vector<std::span<const Brick>> sets = brick_sets(volume);
+  for (const std::span<const Brick> set : sets) {
+    TRY(const Brick* source, find_brick_with_files(volume, set, directories));
+    if (source == nullptr) continue;
+    TRY_VOID(check_names_are_free(bricks, volume, *source,
+                                  list_in(directories.at(brick_name(*source)), "names")));
+    for (const Brick& brick : set)
+      if (&brick != source) files.empty_replicas.push_back(brick);
+    files.warning = fmt::format(
+        "{} is not empty. To make its files part of the volume, run {} before clients write to it",
+        brick_name(*source),
+        sets.size() > 1 ? fmt::format("'gluster volume rebalance {} start'", volume.name)
+                        : "'ls -lAR' on a mount");
+  }
+  return files;
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,27 @@
+// Decides whether a volume can take in the files that the directories of its new bricks contain.
+// See docs/guide/bricks.md.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "glusterd/services/bricks.h"
+
+namespace ashlar::glusterd {
+
+/// What a command must do so that the files become part of the volume.
+struct FileImport {
+  /// The empty replicas of the sets in which another brick has files. They must be blamed.
+  std::vector<Brick> empty_replicas;
+  std::string warning;  ///< What remains for the administrator to do; empty if there are no files.
+};
+
+/// Every command that creates a brick calls this before it claims the directory. A node of a
+/// release before 0.4.0 does not report the contents of its directories. Suspends.
+/// volume  the volume after the change
+/// fresh   its new bricks
+/// errors  a directory has files that heal would remove, or that clients could not read
+Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
+                                         const std::vector<Brick>& fresh);
+
+}  // namespace ashlar::glusterd

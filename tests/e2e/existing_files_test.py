@@ -1,0 +1,103 @@
+"""A directory with files becomes a brick only if the volume takes the files in."""
+
+import shutil
+import time
+
+from e2e.good_copies_test import refusal
+from e2e.last_copy_test import heal
+from lib.disks import FORMS
+from lib.kinds import create, for_kinds
+from lib.pool import PoolVolume, make_pool
+from lib.pool_faults import health
+from lib.rebalance import wait_until_done
+from lib.shell import run, wait_for
+from lib.volume import Volume
+
+FILES = [f"{directory}{number}" for directory in ("", "docs/", "docs/old/") for number in range(12)]
+
+
+def directory_with_files(box):
+    path = box.new_store(kind="dir") / "brick"
+    (path / "docs/old").mkdir(parents=True)
+    for name in FILES:
+        (path / name).write_text(name)
+    (path / "docs/link").symlink_to("0")
+    time.sleep(1.1)  # a younger object without a gfid counts as being created
+    return path
+
+
+def assert_has_files(path):
+    assert [(path / name).read_text() for name in FILES] == FILES
+    assert (path / "docs/link").read_text() == "docs/0"
+
+
+def new_directories(box, count):
+    """The last one has files."""
+    return [box.new_store(kind="dir") / "brick" for _ in range(count - 1)] + [directory_with_files(box)]
+
+
+@for_kinds("single", "replica2")
+def a_rebalance_takes_in_the_files_of_a_new_subvolume(box, kind):
+    node = box.node()
+    form, count = FORMS[kind]
+    volume = PoolVolume.across([node] * count, *form)
+    paths = new_directories(box, count)
+    added = node.gluster("volume", "add-brick", "vol", *(f"{node.address}:{path}" for path in paths), "force")
+    node.gluster("volume", "rebalance", "vol", "start", "force")
+    done = wait_until_done(volume, "rebalance", "vol")
+    assert (done["statusStr"], done["failures"]) == ("completed", "0") and int(done["files"]) > 0, done
+    assert "rebalance vol start" in added.stdout + added.stderr
+    assert_has_files(node.mount(node, "vol").path)
+
+
+@for_kinds("single", "distribute", "replica3")
+def a_new_volume_takes_in_the_files_of_its_last_brick(box, kind):
+    node = box.node()
+    form, count = FORMS[kind]
+    volume = Volume(node, "vol", *new_directories(box, count))
+    node.gluster("volume", "create", "vol", *form, *map(volume.brick_name, range(count)), "force")
+    volume.start()
+    if kind == "distribute":
+        node.gluster("volume", "rebalance", "vol", "start")
+        assert wait_until_done(volume, "rebalance", "vol")["failures"] == "0"
+    mount = node.mount(node, "vol")
+    run(["ls", "-lAR", mount.path])
+    if kind == "replica3":
+        heal(volume)
+        assert_has_files(volume.brick)
+    assert_has_files(mount.path)
+
+
+def test_files_that_cannot_be_taken_in_are_refused_and_kept(box):
+    first, second = make_pool(box, 2)
+    plain = PoolVolume.across([first], name="plain")
+    pair = PoolVolume.across([first, first], "replica", "2", name="pair")
+    (first.mount(first, "plain") / "docs").mkdir()
+    path = directory_with_files(box)
+    full, other = f"{second.address}:{path}", f"{first.address}:{directory_with_files(box)}"
+    empty = [f"{plain.brick_name()}{number}" for number in range(2)]
+    for words in (("add-brick", "plain", "replica", "2", full), ("add-brick", "plain", full),
+                  ("add-brick", "pair", "replica", "3", "arbiter", "1", full),
+                  ("replace-brick", "pair", pair.brick_name(), full, "commit"),
+                  ("create", "new", "disperse", "3", *empty, full), ("create", "new", "stripe", "2", empty[0], full),
+                  ("create", "new", "replica", "3", "arbiter", "1", *empty, full),
+                  ("create", "new", "replica", "2", other, full), ("create", "new", other, full)):
+        assert "is not empty" in refusal(first, "volume", *words, "force"), words
+    assert_has_files(path)
+    shutil.rmtree(path)
+    (path / "lost+found").mkdir(parents=True)
+    first.gluster("volume", "add-brick", "plain", "replica", "2", full, "force")
+
+
+def test_health_reports_files_that_heal_has_moved_aside(box):
+    node = box.node()
+    volume = create(node, "replica3")
+    mount = node.mount(node, "vol")
+    volume.kill_brick()
+    (mount / "file").write_text("of the volume")
+    (volume.brick / "file").write_text("put there by hand")
+    time.sleep(1.1)  # a younger object without a gfid counts as being created
+    volume.start("force")
+    wait_for("the report", lambda: "files-set-aside" in str(health(node)[1]), poll_s=1)
+    shutil.rmtree(volume.brick / ".glusterfs/lost+found")
+    wait_for("its end", lambda: "files-set-aside" not in str(health(node)[1]), poll_s=1)
