@@ -104,9 +104,11 @@ executable('glusterd', 'main.cc', dependencies: glusterd_daemon_dep, cpp_args: p
   install: true, install_dir: get_option('sbindir'),
   install_rpath: get_option('prefix') / get_option('libdir'))
 
-configure_file(input: 'systemd/glusterd.service.in', output: 'glusterd.service',
-  configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir')},
-  install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
+foreach unit : ['glusterd.service', 'gluster-ta-volume.service']
+  configure_file(input: 'systemd' / unit + '.in', output: unit,
+    configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir')},
+    install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
+endforeach
 libexec_dir = get_option('prefix') / get_option('libexecdir') / 'ashlar'
 configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.service',
   configuration: {'LIBEXEC_DIR': libexec_dir},

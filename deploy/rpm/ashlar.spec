@@ -134,10 +134,10 @@ install -m 644 ARCHITECTURE.md CONTRIBUTING.md NEWS.md README.md SECURITY.md %{b
 mkdir -p %{buildroot}%{_localstatedir}/log/glusterfs %{buildroot}%{_sysconfdir}/glusterfs
 
 %post server
-%systemd_post glusterd.service glusterfsd.service
+%systemd_post glusterd.service glusterfsd.service gluster-ta-volume.service
 
 %preun server
-%systemd_preun glusterd.service glusterfsd.service
+%systemd_preun glusterd.service glusterfsd.service gluster-ta-volume.service
 
 # A restart of glusterfsd.service would stop the bricks, so an upgrade restarts only glusterd.
 %postun server
@@ -185,6 +185,7 @@ mkdir -p %{buildroot}%{_localstatedir}/log/glusterfs %{buildroot}%{_sysconfdir}/
 %{_datadir}/bash-completion/completions/gluster
 %{_datadir}/bash-completion/completions/gluster-eventsapi
 %{_prefix}/lib/firewalld/services/glusterfs.xml
+%{_prefix}/lib/systemd/system/gluster-ta-volume.service
 %{_prefix}/lib/systemd/system/glusterd.service
 %{_prefix}/lib/systemd/system/glusterfsd.service
 %{_mandir}/man8/gf_attach.8*
