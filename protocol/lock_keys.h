@@ -34,17 +34,17 @@ inline constexpr KeyName claimant{"ashlar.lk.claimant"};
 /// connection. The request that reclaims the lock repeats it.
 inline constexpr KeyName receipt{"ashlar.lk.receipt"};
 
-/// In a request for a new lock, with the value 1: a set may ask all its bricks at once, and each
-/// brick checks the mode and may offer a delegation. A translator removes the key to forbid that.
+/// In a request for a new lock, with the value 1: each brick checks the mode and may offer a
+/// delegation. A translator removes the key to forbid that.
 inline constexpr KeyName shortcuts{"ashlar.lk.shortcuts"};
 
 /// In the reply to a request with `shortcuts`, with the value 1: after the grant, the file had no
 /// sticky bit, so it had not migrated. A set returns the key only if that is certain.
 inline constexpr KeyName not_sticky{"ashlar.lk.not-sticky"};
 
-/// In a request for a lock, within the client: the sender may undo the grant with an unlock.
-/// protocol/client fails the request with EBUSY if the owner has a lock in the range already.
-inline constexpr KeyName tentative{"ashlar.lk.tentative"};
+/// In the FGETXATTR that interrupts a waiting request, with the value 1: it applies only to
+/// requests with the caller's lk-owner, even if this brick has none.
+inline constexpr KeyName same_owner{"ashlar.lk.same-owner"};
 
 /// What EAGAIN means in the reply to a request with keys::lock_reclaim.
 inline constexpr std::string_view reclaim_refusal =

@@ -33,11 +33,12 @@ class HeldLocks {
   /// Whether `matches(held)` is true of a lock that overlaps the range.
   template <class Predicate>
   bool has_overlapping(const Flock& range, Predicate matches) const {
-    const Range wanted = range_of(range);
-    return std::ranges::any_of(held_, [&](const Held& held) {
-      const Range own = range_of(held.range);
-      return own.first <= wanted.last && wanted.first <= own.last && matches(held);
-    });
+    return std::ranges::any_of(
+        held_, [&](const Held& held) { return overlap(held.range, range) && matches(held); });
+  }
+  static bool overlap(const Flock& one, const Flock& other) {
+    const Range a = range_of(one), b = range_of(other);
+    return a.first <= b.last && b.first <= a.last;
   }
   void add_to(lock_delegation::Digest& digest) const {
     for (const Held& held : held_) {

@@ -3,6 +3,7 @@
 import errno
 import fcntl
 import os
+import re
 import signal
 import struct
 import subprocess
@@ -185,7 +186,7 @@ def test_a_waiting_client_does_not_take_a_lock_through_a_new_brick(box):
     wait_for("the heal", (volume.bricks[0] / "flock").exists)
     waiter.stdin.close()
     time.sleep(0.5)
-    # The waiter gets the new brick's lock and waits on the next brick, unless the holder's retry comes first.
+    # The new brick grants the lock, so the waiter waits on the next brick, unless the holder's retry comes first.
     wait_for("the waiting request",
              lambda: any("(BLOCKED)" in volume.statedump(volume.brick_pid(index)) for index in (1, 0)), poll_s=1.5)
     holders.switch_graphs()
@@ -213,3 +214,41 @@ def a_lock_that_was_released_while_a_brick_was_down_stays_released(box, kind):
             assert is_granted(WAYS["fcntl"], file), name
     for fd in unlocked, closed:
         os.close(fd)
+
+
+def wait_until_bricks_have_locks(volume):
+    def count(index):
+        time.sleep(1)  # two statedumps within a second would have the same name
+        return len(re.findall(r"posixlk\S*\(ACTIVE\)", volume.statedump(volume.brick_pid(index))))
+
+    for index in range(len(volume.bricks)):
+        wait_for(f"all locks on brick {index}", lambda index=index: count(index) == len(WAYS) + 1)
+
+
+@for_kinds("arbiter", "disperse")
+def holders_and_a_waiter_outlast_the_restart_of_each_brick(box, kind):
+    holders = Holders(box, kind)
+    volume = holders.volume
+    waiter = volume.node.start(["flock", holders.rival / "flock", "true"])
+    for index, signum in enumerate((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM)):
+        volume.kill_brick(signum, index)
+        volume.start("force")
+        wait_until_bricks_have_locks(volume)
+        for mount in holders.mount, holders.rival:
+            volume.wait_for_bricks(mount, len(volume.bricks))
+    holders.assert_held()
+    assert waiter.poll() is None
+    os.close(holders.fds["flock"])
+    assert waiter.wait(60) == 0
+
+
+@for_kinds("single", "replica2")
+def added_replicas_get_the_locks(box, kind):
+    holders = Holders(box, kind)
+    volume = holders.volume
+    added = range(len(volume.bricks), 3)
+    volume.bricks += [volume.brick.parent / f"new{index}" for index in added]
+    holders.switch_graphs(lambda: volume.node.gluster("volume", "add-brick", volume.name, "replica", "3",
+                                                      *map(volume.brick_name, added), "force"))
+    wait_until_bricks_have_locks(volume)
+    holders.assert_held()

@@ -11,7 +11,7 @@ sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.
   'thin_arbiter.cc',
   cpp_args: '-Wno-shadow', override_options: simulated, dependencies: volfile_source_dep)
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'durability_history.cc', 'faults.cc', 'lister.cc', 'old_files.cc',
-  'lock_model.cc', 'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
+  'lock_model.cc', 'lock_users.cc', 'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
   'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
   'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc',
   '../../xlators/performance/write-behind/write_queue.cc',

@@ -12,6 +12,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/idle_writer.h"
 #include "tests/sim/lister.h"
+#include "tests/sim/lock_users.h"
 #include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/quota_audit.h"
@@ -46,6 +47,7 @@ class ModelHistory {
     if (shape_.grows) lister_.prepare();
     if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
       old_files_ = lose_changes_of_old_files(cluster_);
+    old_files_.merge(perhaps_lock_through_failures(cluster_));
     Nursery recounts;
     if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });

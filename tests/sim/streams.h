@@ -36,6 +36,7 @@ class Streams {
   RandomStream checks = source_.fork();     ///< When the volume check runs, and when it is killed.
   RandomStream swarm = source_.fork();      ///< Which kinds of operations and faults there are.
   RandomStream races = source_.fork();  ///< The operations of racing applications and the lister.
+  RandomStream locks = source_.fork();  ///< The phase of lock_users.h.
 };
 
 }  // namespace ashlar::sim

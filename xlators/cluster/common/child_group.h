@@ -24,6 +24,16 @@ namespace ashlar::cluster {
 /// A connection number for each child. A lock is valid only on the connection that took it.
 using Sessions = std::array<std::uint32_t, children_max>;
 
+/// The POSIX locks of an fd, as its reads and writes see them. SetLocks implements it.
+class FdLocks {
+ public:
+  virtual ~FdLocks() = default;
+  /// Whether the locks, if there are any, are known to exclude other clients. Does not suspend.
+  virtual bool are_certain() const = 0;
+  /// Returns whether the fd may be used. Suspends to recover the locks unless they are certain.
+  virtual bool confirm() = 0;
+};
+
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
 /// file is not open.
 struct OpenFd final : Slot {
@@ -37,10 +47,8 @@ struct OpenFd final : Slot {
   std::int32_t flags = 0;              ///< The flags with which the children open the file.
   /// How many of the inode's failed syncs this fd has reported, or need not report.
   std::uint32_t sync_errors_seen = 0;
-  /// Set while the fd has POSIX locks that some children lack, or under client.strict-locks.
-  /// Returns the children that still have them; none if those are too few to exclude other clients.
-  std::function<ChildSet()> lock_holders;
-  bool has_locks = false;  ///< For stripe: the fd may hold POSIX locks on the first child.
+  std::unique_ptr<FdLocks> locks;  ///< Null until SetLocks gets a request for a lock.
+  bool has_locks = false;          ///< For stripe: the fd may hold POSIX locks on the first child.
   /// A directory entry that was returned, kept for resuming the listing on another child.
   struct ListedEntry {
     std::uint64_t offset;  ///< The offset after the entry; offsets differ between children.
@@ -143,7 +151,7 @@ class ChildGroup {
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
   }
-  /// Passes an unlock or a flush to the children that are down, which would otherwise reclaim the
+  /// Passes a flush to the children that are down, which would otherwise reclaim the
   /// released locks when they reconnect. May suspend.
   template <class F>
   void release_on_down_children(Call& call, F op) {
@@ -231,9 +239,10 @@ class ChildGroup {
   }
 
   OpenFd* open_fd(Fd& fd) const { return fd.slots().get<OpenFd>(index()); }
+  /// May suspend after a change of the connections.
   bool has_lost_locks(Fd& fd) const {
     const OpenFd* open = open_fd(fd);
-    return open && open->lock_holders && open->lock_holders().empty();
+    return open && open->locks && !open->locks->confirm();
   }
   /// Whether the fd has lost a POSIX lock, going by the children's answers to a request through it.
   /// Another client can hold the lock only if most of the children have lost it.
@@ -248,10 +257,10 @@ class ChildGroup {
   Result<FdPtr> open_on(std::size_t child, Fd& fd);
   /// The child's own fd if data may be read through it right now, and otherwise null.
   FdPtr opened_fd(std::size_t child, const FdPtr& fd) const {
-    if (!children_[child].is_up || has_lost_locks(*fd)) return {};
+    if (!children_[child].is_up) return {};
     if (fd->is_anonymous()) return fd;
     const OpenFd* open = open_fd(*fd);
-    return open ? open->fds[child] : FdPtr();
+    return open && (!open->locks || open->locks->are_certain()) ? open->fds[child] : FdPtr();
   }
   /// Creates the group's fd on top of the children's fds.
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,

@@ -61,6 +61,7 @@ void Disperse::notify(Xlator& from, const Event& event) {
 void Disperse::child_changed(std::size_t child, bool) {
   locks_.close_all();
   lagging_.child_changed(child);
+  posix_locks_.child_changed();
   children_event_.update(*this, group_.is_enough(group_.up()));
 }
 

@@ -6,6 +6,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/lagging_children.h"
+#include "xlators/cluster/common/lock/set_locks.h"
 #include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/group_commit.h"
@@ -230,6 +231,11 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
                       Read op) { return group_.wind_opened(child, call, op); },
        .report_damage = [this](std::size_t child, const Call&,
                                const InodePtr& file) { report_unreadable(child, file); }}};
+  SetLocks posix_locks_{
+      group_,
+      nursery_,
+      {.is_enough = [this](ChildSet children, Inode&) { return group_.is_enough(children); },
+       .is_quorum = [this](ChildSet children, Inode&) { return group_.is_enough(children); }}};
   cluster::PartialOpens partial_opens_{group_, nursery_};
   LaggingChildren lagging_{
       group_,

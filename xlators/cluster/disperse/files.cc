@@ -125,7 +125,7 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
     TRY_VOID(current->store_size());
     current->file_flushed(lane().now());
   }
-  group_.release_on_down_children(call, op);
+  const auto turn = posix_locks_.begin_flush(call, op);
   Result<Flush::Reply> reply = on_open_children(call, op);  // releases the POSIX locks in any case
   TRY_VOID(synced);
   return reply;

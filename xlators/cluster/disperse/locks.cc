@@ -27,7 +27,7 @@ Result<Fentrylk::Reply> Disperse::fop(Call& call, Fentrylk& op) { return pass_lo
 Result<Lk::Reply> Disperse::fop(Call& call, Lk& op) {
   if (op.xdata.get_int(ashlar::keys::lock_mode).value_or(0) != 0)
     return raise(Errno::opnotsupp, "dispersed volumes have no mandatory locks");
-  return pass_lock(call, op);
+  return posix_locks_.serve(call, op);
 }
 Result<Lease::Reply> Disperse::fop(Call& call, Lease& op) { return pass_lock(call, op); }
 

@@ -126,8 +126,7 @@ Result<Flush::Reply> Replicate::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr keep = op.fd;
   locks_.file_flushed(*op.fd->inode());
-  partial_locks_.release(call, *keep);
-  group_.release_on_down_children(call, op);
+  const auto turn = posix_locks_.begin_flush(call, op);
   Answers<Flush> answers = group_.wind_all(group_.up(), call, op);
   const ChildSet done = succeeded(answers);
   if (!replicas_.has_quorum(call, keep->inode(), done, failed(answers)))

@@ -16,13 +16,30 @@ Result<typename F::Reply> Replicate::pass_lock(Call& call, F& op) {
   });
 }
 
+SetLocks::Rules Replicate::posix_lock_rules() {
+  const auto is_enough = [this](ChildSet children, Inode& file) {
+    return group_.is_sole_holder(children, file) || group_.is_enough_to_lock(children);
+  };
+  const auto is_quorum = [this](ChildSet children, Inode& file) {
+    if (!group_.thin_arbiter()) return group_.quorum().is_met(children);
+    return children == group_.all() || group_.is_sole_holder(children, file);
+  };
+  const auto term = [this] {
+    return group_.thin_arbiter() ? std::optional(group_.thin_arbiter()->term()) : std::nullopt;
+  };
+  return {.is_enough = is_enough,
+          .is_quorum = is_quorum,
+          .term = term,
+          .seek_vote = [this](ChildSet child) { return group_.seek_quorum(child); }};
+}
+
 Result<Inodelk::Reply> Replicate::fop(Call& call, Inodelk& op) { return pass_lock(call, op); }
 Result<Finodelk::Reply> Replicate::fop(Call& call, Finodelk& op) { return pass_lock(call, op); }
 Result<Entrylk::Reply> Replicate::fop(Call& call, Entrylk& op) { return pass_lock(call, op); }
 Result<Fentrylk::Reply> Replicate::fop(Call& call, Fentrylk& op) { return pass_lock(call, op); }
 /// A new POSIX lock invalidates the cached good replicas. The holder thus reads what the previous
 /// holder wrote, even if that client could not reach every brick.
-/// cost  as cluster::pass_lock; the next read of the file 1 round trip more
+/// cost  as SetLocks::serve; the next read of the file 1 round trip more
 Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   const InodePtr inode = op.fd ? op.fd->inode() : InodePtr();
   if (!mandatory_.is_on() && op.xdata.get_int(keys::lock_mode).value_or(0) != 0)
@@ -30,12 +47,8 @@ Result<Lk::Reply> Replicate::fop(Call& call, Lk& op) {
   if (group_.thin_arbiter() || mandatory_.is_on()) op.xdata.erase(lock_keys::shortcuts);
   // This finds out whether the file has a sole holder. The lock reports any failure itself.
   if (inode && group_.thin_arbiter()) (void)replicas_.readable(call, inode);
-  const auto send = [&] {
-    return mandatory_.applies_to(op) ? mandatory_.lock(call, op) : pass_lock(call, op);
-  };
-  const auto alone = [this] { return group_.thin_arbiter()->vote().leader; };
   Result<Lk::Reply> reply =
-      group_.thin_arbiter() ? partial_locks_.pass(call, op, send, alone) : send();
+      mandatory_.applies_to(op) ? mandatory_.lock(call, op) : posix_locks_.serve(call, op);
   const bool is_lock = op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock;
   if (!reply || !inode || !is_lock) return reply;
   Nanos& locked_at = replicas_.state(*inode).posix_locked_at;

@@ -22,7 +22,7 @@ Result<Lk::Reply> MandatoryLocks::lock(Call& call, const Lk& op) {
   if (op.cmd == LockCmd::setlkw) at_once.cmd = LockCmd::setlk;
   Lk::Reply reply;
   TRY_VOID(under_guard(op.fd, Flock::write, op.cmd == LockCmd::setlkw, [&]() -> Result<Void> {
-    TRY(reply, pass_lock(group_, call, at_once, std::bind_front(&MandatoryLocks::is_quorum, this)));
+    TRY(reply, locks_.serve(call, at_once));
     return Void{};
   }));
   return reply;

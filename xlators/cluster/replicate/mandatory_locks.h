@@ -7,6 +7,7 @@
 #include <functional>
 #include <limits>
 
+#include "xlators/cluster/common/lock/set_locks.h"
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {
@@ -23,14 +24,14 @@ concept BlockedByLocks = AnyOf<F, Read, Write, Truncate, Ftruncate, Discard, Zer
 /// mandatory lock holds it exclusively. Nobody waits for a POSIX lock while holding it.
 class MandatoryLocks {
  public:
-  explicit MandatoryLocks(Group& group) : group_(group) {}
+  MandatoryLocks(Group& group, SetLocks& locks) : group_(group), locks_(locks) {}
 
   /// Whether the volume has mandatory locks.
   bool is_on() const { return is_forced() || group_.options().mandatory_locking == "optimal"; }
   /// Whether the request asks for a mandatory lock.
   bool applies_to(const Lk& op) const;
   /// Takes a mandatory lock. A blocking request polls. Suspends.
-  /// cost  2 round trips, and 1 for each child
+  /// cost  3 round trips
   Result<Lk::Reply> lock(Call& call, const Lk& op);
 
   /// Returns `serve()` once the locks admit the fop. Suspends.
@@ -68,6 +69,7 @@ class MandatoryLocks {
   Result<Void> under_guard(const FdPtr& fd, Flock::Type type, bool waits, const Attempt& attempt);
 
   Group& group_;
+  SetLocks& locks_;
 };
 
 }  // namespace ashlar::replicate

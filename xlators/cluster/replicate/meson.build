@@ -11,7 +11,7 @@ replicate_sources = files(
   'transaction/copy_range.cc',
   'recheck.cc',
   'heal/settle.cc',
-  'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/partial_locks.cc', 'thin_arbiter/thin_arbiter.cc',
+  'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/thin_arbiter.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,

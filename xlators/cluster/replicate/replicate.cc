@@ -125,6 +125,7 @@ void Replicate::child_changed(std::size_t child, bool is_up) {
   clean_.remove(child);
   group_.connected_at[child] = lane().now();
   lagging_.child_changed(child);
+  posix_locks_.child_changed();
   replicas_.outdate_hints();
   quorum_event_.update(*this, group_.may_get_quorum(group_.up()));
   children_event_.update(*this, !group_.up().empty());

@@ -9,11 +9,11 @@
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/common/lagging_children.h"
+#include "xlators/cluster/common/lock/set_locks.h"
 #include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
-#include "xlators/cluster/replicate/thin_arbiter/partial_locks.h"
 
 namespace ashlar::replicate {
 
@@ -48,8 +48,6 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   /// cost  changes: see Transaction · reads: see read()
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (FdFop<F>)
-      if (op.fd && group_.thin_arbiter()) partial_locks_.confirm(*op.fd);
     if constexpr (BlockedByLocks<F>)
       if (mandatory_.is_on()) return mandatory_.admit(call, op, [&] { return serve(call, op); });
     return serve(call, op);
@@ -224,6 +222,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   // locks.cc
   template <class F>
   Result<typename F::Reply> pass_lock(Call& call, F& op);
+  SetLocks::Rules posix_lock_rules();
 
   // xattrs.cc
   template <class F>
@@ -260,8 +259,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   ChildStatus status_;
   StateEvent quorum_event_{"AFR_QUORUM_FAIL", "AFR_QUORUM_MET"};
   StateEvent children_event_{"AFR_SUBVOLS_DOWN", "AFR_SUBVOL_UP"};
-  MandatoryLocks mandatory_{group_};
-  PartialLocks partial_locks_{group_, nursery_};
+  SetLocks posix_locks_{group_, nursery_, posix_lock_rules()};
+  MandatoryLocks mandatory_{group_, posix_locks_};
   HedgedReads hedges_{
       group_,
       nursery_,

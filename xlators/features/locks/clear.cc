@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/clear_command.h"
 #include "xlators/features/locks/locks.h"
 
@@ -91,10 +92,11 @@ std::string_view ClearCommand::kind_name() const {
 }
 
 std::optional<Result<DictReply>> Locks::clear(const Call& call, Inode* inode,
-                                              const std::string& name) {
+                                              const std::string& name, const Dict& xdata) {
   if (!inode || !ClearCommand::is_command(name)) return {};
   Result<ClearCommand> command = ClearCommand::parse(name);
   if (!command) return raise(command.error().code, command.error().detail);
+  command->is_for_same_owner = xdata.contains(lock_keys::same_owner);
   // An interrupt cancels only requests of the caller's own client.
   if (!command->is_interrupt && call.uid != 0)
     return raise(Errno::perm, "only root may clear locks");
@@ -151,7 +153,7 @@ void Locks::clear_posix(const Call& call, InodeLocks& locks, ClearCommand& comma
     if (!command.is_interrupt) return true;
     const Holder& holder = request.lock.holder;
     return is_same_client(holder.client, call.client) &&
-           (!has_own || holder.owner == call.lk_owner);
+           (!(has_own || command.is_for_same_owner) || holder.owner == call.lk_owner);
   };
   if (command.takes_waiting) command.waiting = locks.posix.drop_waiting(Errno::intr, matches);
   if (command.takes_granted)

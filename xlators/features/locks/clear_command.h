@@ -18,6 +18,7 @@ struct ClearCommand {
 
   Kind kind = Kind::posix;
   bool is_interrupt = false;
+  bool is_for_same_owner = false;  ///< The request has lock_keys::same_owner.
   bool takes_granted = false, takes_waiting = false;
   std::optional<ByteRange> range;
   std::optional<std::string> name;

@@ -35,6 +35,7 @@ struct InodeLocks final : Slot {
   Nanos contended_at = Nanos::min();
   std::optional<Nanos> recalled_at;  ///< When the present delegation was first in the way.
   WaitQueue delegation_ended;
+  WaitQueue posix_changed;  ///< A POSIX lock may have ended.
 
   ClientPtr migrator;        ///< Is migrating the POSIX locks; new requests wait for it.
   bool is_migrated = false;  ///< The POSIX locks have moved to another brick.

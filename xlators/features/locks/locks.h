@@ -52,6 +52,8 @@ class Locks final : public EveryFopXlator<Locks> {
   /// How long a lock with lock_keys::keep outlives its connection. Clients wait equally long for a
   /// silent brick by default.
   static constexpr Nanos keep_time = std::chrono::seconds(42);
+  /// How long after the flush of an fd its release is expected.
+  static constexpr Nanos release_time = std::chrono::milliseconds(300);
   /// A delegation that has not come back after this time is reported as a conflicting lock.
   static constexpr Nanos recall_timeout = std::chrono::seconds(10);
 
@@ -198,6 +200,7 @@ class Locks final : public EveryFopXlator<Locks> {
   /// ok or again
   Errno try_acquire(InodeLocks& locks, const PosixLock& wanted);
   Errno wait(InodeLocks& locks, const PosixLock& wanted);
+  Result<Void> await_closing_holder(InodeLocks& locks, const PosixLock& wanted);
   Result<Lk::Reply> unlock(const Lk& op, const PosixLock& request);
   /// The reply has the type `unlock` only if the fd has no lock left.
   Lk::Reply reply_to_unlock(const Lk& op, const InodeLocks& locks) const;
@@ -255,7 +258,8 @@ class Locks final : public EveryFopXlator<Locks> {
   void clear_kept_locks(InodeLocks& locks, const PosixLock& request);
   void drop_unreclaimed_locks(InodeLocks& locks, std::uint64_t claimant);
   /// Returns ok, or again if another owner has the lock or may have had it since it was lost.
-  Errno reclaim(InodeLocks& locks, const PosixLock& wanted);
+  /// May suspend if the request has lock_restore::key.
+  Errno reclaim(InodeLocks& locks, const PosixLock& wanted, const Lk& op);
 
   // Moving POSIX locks to another fd or another brick, migration.cc
 
@@ -294,7 +298,8 @@ class Locks final : public EveryFopXlator<Locks> {
   // Clearing locks on request, clear.cc
 
   /// Runs the command in a virtual xattr's name; returns nothing for other names. Suspends.
-  std::optional<Result<DictReply>> clear(const Call& call, Inode* inode, const std::string& name);
+  std::optional<Result<DictReply>> clear(const Call& call, Inode* inode, const std::string& name,
+                                         const Dict& xdata);
   template <class Extent>
   void clear_in_domains(InodeLocks& locks, ClearCommand& command);
   void clear_posix(const Call& call, InodeLocks& locks, ClearCommand& command);

@@ -67,6 +67,7 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
     if (outcome != Errno::ok) return raise(outcome);
     return Lk::Reply{.flock = {.type = Flock::unlock}};
   }
+  if (const Errno outcome = wait_for_reclaims(op); outcome != Errno::ok) return raise(outcome);
   const PosixLock* conflicting = nullptr;
   if (InodeLocks* locks = find_locks(*op.fd->inode())) {
     const PosixLock wanted{.holder = Holder::of(call),
@@ -74,6 +75,7 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
                            .is_write = op.flock.type == Flock::write,
                            .claimant = claimant_of(call, op)};
     record_use(*locks, call);
+    if (!op.xdata.contains(keys::lock_reclaim)) TRY_VOID(await_closing_holder(*locks, wanted));
     TRY_VOID(await_return_for(op, *locks, wanted.claimant));
     conflicting = locks->posix.conflict(wanted);
     if (conflicting) locks->contended_at = lane().now();
@@ -112,12 +114,13 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
       is_reclaim && receipt && !receipts_.is_valid(*receipt))
     return raise(Errno::again);
   record_use(locks, call);
+  if (op.cmd == LockCmd::setlk && !is_reclaim) TRY_VOID(await_closing_holder(locks, wanted));
   TRY_VOID(await_return_for(op, locks, wanted.claimant));
   const bool wants_delegation = asks_for_delegation(locks, op);
   wanted.fd_number = assign_fd_number(*op.fd);
   wanted.asked_at = wanted.granted_at = lane().now();
   if (is_fencing) preempt(locks, wanted);
-  Errno outcome = is_reclaim ? reclaim(locks, wanted) : try_acquire(locks, wanted);
+  Errno outcome = is_reclaim ? reclaim(locks, wanted, op) : try_acquire(locks, wanted);
   if (outcome == Errno::again && op.cmd == LockCmd::setlkw && !is_reclaim) {
     trace("BLOCKED", call, op);
     locks.contended_at = lane().now();
@@ -140,6 +143,18 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
   }
   record_for_restart(call, op, wanted, reply.xdata);
   return reply;
+}
+
+/// An flock or an OFD lock ends with the release of its fd, for which close(2) does not wait. The
+/// flush that precedes it does not show whether a duplicate of the fd remains. Suspends.
+Result<Void> Locks::await_closing_holder(InodeLocks& locks, const PosixLock& wanted) {
+  const Nanos end = lane().now() + release_time;
+  while (const PosixLock* held = locks.posix.conflict(wanted)) {
+    const Nanos deadline = std::min(held->release_due, end);
+    if (deadline <= lane().now()) break;
+    if (locks.posix_changed.wait(deadline) == Wake::canceled) return raise(Errno::intr);
+  }
+  return Void{};
 }
 
 /// After an error the client reads the mode itself, and reports what is wrong.
@@ -214,6 +229,9 @@ Result<Flush::Reply> Locks::fop(Call& call, Flush& op) {
     const Holder holder = Holder::of(call);
     locks->posix.drop_granted(
         [&](const PosixLock& lock) { return is_same_holder(lock.holder, holder); });
+    locks->posix.for_each_granted([&, number = fd_number(*op.fd)](PosixLock& lock) {
+      if (number != 0 && lock.fd_number == number) lock.release_due = lane().now() + release_time;
+    });
   }
   serve_waiting_posix(*locks);
   return every(call, op);
@@ -221,6 +239,7 @@ Result<Flush::Reply> Locks::fop(Call& call, Flush& op) {
 
 void Locks::serve_waiting_posix(InodeLocks& locks) {
   locks.posix.grant_waiting(lane().now());
+  locks.posix_changed.wake_all();
   list(locks);
 }
 

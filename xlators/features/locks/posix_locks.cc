@@ -57,7 +57,11 @@ bool PosixLocks::has_lock_of_fd(std::uint64_t fd_number) const {
 }
 
 void PosixLocks::set(const PosixLock& lock) {
+  const auto earlier = std::ssize(ended_);
   clear(lock.holder, lock.range);
+  // A lock that is requested again has not ended.
+  const auto goes_on = [&](const LockSummary& old) { return old.is_write == lock.is_write; };
+  ended_.erase(std::remove_if(ended_.begin() + earlier, ended_.end(), goes_on), ended_.end());
   PosixLock grown = lock;
   std::erase_if(granted_, [&](const PosixLock& held) {
     if (!can_merge(held, lock)) return false;

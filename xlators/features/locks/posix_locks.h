@@ -32,6 +32,7 @@ struct PosixLock {
   bool outlives_connection = false;  ///< The request had lock_keys::keep.
   Nanos kept_until = never;          ///< Set when the connection of such a lock has ended.
   bool is_delegation = false;        ///< See PosixLocks::delegation.
+  Nanos release_due{0};              ///< Set when the lock outlasts a flush of its fd.
 
   bool is_kept() const { return kept_until != never; }
   LockSummary summary() const {
@@ -103,6 +104,9 @@ class PosixLocks {
 
   Queue::iterator enqueue(Request request) {
     return waiting_.insert(waiting_.end(), std::move(request));
+  }
+  Queue::iterator enqueue_first(Request request) {
+    return waiting_.insert(waiting_.begin(), std::move(request));
   }
   /// Removes the request without completing its ticket.
   void withdraw(Queue::iterator place) { waiting_.erase(place); }

@@ -6,6 +6,7 @@
 // a reclaimed lock only if its history shows no such holder. A refusal reaches the program only
 // through the locked file, however, and a lock often guards other files. A mount that expects a
 // successor therefore has its locks kept for Locks::keep_time after its connection has ended.
+#include "protocol/cluster/lock_restore.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -65,15 +66,34 @@ void Locks::drop_unreclaimed_locks(InodeLocks& locks, std::uint64_t claimant) {
   if (locks.posix.drop_granted(is_its_own) > 0) serve_waiting_posix(locks);
 }
 
-Errno Locks::reclaim(InodeLocks& locks, const PosixLock& wanted) {
+Errno Locks::reclaim(InodeLocks& locks, const PosixLock& wanted, const Lk& op) {
   clear_kept_locks(locks, wanted);
   record_ended_locks(locks);
   std::vector<LockSummary> held;
   for (const PosixLock& lock : locks.posix.granted())
     if (is_same_holder(lock.holder, wanted.holder)) held.push_back(lock.summary());
-  const bool is_granted = history_.allows_reclaim(locks.inode.gfid(), wanted.summary(), held) &&
-                          !locks.posix.conflict(wanted);
-  if (is_granted) locks.posix.set(wanted);
+  const std::optional<std::int64_t> proof = op.xdata.get_int(lock_restore::key);
+  const auto is_allowed = [&] {
+    return proof == std::to_underlying(lock_restore::Proof::quorum) ||
+           history_.allows_reclaim(locks.inode.gfid(), wanted.summary(), held);
+  };
+  bool is_granted = is_allowed() && !locks.posix.conflict(wanted);
+  if (is_granted) {
+    locks.posix.set(wanted);
+  } else if (proof && is_allowed()) {
+    Ticket ticket;
+    const auto place = locks.posix.enqueue_first({.lock = wanted, .ticket = &ticket});
+    if (ticket.wait(lane().now() + lock_restore::wait_time) == Wake::signaled)
+      is_granted = ticket.outcome() == Errno::ok;
+    else
+      locks.posix.withdraw(place);
+    // The history shows whether the conflicting lock was undone, or a program has held it.
+    if (is_granted && !is_allowed()) {
+      locks.posix.clear(wanted.holder, wanted.range);
+      locks.posix.take_ended();
+      is_granted = false;
+    }
+  }
   serve_waiting_posix(locks);
   return is_granted ? Errno::ok : Errno::again;
 }

@@ -12,12 +12,13 @@ constexpr KeyName migrated_key{"status"};
 }  // namespace
 
 Result<Getxattr::Reply> Locks::fop(Call& call, Getxattr& op) {
-  if (auto cleared = clear(call, op.loc.inode.get(), op.name_)) return *std::move(cleared);
+  if (auto cleared = clear(call, op.loc.inode.get(), op.name_, op.xdata))
+    return *std::move(cleared);
   return every(call, op);
 }
 
 Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
-  if (auto cleared = clear(call, inode_of(op.fd), op.name_)) return *std::move(cleared);
+  if (auto cleared = clear(call, inode_of(op.fd), op.name_, op.xdata)) return *std::move(cleared);
   if (op.name_ == lockinfo_name.text && op.fd) return get_lockinfo(*op.fd);
   if (has_mandatory_locking() && asks_for_local_file(op))
     return raise(Errno::opnotsupp, "local reads are not possible with mandatory locking");

@@ -19,6 +19,7 @@
 #include "xlators/mount/fuse/cache/direct_writes.h"
 #include "xlators/mount/fuse/cache/invalidator.h"
 #include "xlators/mount/fuse/cache/kernel_cache.h"
+#include "xlators/mount/fuse/cache/mapped_writes.h"
 #include "xlators/mount/fuse/cache/path_retries.h"
 #include "xlators/mount/fuse/cache/recent_parents.h"
 #include "xlators/mount/fuse/fuse_api.h"
@@ -176,6 +177,7 @@ class Bridge {
   PathRetries retries_{*this};
   RecentParents parents_;
   DirectWrites direct_writes_;
+  MappedWrites mapped_writes_{*this};
   ImplicitOpens implicit_opens_{*this};
   bool skips_opens_ = false;  ///< The mount is immutable, and the kernel can open files alone.
   CredentialCache credentials_;
@@ -191,6 +193,7 @@ class Bridge {
   std::uint64_t request_count_ = 0;  ///< Of the requests that get a reply.
   Nanos held_until_{0};              ///< See FuseBridge::hold_requests.
   Condition switched_;
+  bool has_refused_rename_flags_ = false;  ///< The cause is logged only once.
   front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;
   Recorder recorder_{*this};

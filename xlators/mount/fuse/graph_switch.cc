@@ -50,6 +50,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   if (pause_.is_handed_over())
     return fail(Errno::canceled, "fuse", "another process has taken the mount over");
   recorder_.follow_options(next);
+  mapped_writes_.complete(lane_.now() + front::switch_timeout);
   switching_ = true;
   for (WaitingLock& waiting : waiting_locks_) {
     waiting.moved = true;

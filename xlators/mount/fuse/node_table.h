@@ -53,6 +53,9 @@ struct Node {
   bool is_dirty = false;          ///< A crash could lose acknowledged changes, see Recorder.
   bool has_lost_writes = false;   ///< A crash may have, and no fsync has reported that yet.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.
+  /// The client has granted the last lock itself, and still may; see MappedWrites.
+  bool has_lock_delegation = false;
+  bool awaits_write_back = false;  ///< A write lock has ended under that delegation.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;
 

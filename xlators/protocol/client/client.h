@@ -131,7 +131,6 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
                                 const HeldLocks::Held& lock, KeyName reason);
   void record_lock(const Call& call, const Lk& op, std::optional<std::int64_t> receipt);
   void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
-  bool has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const;
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
   void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
   bool may_have_locks(const Fd& fd) const {
@@ -160,6 +159,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::optional<std::int64_t> digest_for_delegation(const Call& call, const Lk& op);
   Result<Lk::Reply> lock_and_delegate(const ConnectionPtr& connection, Call& call, Lk op);
   void hold_until_due(const LockDelegationPtr& held);
+  void await_mapped_writes(LockDelegation& held);
+  Ipc::Reply hold_for_mapped_writes(const Ipc& op);
   Result<Void> hand_back(const LockDelegation& held);
   void end_delegation(LockDelegation& held);
   /// Ends a delegation that was requested through `fd`, which is being closed. Returns false if the

@@ -96,8 +96,8 @@ void ProtocolClient::release(RemoteFd& fd) {
   xdr::write_dict(out, Dict{});
   fd.number = glfs4::no_fd;
   ++request_count_;
-  // If the process ended before this is sent, the brick would keep the locks.
-  const bool ends_locks = ends_delegation || (fd.has_kept_locks && !fd.locks.empty());
+  // Other clients may be waiting for the locks, which could also outlive this process.
+  const bool ends_locks = ends_delegation || !fd.locks.empty();
   connection.post(std::move(out), ends_locks ? FlushPolicy::now : FlushPolicy::deferred);
 }
 
@@ -193,8 +193,8 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
     if (taken) fd.locks.renew(lock, taken->xdata.get_int(lock_keys::receipt));
     if (taken || !connection->is_open()) continue;
     log_.warning(
-        "cannot reclaim a lock on gfid {} after a reconnect, its fd now fails with EBADFD: {}",
-        fd.gfid.text(),
+        "cannot reclaim a lock on gfid {} after a reconnect, its fd now fails with EBADFD{}: {}",
+        fd.gfid.text(), is_redundant_ ? " unless a quorum of the set has kept the lock" : "",
         taken.error() == Errno::again ? std::string(lock_keys::reclaim_refusal)
                                       : describe(taken.error()));
     fd.is_bad = true;
@@ -245,13 +245,6 @@ void ProtocolClient::await_missing_files(const ConnectionPtr& connection,
     // reopen() logs a failure.
     for (const RemoteFdPtr& fd : files) static_cast<void>(reopen(connection, fd));
   }
-}
-
-bool ProtocolClient::has_lock_in(const Gfid& gfid, const LkOwner& owner, const Flock& range) const {
-  const auto is_own = [&](const HeldLocks::Held& held) { return held.owner == owner; };
-  return std::ranges::any_of(fds_of(gfid), [&](const RemoteFdPtr& fd) {
-    return fd->locks.has_overlapping(range, is_own);
-  });
 }
 
 std::vector<RemoteFdPtr> ProtocolClient::fds_of(const Gfid& gfid) const {

@@ -15,6 +15,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/mount/mapped_writes.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/streams/keys.h"
@@ -163,6 +164,8 @@ bool ProtocolClient::may_replay(const F& op) const {
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
   if constexpr (std::same_as<F, Ipc>) {
+    if (op.op == mapped_writes::hold_ipc || op.op == mapped_writes::release_ipc)
+      return hold_for_mapped_writes(op);
     if (op.op == unsynced::query_ipc) return report_unsynced(op);
     if (op.op == lag::leave_ipc) return leave_brick();
     if (op.op == lag::return_ipc) return return_to_brick();
@@ -174,14 +177,6 @@ Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
     if (op.op == lost_writes::known_crash_ipc) return report_known_crash(op);
   if constexpr (std::same_as<F, Fsync>) add_sync_receipt(call, op);
   if constexpr (std::same_as<F, Lk>) {
-    // This probe asks only whether a reclaim has been refused, and so needs no connection.
-    if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(keys::lock_reclaim)) {
-      if (const RemoteFd* known = remote(*op.fd); known && known->is_bad)
-        return raise(Errno::badfd);
-      return Lk::Reply{.flock = {.type = Flock::unlock}};
-    }
-    if (op.xdata.erase(lock_keys::tentative) && has_lock_in(op.fd->gfid(), call.lk_owner, op.flock))
-      return raise(Errno::busy);
     if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
     if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(lock_keys::keep)) {
       if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;

@@ -11,6 +11,7 @@
 #include "core/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
+#include "protocol/mount/mapped_writes.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -66,6 +67,7 @@ struct ProtocolClient::LockDelegation {
   RemoteFdPtr fd;  ///< It has requested the delegation, which ends when the brick closes it.
   bool outlives_connection = false;  ///< The request had lock_keys::keep.
   bool is_recalled = false;
+  bool awaits_mapped_writes = false;
   Nanos requested_at{0}, requested_on_wall{0}, granted_at{0};
   std::optional<std::int64_t> receipt;
   Condition changed;
@@ -164,6 +166,9 @@ std::optional<Result<Lk::Reply>> ProtocolClient::answer(const LockDelegation& he
 
 std::optional<Result<Flush::Reply>> ProtocolClient::answer(const LockDelegation& /*held*/,
                                                            const Call& call, const Flush& op) {
+  // The brick must learn that the fd's other locks may end soon. An earlier call of drop_locks()
+  // has removed those of the caller.
+  if (!remote(*op.fd)->locks.empty()) return std::nullopt;
   drop_locks(op.fd->gfid(), call.lk_owner, {.type = Flock::unlock});
   return Flush::Reply{};
 }
@@ -229,6 +234,7 @@ void ProtocolClient::hold_until_due(const LockDelegationPtr& held) {
                            held->requested_at + lock_delegation::client_term);
   if (has_ended()) return;
   held->state = LockDelegation::State::returning;
+  await_mapped_writes(*held);
   if (const Result<Void> returned = hand_back(*held); !returned) {
     lost_delegations_.insert(held->fd->gfid);
     if (held->connection->is_open())
@@ -237,6 +243,29 @@ void ProtocolClient::hold_until_due(const LockDelegationPtr& held) {
   }
   end_delegation(*held);
   if (held->fd->is_closed) release(*held->fd);
+}
+
+/// The locks that the client has granted may have guarded changes that only the kernel has. Their
+/// writes may in turn wait for a lock request on this file, so the wait has a limit. Suspends.
+void ProtocolClient::await_mapped_writes(LockDelegation& held) {
+  constexpr Nanos timeout = std::chrono::minutes(2);
+  graph().notify_top(*this, InodelkContention{.gfid = held.fd->gfid,
+                                              .domain = std::string(mapped_writes::return_domain)});
+  const auto is_over = [&] { return !held.awaits_mapped_writes || !held.connection->is_open(); };
+  if (held.changed.wait_until(is_over, lane().now() + timeout) == Wake::timed_out)
+    log_.warning(
+        "the kernel has not written the pages of <gfid:{}> in time; the next holder of its lock "
+        "may miss changes in a shared mapping",
+        held.fd->gfid.text());
+}
+
+Ipc::Reply ProtocolClient::hold_for_mapped_writes(const Ipc& op) {
+  const Gfid file = op.xdata.get_gfid(mapped_writes::file_key).value_or(Gfid::null());
+  if (const auto found = lock_delegations_.find(file); found != lock_delegations_.end()) {
+    found->second->awaits_mapped_writes = op.op == mapped_writes::hold_ipc;
+    found->second->recall();
+  }
+  return {};
 }
 
 /// cost  1 round trip, and 1 more if locks are held. Suspends.

@@ -1,4 +1,5 @@
 // The invalidations that upcalls and the inode limit cause, and the mount's statedump.
+#include "protocol/mount/mapped_writes.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {
@@ -13,6 +14,9 @@ constexpr std::uint32_t nlink = 0x1, size = 0x8, rename = 0x80, forget = 0x100,
 }  // namespace
 
 void Bridge::notify(const Event& event) {
+  if (const auto* notice = std::get_if<InodelkContention>(&event);
+      notice && notice->domain == mapped_writes::return_domain)
+    return mapped_writes_.delegation_ends(notice->gfid);
   const auto* changed = std::get_if<CacheInvalidation>(&event);
   if (!changed || changed->flags == 0) return;
   const Node* node = nodes_.find(changed->gfid);

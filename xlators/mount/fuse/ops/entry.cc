@@ -239,7 +239,14 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
 // RENAME_EXCHANGE and RENAME_WHITEOUT are refused, because the protocol's RENAME has no flags.
 Result<Void> rename(Request& request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
                     const char* new_name, unsigned flags) {
-  if ((flags & ~RENAME_NOREPLACE) != 0) return fail(Errno::inval);
+  if ((flags & ~RENAME_NOREPLACE) != 0) {
+    if (!std::exchange(request.bridge().has_refused_rename_flags_, true))
+      request.bridge().log_.warning(
+          "renameat2 fails with EINVAL, because volumes support neither RENAME_EXCHANGE nor "
+          "RENAME_WHITEOUT; for an overlay, put the upper layer on a local file system or use "
+          "fuse-overlayfs");
+    return fail(Errno::inval);
+  }
   TRY(Loc from, request.loc(parent, name));
   TRY(Loc to, request.loc(new_parent, new_name));
   Iatt stat;

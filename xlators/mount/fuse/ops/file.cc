@@ -167,13 +167,14 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   const bool has_locks = node && node->locks && node->locks->has_owner(request.call().lk_owner);
   // A flush reports write errors and releases locks. An unlocked read-only file has neither.
   if ((fd->flags() & O_ACCMODE) == O_RDONLY && !has_locks) {
-    // The close may be the only call through which the holder of an flock learns of its loss.
-    if (!request.bridge().locks_of(handle).empty()) {
-      Lk probe = lock_probe(std::move(fd));
-      TRY_VOID(request.send(probe));
+    if (request.bridge().locks_of(handle).empty()) {
+      request.done();
+      return Void{};
     }
-    request.done();
-    return Void{};
+    // The close may be the only call through which the holder of an flock learns of its loss. The
+    // flush then tells the bricks that the release of that lock may follow.
+    Lk probe = lock_probe(fd);
+    TRY_VOID(request.send(probe));
   }
   struct Interrupt {
     Fiber& fiber;

@@ -65,6 +65,7 @@ bool interrupt_on_bricks(const BlockedLock& blocked) {
   Fgetxattr op{.fd = blocked.fd,
                .name_ = fmt::format("glusterfs.intrlk.tposix.kblocked.{},{}-{}", SEEK_SET,
                                     blocked.flock.start, blocked.flock.len)};
+  op.xdata.set_int(lock_keys::same_owner, 1);
   Call call = blocked.call;
   return blocked.graph.top().fop(call, op).has_value();
 }
@@ -222,6 +223,7 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   request.set_lock_owner(info.lock_owner);
   lock.lk_owner = request.call().lk_owner;
   if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
+  const std::uint64_t returns = request.bridge().mapped_writes_.begin_request(id, lock);
   Lk::Reply reply;
   if (wait && lock.type != Flock::unlock) {
     TRY(reply, wait_for_lock(request, id, info, lock));
@@ -237,6 +239,7 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   }
   if (lock.type != Flock::unlock) {
     record_lock(request, id, info, lock);
+    request.bridge().mapped_writes_.lock_granted(id, reply, returns);
     refresh_caches(request, id, info, reply);
   }
   request.done();

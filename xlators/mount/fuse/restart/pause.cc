@@ -45,6 +45,7 @@ Result<Void> Pause::begin(int directory) {
     bridge_.graph_change_.unlock();
     return std::unexpected(synced.error());
   }
+  bridge_.mapped_writes_.complete(bridge_.lane_.now() + pause_timeout);
   state_ = State::paused;
   bridge_.stop_reading();
   Result<Void> saved = stop_and_save(directory);

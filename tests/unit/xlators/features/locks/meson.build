@@ -6,5 +6,5 @@ test('locks', executable('locks_test', locks_tests,
   override_options: jumbo, dependencies: [rpc_dep, gtest_main_dep]))
 # Loads the modules of the build tree; `meson test` builds them first.
 test('volume-locks', executable('volume_locks_test', 'shared_reads_test.cc', 'first_lock_test.cc',
-  'delegation_test.cc',
+  'delegation_test.cc', 'set_locks_test.cc',
   override_options: jumbo, dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)
