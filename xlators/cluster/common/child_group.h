@@ -3,6 +3,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -282,6 +283,8 @@ class ChildGroup {
 
   /// If it is set, make_fd() calls it. Must not suspend.
   std::function<void(Fd&)> on_new_fd;
+  /// The leases that applications hold, by file and lease ID. No reconnect restores them.
+  std::map<std::pair<Gfid, decltype(LeaseData::lease_id)>, SessionsInUse> leases;
   /// After contention, no change is sent together with its lock before this time.
   Nanos lock_first_after{0};
 

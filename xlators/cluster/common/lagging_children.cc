@@ -116,9 +116,13 @@ Result<Void> LaggingChildren::check_witnesses(ChildSet witnesses, ChildSet laggi
   if (!meet_every_quorum && !(hooks_.has_tie_breaker && hooks_.has_tie_breaker()))
     return group_.raise(Errno::again,
                         "the volume's quorum does not prevent a split brain (cluster.quorum-type)");
-  for (const ChildSet used : group_.used_by_earlier_work())
-    if (!(used & lagging).empty() && !can_work_with(used & witnesses))
-      return group_.raise(Errno::again, "a call needs it that began while another brick was away");
+  const auto loses_quorum = [&](ChildSet used) {
+    return !(used & lagging).empty() && can_work_with(used) && !can_work_with(used & witnesses);
+  };
+  if (std::ranges::any_of(group_.used_by_earlier_work(), loses_quorum))
+    return group_.raise(Errno::again, "a call or a lease needs it, since another brick was away");
+  if (std::ranges::any_of(hooks_.lock_holders(), loses_quorum))
+    return group_.raise(Errno::again, "too few other bricks have a lock of this client");
   return Void{};
 }
 

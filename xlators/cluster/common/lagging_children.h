@@ -27,6 +27,8 @@ class LaggingChildren {
     std::function<void(Dict& xdata)> request;
     /// Whether the witnesses, which gave `answers`, could serve the object only with `lagging`.
     std::function<bool(const Answers<Lookup>& answers, ChildSet lagging)> needs_lagging;
+    /// See SetLocks::holders().
+    std::function<std::vector<ChildSet>()> lock_holders;
     /// True if a third party lets only one side of a partition acknowledge changes. May be empty.
     std::function<bool()> has_tie_breaker = {};
     /// Asks that third party for what is_quorum() needs to know. May be empty.

@@ -248,7 +248,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
       nursery_,
       {.is_quorum = [this](ChildSet children) { return group_.is_quorum(children); },
        .request = &EcXattrs::request,
-       .needs_lagging = std::bind_front(&Disperse::needs_lagging, this)}};
+       .needs_lagging = std::bind_front(&Disperse::needs_lagging, this),
+       .lock_holders = [this] { return posix_locks_.holders(); }}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
   std::vector<Loc> unchecked_;  ///< See check_later().

@@ -275,6 +275,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
       {.is_quorum = [this](ChildSet children) { return group_.may_get_quorum(children); },
        .request = [this](Dict& xdata) { replicas_.request(xdata); },
        .needs_lagging = std::bind_front(&Replicate::needs_lagging, this),
+       .lock_holders = [this] { return posix_locks_.holders(); },
        .has_tie_breaker = [this] { return group_.quorum().is_arbitrated(); },
        .refresh =
            [this] {

@@ -55,7 +55,7 @@ class Locks final : public EveryFopXlator<Locks> {
   /// How long after the flush of an fd its release is expected.
   static constexpr Nanos release_time = std::chrono::milliseconds(300);
   /// A delegation that has not come back after this time is reported as a conflicting lock.
-  static constexpr Nanos recall_timeout = std::chrono::seconds(10);
+  static constexpr Nanos recall_timeout = std::chrono::seconds(42);
 
   Locks(Setup setup, Options options)
       : EveryFopXlator<Locks>(std::move(setup)), options_(std::move(options)) {}

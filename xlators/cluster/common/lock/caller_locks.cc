@@ -80,12 +80,18 @@ template Result<XdataReply> pass_lock(ChildGroup&, Call&, Fentrylk&, const IsEno
 Result<Lease::Reply> pass_lock(ChildGroup& group, Call& call, Lease& op,
                                const IsEnough& is_enough) {
   const ChildSet up = group.up();
+  const std::pair key(op.loc.gfid(), op.lease.lease_id);
+  if (op.lease.cmd == lease_cmd::unlock) group.leases.erase(key);
   if (up.empty() || !is_enough(up)) return group.raise(Errno::notconn);
+  const SessionsInUse sessions = group.use_sessions(call);
   Answers<Lease> answers = group.wind_all(up, call, op);
   const ChildSet done = succeeded(answers);
   const bool takes = op.lease.cmd == lease_cmd::set;
   const bool is_refused = takes && !failed_with(answers, Errno::perm).empty();
-  if (!done.empty() && is_enough(done) && !is_refused) return std::move(**answers[done.front()]);
+  if (!done.empty() && is_enough(done) && !is_refused) {
+    if (takes) group.leases[key] = sessions;
+    return std::move(**answers[done.front()]);
+  }
   if (takes) {
     Shield shield;
     Lease returning = op;

@@ -30,6 +30,14 @@ ChildSet SetLocks::live_holders(const LockedFd& locked) const {
   return group_.same_session(locked.holders, locked.sessions);
 }
 
+std::vector<ChildSet> SetLocks::holders() const {
+  std::vector<ChildSet> sets;
+  for (const auto& [gfid, weak] : *files_)
+    for (const FilePtr file = weak.lock(); const LockedFd* locked : file->fds)
+      if (!locked->is_lost && !locked->locks.empty()) sets.push_back(live_holders(*locked));
+  return sets;
+}
+
 /// Whether no other client can have had the locks if these children have kept them.
 bool SetLocks::excludes_others(const LockedFd& locked, ChildSet children) const {
   if (children.empty()) return false;

@@ -67,6 +67,8 @@ class SetLocks {
   [[nodiscard]] std::unique_ptr<Turn> begin_flush(Call& call, const Flush& op);
   /// Must be called after a child has connected or disconnected. Does not suspend.
   void child_changed();
+  /// Returns, for each fd that has locks, the connected children that have them.
+  std::vector<ChildSet> holders() const;
 
  private:
   using Held = client::HeldLocks::Held;
