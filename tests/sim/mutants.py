@@ -5,8 +5,8 @@ fault at a time (tests/sim/mutants/*.patch), and demands that a simulator finds 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
 Only the units that a patch affects are compiled, with the commands that the build directory uses for them. They are
-linked into modules of their own, which the simulator loads in place of the sound ones; for core, into a library that is
-preloaded; for glusterd, checksums and the volume check, into a test program of its own. Sources and build directory
+linked into modules of their own, which the simulator loads in place of the sound ones; for core and rpc, into a library that
+is preloaded; for glusterd, checksums and the volume check, into a test program of its own. Sources and build directory
 stay as they are.
 
 By default, 2,000 drawn histories of the cluster simulator must find the fault. Lines ahead of the change can narrow the
@@ -30,7 +30,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 POOL_SIM = "tests/sim/pool/pool_sim"
 POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
-CORE = "core/libashlar-core.so"
+PRELOADED = ("core/libashlar-core.so", "rpc/libashlar-rpc.so")
 # The other programs that find faults, with their arguments for one seed.
 PROGRAMS = {
     "pool": (POOL_SIM, "--commands 300 --seeds {0}-{0}"),
@@ -117,7 +117,7 @@ def build_mutant(build, patch, scratch):
     volume = hunt_of(patch)[0]
     targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
                else [CLUSTER_SIM] if names[0].startswith("client/check/")
-               else [CORE, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
+               else [*PRELOADED, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
     linked = []
     for target in filter(lambda one: (build / one).exists(), targets):
@@ -138,7 +138,7 @@ def build_mutant(build, patch, scratch):
     if not linked:
         sys.exit(f"{patch.name} changes nothing that {build} has built")
     return dict(os.environ, ASHLAR_XLATOR_PATH=str(scratch / "built/xlators"),
-                LD_PRELOAD=str(scratch / "built" / CORE) if CORE in linked else "",
+                LD_PRELOAD=":".join(str(scratch / "built" / one) for one in PRELOADED if one in linked),
                 LD_LIBRARY_PATH=":".join(str(build / part) for part in ("core", "rpc", "volfiles")))
 
 
