@@ -95,6 +95,12 @@ Result<Void> Disk::append_unsynced(const std::string& path, std::string_view byt
   return files_.append_unsynced(path, bytes);
 }
 
+Result<Void> Disk::truncate_file(const std::string& path, std::size_t bytes) {
+  TRY_VOID(step([] {}));
+  loose_.erase(path);
+  return files_.truncate_file(path, bytes);
+}
+
 Result<Void> Disk::rename(const std::string& from, const std::string& to) {
   TRY_VOID(step([] {}));
   Renamed renamed{.from = from, .to = to, .replaced = std::nullopt};

@@ -35,6 +35,7 @@ class Disk final : public glusterd::FileOps {
                               mode_t mode) override;
   Result<Void> append_file(const std::string& path, std::string_view bytes) override;
   Result<Void> append_unsynced(const std::string& path, std::string_view bytes) override;
+  Result<Void> truncate_file(const std::string& path, std::size_t bytes) override;
   Result<Void> rename(const std::string& from, const std::string& to) override;
   Result<Void> sync_directory(const std::string& path) override;
   Result<Void> remove_file(const std::string& path) override;
