@@ -13,6 +13,7 @@ from pathlib import Path
 from lib import gfapi
 from lib.case import expect_errno, timeout
 from lib.disks import FILE_SYSTEMS, SHARDS, DiskVolume
+from lib.shell import run
 
 MARKER = b"THIS-SECTOR-GOES-BAD"
 WRITE_ERRORS = (errno.EIO, errno.ENOSPC, errno.EROFS)  # EROFS: the failure has also aborted the journal
@@ -205,3 +206,18 @@ def test_a_synced_directory_keeps_names_of_every_type(box):
             assert (gfid_of(folder / name), status.st_mode) == before[name], (file_system, name)
             assert (status.st_uid, status.st_gid) == (1234, 5678), (file_system, name)
             assert has_handle(volume, folder / name), (file_system, name)
+
+
+def test_the_sync_of_a_directory_covers_its_entries_on_ext4_without_a_journal(box):
+    volume, mount = make(box, "ext4-no-journal")
+    (mount / "d").mkdir()
+    volume.sync()
+    for number in range(40):
+        (mount / f"d/link{number}").symlink_to("target")
+        (mount / f"d/empty{number}").mkdir(0o700)
+    run(["sync", mount / "d"])
+    image = box.scratch / "after-power-loss"
+    run(["cp", "--sparse=always", volume.disks[0].image, image])
+    run(["e2fsck", "-fy", image], check=False)
+    listing = run(["debugfs", "-R", "ls -p /brick/d", image]).stdout
+    assert (listing.count("/120777/0/0/link"), listing.count("/040700/0/0/empty")) == (40, 40), listing

@@ -29,6 +29,7 @@ _IN_MEMORY_MIB_MAX = 16384
 _MKFS = {
     "xfs": ["mkfs.xfs", "-q", "-K", "-i", "size=512"],
     "ext4": ["mkfs.ext4", "-q", "-b", "4096", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"],
+    "ext4-no-journal": ["mkfs.ext4", "-q", "-b", "4096", "-O", "^has_journal"],
     "xfs-64k": ["mkfs.xfs", "-q", "-K", "-b", "size=65536"],  # Linux mounts it from 6.12 on
     "btrfs": ["mkfs.btrfs", "-q"],
 }

@@ -56,8 +56,10 @@ Errno Brick::commit_metadata() const {
     is_done = ::ioctl(fd, BTRFS_IOC_START_SYNC, &transaction) == 0 &&
               ::ioctl(fd, BTRFS_IOC_WAIT_SYNC, &transaction) == 0;
   } else if (file_system_ == XFS_SUPER_MAGIC || file_system_ == EXT4_SUPER_MAGIC) {
-    // The journal is written in order, so syncing a new change commits all earlier ones.
-    is_done = ::futimens(fd, nullptr) == 0 && ::fsync(fd) == 0;
+    // The journal is written in order, so syncing a new change commits all earlier ones. Without a
+    // journal, syncfs writes them, and the fsync flushes the disk's cache after the last one.
+    is_done = (has_ordered_journal() || ::syncfs(fd) == 0) && ::futimens(fd, nullptr) == 0 &&
+              ::fsync(fd) == 0;
   } else {
     is_done = ::syncfs(fd) == 0;
   }
