@@ -203,6 +203,7 @@ def test_two_wrong_fragments_of_six_never_show_their_attributes(box):
             mount = volume.node.mount(volume.node, "vol", "attribute-timeout=60,entry-timeout=60")
             if lists:
                 os.listdir(mount / "d")
-            shown = {(one.st_mode & 0o777, one.st_uid, one.st_size) for one in (os.stat(mount / name) for name in names)}
+            found = [os.stat(mount / name) for name in names]
+            shown = {(one.st_mode & 0o777, one.st_uid, one.st_size) for one in found}
             assert shown == {(0o644, 0, 5000)}, (delegations, lists)
             mount.unmount()

@@ -53,11 +53,13 @@ def test_another_disperse_set_is_refused(box):
 
 
 def test_another_stripe_is_refused(box):
-    check(box, "striped-replica", "of cluster/stripe", ("vol-replicate-0 vol-replicate-1", "vol-replicate-1 vol-replicate-0"))
+    check(box, "striped-replica", "of cluster/stripe",
+          ("vol-replicate-0 vol-replicate-1", "vol-replicate-1 vol-replicate-0"))
 
 
 def test_a_missing_subvolume_or_shard_translator_is_refused(box):
-    check(box, "2x3", "of 2 of cluster/distribute; below features/shard", ("subvolumes vol-shard", "subvolumes vol-dht"),
+    check(box, "2x3", "of 2 of cluster/distribute; below features/shard",
+          ("subvolumes vol-shard", "subvolumes vol-dht"),
           ("vol-replicate-0 vol-replicate-1", "vol-replicate-0"), options=SHARDS)
 
 

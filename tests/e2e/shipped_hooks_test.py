@@ -159,7 +159,8 @@ def test_exports_are_recognized_as_ganesha_does(box):
     etc = give_own_etc(box, node)
     node.run(["sh", "-c", f"mkdir -p {POINT} && mount -t tmpfs tmpfs {POINT} && mkdir {POINT}/nfs-ganesha"])
     config = f"{POINT}/nfs-ganesha/ganesha.conf"
-    (etc / "site").write_text('EXPORT { export_id =\r\n 0x20; Pseudo = "/own"; } EXPORT { Export_Id = 3; } # Export_Id = 90;')
+    (etc / "site").write_text('EXPORT { export_id =\r\n 0x20; Pseudo = "/own"; } '
+                              'EXPORT { Export_Id = 3; } # Export_Id = 90;')
     kept = '%include "/etc/site"\n%include "/etc/exports/export.vol.conf"\n'
     node.run(["tee", config], stdin=kept + "%include exports/export.vol.conf\r\n")
     done = run_hook(node, "ganesha", "start/post", "vol", "ganesha.enable=on")

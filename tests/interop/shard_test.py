@@ -62,7 +62,7 @@ def check_files(box, server):
         os.truncate(mine, 5 * MIB + 3)
         assert other.read_bytes() == data[: 5 * MIB + 3]
         os.truncate(other, 30 * MIB)
-        assert cuts_of(volume) == (1 if writer is ours else 0)
+        assert cuts_of(volume) == (2 if writer is ours else 0)  # before the shards go, and with the new size
         assert mine.stat().st_size == 30 * MIB
         assert mine.read_bytes() == data[: 5 * MIB + 3] + bytes(25 * MIB - 3)
         assert sorted(os.listdir(reader.path)) == ["image"]
