@@ -20,11 +20,15 @@ constexpr Nanos startup_grace = std::chrono::seconds(10);
 // How long the bricks of a volume without spares wait for the pool's configuration at startup.
 constexpr Nanos configuration_wait = std::chrono::seconds(5);
 
-/// The bricks stay paused for as long as their clients wait for them.
+/// The bricks stay paused for as long as their clients wait for them, but must have stopped before
+/// a spare can replace them.
 Nanos pause_limit_of(const Volume& volume) {
-  const auto ping_timeout_s = parse_time_s(effective_value(volume, "network.ping-timeout"));
-  return std::max(longest_pause,
-                  std::chrono::seconds(static_cast<std::int64_t>(ping_timeout_s.value_or(0))));
+  constexpr std::chrono::seconds time_to_notice_and_stop(10);
+  const std::chrono::seconds ping_timeout(static_cast<std::int64_t>(
+      parse_time_s(effective_value(volume, "network.ping-timeout")).value_or(0)));
+  const std::chrono::seconds limit = std::max(longest_pause, ping_timeout);
+  if (spare_after(volume).count() == 0) return limit;
+  return std::min(limit, spare_after(volume) - time_to_notice_and_stop);
 }
 
 }  // namespace
