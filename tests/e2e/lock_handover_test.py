@@ -4,9 +4,11 @@ import fcntl
 import mmap
 import os
 import struct
+import subprocess
 
 from lib import kinds
 from lib.kinds import for_kinds
+from lib.shell import wait_for
 
 FLOCK_OPERATIONS = {fcntl.F_WRLCK: fcntl.LOCK_EX, fcntl.F_RDLCK: fcntl.LOCK_SH, fcntl.F_UNLCK: fcntl.LOCK_UN}
 WAYS = {
@@ -62,3 +64,23 @@ def a_lock_is_free_when_close_has_returned(box, kind):
             os.close(holder)
             lock(other, fcntl.F_WRLCK)
             os.close(other)
+
+
+@for_kinds("replica3")
+def changes_in_a_mapping_follow_a_delegated_lock_through_a_graph_switch(box, kind):
+    volume = kinds.create(box.node(), kind)
+    mount, rival = (volume.node.mount(volume.node, volume.name) for _ in range(2))
+    (mount / "file").write_bytes(b"\0")
+    # A child process that starts later would close the file, which writes its pages.
+    switcher = volume.node.start(["sh", "-c", "read go && gluster volume set vol performance.quick-read off"],
+                                 stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+    with open(mount / "file", "r+b") as file, mmap.mmap(file.fileno(), 1) as page:
+        for _ in range(10):
+            fcntl.lockf(file, fcntl.LOCK_EX)
+            page[0] += 1
+            fcntl.lockf(file, fcntl.LOCK_UN)
+        switcher.communicate(b"go\n")
+        wait_for("the graph switch", lambda: "switched to graph 1" in mount.log())
+        with open(rival / "file", "rb") as other:
+            fcntl.lockf(other, fcntl.LOCK_SH)
+            assert other.read() == bytes([10])
