@@ -20,6 +20,7 @@
 #include "protocol/delegation.h"
 #include "protocol/georep.h"
 #include "protocol/journal.h"
+#include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/requests.h"
@@ -83,6 +84,8 @@ inline constexpr auto table = [] {
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", any_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},
+      {mapped_writes::hold_ipc, "hold lock delegation", own_process},
+      {mapped_writes::release_ipc, "release lock delegation", own_process},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
       {recovery_keys::begin_period_ipc, "begin period", own_process},

@@ -111,7 +111,7 @@ Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, std::uint6
       break;
     }
     recall(locks);
-    const Nanos deadline = *locks.recalled_at + recall_timeout;
+    const Nanos deadline = *locks.recalled_at + (held->is_kept() ? recall_timeout : keep_time);
     if ((is_reclaim ? !is_own : op.cmd == LockCmd::setlkw) || lane().now() >= deadline) break;
     if (locks.delegation_ended.wait(deadline) == Wake::canceled) return raise(Errno::intr);
   }

@@ -54,8 +54,9 @@ class Locks final : public EveryFopXlator<Locks> {
   static constexpr Nanos keep_time = std::chrono::seconds(42);
   /// How long after the flush of an fd its release is expected.
   static constexpr Nanos release_time = std::chrono::milliseconds(300);
-  /// A delegation that has not come back after this time is reported as a conflicting lock.
-  static constexpr Nanos recall_timeout = std::chrono::seconds(42);
+  /// A delegation that has not come back after this time is reported as a conflicting lock. Lock
+  /// requests wait for `keep_time` instead if the holder is still connected, and so may be paused.
+  static constexpr Nanos recall_timeout = std::chrono::seconds(10);
 
   Locks(Setup setup, Options options)
       : EveryFopXlator<Locks>(std::move(setup)), options_(std::move(options)) {}

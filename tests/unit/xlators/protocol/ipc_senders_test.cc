@@ -48,11 +48,14 @@ class IpcSendersTest : public PairTest {
   }
 
   const std::set<std::uint32_t> answered_by_client = {
-      unsynced::query_ipc, lost_writes::known_crash_ipc, lag::leave_ipc, lag::return_ipc};
-  const std::set<std::uint32_t> answered_by_server = {seal::set_ipc, lag::check_ipc};
-  const Names of_any_client = {"check brick",       "clone support",     "renew lease",
-                               "probe receiver",    "begin replication", "save progress",
-                               "query lost writes", "make loss final",   "set stray aside"};
+      unsynced::query_ipc, lost_writes::known_crash_ipc, lag::leave_ipc,
+      lag::return_ipc,     mapped_writes::hold_ipc,      mapped_writes::release_ipc};
+  const std::set<std::uint32_t> answered_by_server = {seal::set_ipc, lag::check_ipc,
+                                                      thin_arbiter_report::ipc};
+  const Names of_any_client = {"check brick",        "clone support",     "renew lease",
+                               "probe receiver",     "begin replication", "save progress",
+                               "query lost writes",  "make loss final",   "set stray aside",
+                               "report thin arbiter"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes"});
   std::set<std::uint32_t> arrived;

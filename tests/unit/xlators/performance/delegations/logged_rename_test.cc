@@ -143,7 +143,10 @@ TEST_F(LoggedRenameTest, FilesAreSavedToFragmentsInFewRoundTrips) {
 TEST_F(LoggedRenameTest, ASeriesOfNewFilesIsPutUnderItsFinalNames) {
   share("replica3", [&](App& writer, App& other) {
     const Requests requests = requests_of(writer, [&] {
-      for (int i = 0; i < 10; ++i) save(writer, in_d("f" + std::to_string(i)), "new");
+      writer.create(in_d("first"), "new");
+      this_fiber::sleep_for(1us);  // otherwise the scheduler decides whether it is sent in time
+      log_rename(writer, "first", "f0");
+      for (int i = 1; i < 10; ++i) save(writer, in_d("f" + std::to_string(i)), "new");
     });
     EXPECT_EQ(requests.of(Put::name), 3 * 10U);
     EXPECT_EQ(requests.of(Rename::name), 3U) << "only the first file is sent when it is closed";

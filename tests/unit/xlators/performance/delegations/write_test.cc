@@ -170,11 +170,35 @@ TEST_F(WriteDelegationTest, TheLogSurvivesLostConnectionsAndAnUnmount) {
   });
 }
 
+TEST_F(WriteDelegationTest, OthersWaitForThePausedHolderUntilThePingTimeout) {
+  share("1", [&](App& writer, App& other) {
+    network.limit_rate("b0@writer", 0);
+    writer.create(in_d("new"), "acknowledged");
+    Nursery pause;
+    pause.spawn([&] {
+      this_fiber::sleep_for(35s);
+      network.limit_rate("b0@writer", std::nullopt);
+    });
+    EXPECT_EQ(other.read("d/new"), "acknowledged");
+    pause.join();
+    EXPECT_TRUE(sync_all(writer));
+  });
+}
+
+TEST_F(WriteDelegationTest, ASilentHolderLosesItsDelegationAfterThePingTimeout) {
+  share("1", [&](App& /*writer*/, App& other) {
+    network.limit_rate("b0@writer", 0);
+    EXPECT_LT(time_of([&] { other.stat("d"); }), 43s);
+    network.limit_rate("b0@writer", std::nullopt);
+  });
+}
+
 TEST_F(WriteDelegationTest, LateChangesSpareAnotherClientsFilesAndFailTheNextSync) {
   share("1", [&](App& writer, App& other) {
     cut_off("writer");
     writer.send(Unlink{.loc = in_d("0")});
     writer.create(in_d("new"), "late");
+    network.cut("b0@writer");
     EXPECT_LT(time_of([&] { other.stat("d"); }), 4s + 2 * round_trip);
     other.send(Unlink{.loc = other.name("d/0")});
     other.create(other.name("d/0"), "other");
