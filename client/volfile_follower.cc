@@ -59,6 +59,12 @@ Result<Void> mark_left_bricks(Graph& graph, const GraphSpec& next) {
   return Void{};
 }
 
+GraphSpec with_leaf_option(GraphSpec spec, std::string_view key, bool is_on) {
+  for (XlatorSpec& one : spec)
+    if (one.type == "protocol/client") one.options[std::string(key)] = is_on ? "on" : "off";
+  return spec;
+}
+
 /// Logs the changed options. Both graphs have the same translators.
 void log_changes(const Log& log, const GraphSpec& before, const GraphSpec& after) {
   for (std::size_t i = 0; i < after.size(); ++i) {
@@ -172,10 +178,8 @@ void VolfileFollower::hold_requests(Nanos duration) {
 }
 
 void VolfileFollower::set_leaf_option(std::string_view key, bool is_on) {
-  GraphSpec spec = graph_->spec();
-  for (XlatorSpec& one : spec)
-    if (one.type == "protocol/client") one.options[std::string(key)] = is_on ? "on" : "off";
-  if (const Result<bool> set = graph_->reconfigure(spec); !set)
+  if (const Result<bool> set = graph_->reconfigure(with_leaf_option(graph_->spec(), key, is_on));
+      !set)
     log_.error("cannot set {} in graph {}: {}", key, graph_->id(), describe(set.error()));
 }
 
@@ -254,18 +258,24 @@ Result<Void> VolfileFollower::apply(const std::string& volfile) {
   return switched;
 }
 
+/// On a slow link, the bricks can change again before the files have moved. The next graph then
+/// keeps its connections like the old one, and requests wait for the volfile that follows.
 Result<Void> VolfileFollower::switch_to(const GraphSpec& spec) {
-  TRY_VOID(start_next(spec));
+  const bool moves_files = static_cast<bool>(hooks_.move_files);
+  TRY_VOID(start_next(moves_files ? with_leaf_option(spec, generation::is_switching_option, true)
+                                  : spec));
   // The old graph of an S3 gateway serves until the new one has tried to reach its bricks. It then
   // stops even if that has failed, because the new graph may also withdraw a key.
   if (arguments_.process_name == s3::daemon_name && wait_for_bricks())
     await_new_bricks(graph_->spec(), *next_);
-  Result<Void> moved = hooks_.move_files ? move_to(*next_) : Void{};
+  Result<Void> moved = moves_files ? move_to(*next_) : Void{};
   if (moved) std::swap(graph_, next_);
+  if (moved && is_outdated()) hold_requests(switch_time_max);
+  if (moved && moves_files) set_leaf_option(generation::is_switching_option, false);
   const Shield shield;  // the graph may still have to send acknowledged writes
   next_->stop();
   if (!moved) return moved;
-  if (!hooks_.move_files) retired_.push_back(std::move(next_));
+  if (!moves_files) retired_.push_back(std::move(next_));
   next_.reset();
   log_.info("switched to graph {}", graph_->id());
   return Void{};

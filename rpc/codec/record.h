@@ -52,7 +52,7 @@ class RecordReader {
     Payload payload;
   };
 
-  /// `on_progress` is called whenever more of an incomplete record has arrived. It must not suspend.
+  /// `on_progress` is called when more of an incomplete record has arrived. It must not suspend.
   explicit RecordReader(
       Transport& transport, std::function<void()> on_progress = [] {})
       : transport_(transport), on_progress_(std::move(on_progress)) {}

@@ -66,13 +66,15 @@ def a_lock_is_free_when_close_has_returned(box, kind):
             os.close(other)
 
 
-@for_kinds("replica3")
+@for_kinds("option", "bricks")
 def changes_in_a_mapping_follow_a_delegated_lock_through_a_graph_switch(box, kind):
-    volume = kinds.create(box.node(), kind)
+    volume = kinds.create(box.node(), "replica3")
+    bricks = " ".join(f"{volume.node.address}:{brick}-new" for brick in volume.bricks)
+    change = "set vol performance.quick-read off" if kind == "option" else f"add-brick vol {bricks} force"
     mount, rival = (volume.node.mount(volume.node, volume.name) for _ in range(2))
     (mount / "file").write_bytes(b"\0")
     # A child process that starts later would close the file, which writes its pages.
-    switcher = volume.node.start(["sh", "-c", "read go && gluster volume set vol performance.quick-read off"],
+    switcher = volume.node.start(["sh", "-c", f"read go && gluster --mode=script volume {change}"],
                                  stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
     with open(mount / "file", "r+b") as file, mmap.mmap(file.fileno(), 1) as page:
         for _ in range(10):

@@ -1,14 +1,16 @@
 """A pause, an outage or a slow link costs no error, no lock and no file while it is shorter than the ping timeout."""
 
+import contextlib
 import fcntl
 import os
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import lagging, network
 from lib.case import timeout
 from lib.gfapi_client import GfapiClient
-from lib.kinds import create
+from lib.kinds import create, for_kinds
 from lib.shell import has_linux, unshare_descriptors, wait_for
 
 DISCONNECT = "disconnected from"
@@ -40,14 +42,13 @@ def test_a_write_may_take_longer_than_the_ping_timeout_on_a_slow_link(box):
 def test_a_busy_and_an_idle_client_keep_their_connections_through_an_outage(box):
     volume, client = volume_and_client(box, "replica3")
     busy, idle = (client.mount(volume.node, volume.name) for _ in range(2))
-    with open(idle / "locked", "wb") as locked, ThreadPoolExecutor(1) as thread:
-        fcntl.flock(locked, fcntl.LOCK_EX)
+    with ThreadPoolExecutor(1, initializer=unshare_descriptors) as thread:
         time.sleep(19)  # just short of client.keepalive-time
         with lagging.cut_off(client):
             written = thread.submit(lagging.write_synced, busy / "file", b"data")
             time.sleep(32 if has_linux(6, 15) else 23)
         written.result()
-        os.fsync(locked.fileno())
+    assert (idle / "file").read_bytes() == b"data"
     assert DISCONNECT not in busy.log() + idle.log()
 
 
@@ -63,30 +64,40 @@ def test_a_library_client_that_exits_waits_for_its_acknowledged_writes(box):
     assert (volume.node.mount(volume.node, volume.name) / "f").read_text() == "a" + data
 
 
-@timeout(180)
-def test_a_client_that_pauses_while_the_volume_grows_keeps_its_lock_and_its_deleted_file(box):
-    volume = create(box.node(), "replica3")
-    node = volume.node
-    paused, other = (node.mount(node, volume.name) for _ in range(2))
-    bricks = [f"{node.address}:{brick}-new" for brick in volume.bricks]
+def change_bricks(volume, command):
+    old = [f"{volume.node.address}:{brick}" for brick in volume.bricks]
+    words = [f"{brick}-new" for brick in old] if command == "add" else [old[0], f"{old[0]}-other", "commit"]
+    volume.node.gluster("volume", f"{command}-brick", volume.name, *words, "force")
+
+
+@for_kinds("paused-add", "paused-replace", "slow-add-replace")
+def a_client_keeps_its_lock_and_its_deleted_file_while_the_bricks_change(box, kind):
+    delay, *commands = kind.split("-")
+    volume, client = volume_and_client(box, "replica3")
+    mount, other = (node.mount(volume.node, volume.name) for node in (client, volume.node))
     # The commands' processes would close their copies of the descriptors, and wait for the paused client.
     with ThreadPoolExecutor(1, initializer=unshare_descriptors) as holder, ThreadPoolExecutor(1) as rival:
         def held(call, *arguments):
             return holder.submit(call, *arguments).result()
 
-        locked, deleted = (held(os.open, paused / name, os.O_RDWR | os.O_CREAT) for name in ("locked", "deleted"))
+        locked, deleted = (held(os.open, mount / name, os.O_RDWR | os.O_CREAT) for name in ("locked", "deleted"))
         held(os.write, deleted, b"before")
         held(os.fsync, deleted)
-        os.unlink(paused / "deleted")
+        os.unlink(mount / "deleted")
         held(fcntl.flock, locked, fcntl.LOCK_EX)
         with open(other / "locked", "rb") as wanted:
             waiting = rival.submit(fcntl.flock, wanted, fcntl.LOCK_EX)
             try:
                 time.sleep(3)
-                with lagging.suspended(paused.client_pid()):
-                    node.gluster("volume", "add-brick", volume.name, *bricks, "force")
-                    time.sleep(15)
-                wait_for("the graph switch", lambda: "switched to graph" in paused.log())
+                if delay == "slow":
+                    limit_uplink(client, "1mbit")
+                    held(os.write, locked, bytes(900_000))
+                with lagging.suspended(mount.client_pid()) if delay == "paused" else contextlib.nullcontext():
+                    for command in commands:
+                        change_bricks(volume, command)
+                        time.sleep(3)
+                    time.sleep(12)
+                wait_for("the new volfile", lambda: re.search("switched to graph|options are in force", mount.log()))
                 for fd in (locked, deleted):
                     held(os.write, fd, b", after")
                     held(os.fsync, fd)

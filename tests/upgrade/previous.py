@@ -16,16 +16,19 @@ def previous_release():
 def previous_pool_version():
     """The releases with the pool versions 1 and 2 are both called 0.1.0, but only the second has webhooks.
 
-    Release 0.2.0 has the pool version 4, and is the first with the S3 gateway.
+    Release 0.2.0 has the pool version 4, and is the first with the S3 gateway. Release 0.3.0 has the version 5,
+    and is the first with thin arbiters.
     """
     installed = previous_release().installed()
+    if any(installed.glob("lib/**/features/thin-arbiter.so")):
+        return 5
     if any(installed.glob("lib/**/protocol/s3.so")):
         return 4
     return 2 if (installed / "sbin" / "gluster-eventsapi").exists() else 1
 
 
 def previous_version():
-    return "0.2.0" if previous_pool_version() == 4 else "0.1.0"
+    return {5: "0.3.0", 4: "0.2.0"}.get(previous_pool_version(), "0.1.0")
 
 
 def only_before_0_2(feature):
@@ -34,10 +37,21 @@ def only_before_0_2(feature):
         raise Skipped(f"release 0.2.0 has {feature}")
 
 
+def try_rename(node):
+    """Renames a node without bricks of that name, so that none restarts. The short form of an address leads to it too."""
+    listed = node.gluster("pool", "list").stdout.splitlines()[1:]
+    address = next(words[1] for words in map(str.split, listed) if words[1] != "localhost" and words[2] == "Connected")
+    alias = address.replace(".0.", ".")
+    node.gluster("peer", "probe", alias)
+    return node.gluster("peer", "rename", alias, address, check=False)
+
+
 def try_newer_command(node, volume_name):
     """Runs a command that needs the pool version after that of the previous release."""
     if previous_pool_version() == 1:
         return node.gluster("volume", "reset", volume_name, "storage.linux-aio", check=False)
+    if previous_pool_version() == 5:
+        return try_rename(node)
     if previous_pool_version() == 4:
         stored = node.gluster("volume", "set", volume_name, "user.owner", "anna", check=False)
         return stored if stored.returncode else node.gluster("volume", "reset", volume_name, "user.owner", check=False)

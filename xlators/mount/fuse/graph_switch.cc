@@ -50,7 +50,8 @@ Result<Void> Bridge::switch_to(Graph& next) {
   if (pause_.is_handed_over())
     return fail(Errno::canceled, "fuse", "another process has taken the mount over");
   recorder_.follow_options(next);
-  mapped_writes_.complete(lane_.now() + front::switch_timeout);
+  constexpr Nanos write_back_max = std::chrono::minutes(2);  // a lock delegation waits as long
+  mapped_writes_.complete(lane_.now() + write_back_max);
   switching_ = true;
   for (WaitingLock& waiting : waiting_locks_) {
     waiting.moved = true;

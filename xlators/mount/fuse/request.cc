@@ -65,7 +65,8 @@ Request::~Request() {
 }
 
 void Request::join_graph() {
-  front::await_graph(bridge_.lane_, bridge_.switched_, bridge_.switching_, bridge_.held_until_);
+  front::await_graph(bridge_.lane_, bridge_.switched_, bridge_.switching_, bridge_.held_until_,
+                     [this] { return bridge_.mapped_writes_.may_wait_for(received_.text()); });
   use_ = bridge_.graph_.get();
   ++use_->in_flight;
 }

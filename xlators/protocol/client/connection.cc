@@ -103,6 +103,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
                          changed.remote_subvolume != options_.remote_subvolume ||
                          changed.remote_port != options_.remote_port ||
                          changed.transport_type != options_.transport_type;
+  if (options_.is_switching) volfile_due_ = lane().now() + generation::grace;
   options_ = std::move(changed);
   raw_options_ = options;
   rpc_->connection_options() = connection_options();

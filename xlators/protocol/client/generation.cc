@@ -33,10 +33,13 @@ bool ProtocolClient::awaits_volfile() const {
 
 Result<Void> ProtocolClient::await_volfile() {
   if (!is_outdated_) return Void{};
+  const ConnectionPtr session = session_;
   generation_changed_.wait_until([this] { return !awaits_volfile(); }, volfile_due_);
   Result<Void> allowed = check_may_connect();
   if (const ConnectionPtr connection = rpc_->connection(); connection && !allowed)
     connection->close(allowed.error());
+  // The new volfile may have replaced this brick, whose replies then no longer count.
+  if (allowed && session && !session->is_open()) return outdated();
   return allowed;
 }
 

@@ -12,6 +12,7 @@
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/fuse/bridge.h"
+#include "xlators/mount/fuse/restart/device.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -94,8 +95,14 @@ void MappedWrites::start_deferred(Node& node) {
   });
 }
 
+/// An invalidation also waits for the pages that other reads and writes have locked.
+bool MappedWrites::may_wait_for(std::string_view request) const {
+  return is_completing_ && is_read_or_write(request);
+}
+
 void MappedWrites::complete(Nanos deadline) {
   is_completing_ = true;
+  bridge_.switched_.notify_all();
   bridge_.for_each_handle([this](const Handle& handle) {
     if (Node* node = bridge_.nodes_.find(handle.node)) start_deferred(*node);
   });

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "core/fops.h"
 #include "core/sync.h"
@@ -28,6 +29,8 @@ class MappedWrites {
   /// Completes all write-backs, which need the mount to serve requests. Must be called right before
   /// the mount stops doing so. Suspends.
   void complete(Nanos deadline);
+  /// Whether complete() may be waiting for this request of the kernel, which must not be held back.
+  bool may_wait_for(std::string_view request) const;
 
  private:
   bool may_have_dirty_pages(const Node& node) const;

@@ -112,4 +112,9 @@ Result<Void> check_same_features(const FuseHandshake& first, const FuseHandshake
               "the volume and mount it again");
 }
 
+bool is_read_or_write(std::string_view request) {
+  const std::uint32_t opcode = structure_at<fuse_in_header>(request, 0).opcode;
+  return opcode == FUSE_READ || opcode == FUSE_WRITE;
+}
+
 }  // namespace ashlar::fuse

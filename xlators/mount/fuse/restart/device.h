@@ -28,4 +28,6 @@ Result<std::string> init_request_to_replay(const FuseHandshake& first);
 /// errors  proto: `own` lacks a feature or has a lower limit than `first`
 Result<Void> check_same_features(const FuseHandshake& first, const FuseHandshake& own);
 
+bool is_read_or_write(std::string_view request);
+
 }  // namespace ashlar::fuse
