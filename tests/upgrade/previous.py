@@ -38,7 +38,7 @@ def only_before_0_2(feature):
 
 
 def try_rename(node):
-    """Renames a node without bricks of that name, so that none restarts. The short form of an address leads to it too."""
+    """Renames a node to the short form of its address, which leads to it too."""
     listed = node.gluster("pool", "list").stdout.splitlines()[1:]
     address = next(words[1] for words in map(str.split, listed) if words[1] != "localhost" and words[2] == "Connected")
     alias = address.replace(".0.", ".")
