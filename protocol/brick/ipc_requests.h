@@ -12,6 +12,7 @@
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/late_clients.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
@@ -81,6 +82,7 @@ inline constexpr auto table = [] {
       {lag::blocks_others_ipc, "query contention", own_process},
       {lag::leave_ipc, "leave brick", own_process},
       {lag::return_ipc, "return to brick", own_process},
+      {late_clients::query_ipc, "query late clients", trusted_client},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", any_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},

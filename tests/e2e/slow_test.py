@@ -4,10 +4,11 @@ import contextlib
 import fcntl
 import os
 import re
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import lagging, network
+from lib import lagging, network, rebalance
 from lib.case import timeout
 from lib.gfapi_client import GfapiClient
 from lib.kinds import create, for_kinds
@@ -107,3 +108,37 @@ def a_client_keeps_its_lock_and_its_deleted_file_while_the_bricks_change(box, ki
                 held(os.close, locked)
                 held(os.close, deleted)
             waiting.result()
+
+
+@for_kinds("replica3", "sharded-replica3", "disperse")
+def a_rebalance_waits_for_a_client_whose_writes_are_delayed(box, kind):
+    volume, client = volume_and_client(box, kind)
+    mount, other = (node.mount(volume.node, volume.name) for node in (client, volume.node))
+    names = [f"log{number}" for number in range(12)]
+
+    def append(name, opened, is_cut_off):
+        with open(mount / name, "ab", buffering=0) as file:
+            file.write(b"before")
+            os.fsync(file.fileno())
+            opened.wait(60)
+            is_cut_off.wait(60)
+            file.write(b", during")
+            os.fsync(file.fileno())
+
+    for name in names:
+        lagging.write_synced(other / name, b"")
+    opened, is_cut_off = threading.Barrier(len(names) + 1), threading.Event()
+    with ThreadPoolExecutor(len(names), initializer=unshare_descriptors) as threads:
+        appends = [threads.submit(append, name, opened, is_cut_off) for name in names]
+        opened.wait(60)
+        time.sleep(3)  # the client releases its eager locks
+        with lagging.cut_off(client):
+            is_cut_off.set()
+            change_bricks(volume, "add")
+            volume.node.gluster("volume", "rebalance", volume.name, "start", "force")
+            time.sleep(4)
+        for one in appends:
+            one.result()
+    rebalance.wait_until_done(volume, "rebalance", volume.name)
+    assert len(rebalance.data_files(volume.bricks[0])) < len(names), "no file has migrated"
+    assert [(other / name).read_bytes() for name in names] == [b"before, during"] * len(names)

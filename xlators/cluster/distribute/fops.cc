@@ -83,6 +83,8 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     if constexpr (std::same_as<F, Lk>)
       if (is_new_lock(op) && !call.is_internal() && !inode->is_dir())
         op.xdata.set_int(lock_keys::shortcuts, 1);
+    if constexpr (ChangesData<F> || std::same_as<F, Read>)
+      if (is_single()) return parts_.migration.on_single(call, op);
     if (is_single()) return next(call, op);
     if (inode->type() == 0) {
       Call own = as_root(call);

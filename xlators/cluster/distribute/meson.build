@@ -15,6 +15,7 @@ distribute_sources = files(
   'clones.cc',
   'locations.cc',
   'layout/classes.cc', 'rebalance/class_run.cc', 'rebalance/destinations.cc',
+  'rebalance/late_clients.cc',
   'rebalance/linked_files.cc', 'directory/moved_files.cc', 'migration/overflow.cc',
   'namespace/rename_record.cc', 'namespace/rename_recovery.cc',
   'rebalance/checkpoint.cc', 'rebalance/crawl.cc', 'rebalance/resumption.cc',

@@ -6,6 +6,7 @@
 #include "protocol/brick/place_key.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/late_clients.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/handshake_keys.h"
@@ -289,6 +290,10 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_uint(DictKey("volfile-checksum"), 0);
   dict.set_int(handshake_keys::translator_pid, 1);
   dict.set_int(generation::accepts_notices, 1);
+  std::string bricks;
+  for (const ProtocolClient* leaf : all_bricks())
+    if (!leaf->options_.generation.empty()) bricks.append(leaf->name()).append(" ");
+  if (!bricks.empty()) dict.set_text(late_clients::graph_bricks, bricks);
   dict.set_int(sync_keys::counts_writes, 1);
   offer_lag_keys(dict);
   if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);

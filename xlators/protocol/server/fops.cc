@@ -196,6 +196,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
       return Ipc::Reply{};
     }
     if (op.op == seal::set_ipc) return server.seal().set(server.lane());
+    if (op.op == late_clients::query_ipc) return server.find_late_client(op);
     if (op.op == lag::check_ipc) return server.serve_check(call, op);
   }
   if constexpr (std::same_as<F, Fgetxattr>)

@@ -1,7 +1,46 @@
 // Announces the generation of the volume's bricks to clients (docs/internals/generations.md).
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "protocol/cluster/late_clients.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {
+namespace {
+
+/// For a client that has no ping timeout.
+constexpr std::int64_t default_silence_s = 42;
+
+std::set<std::string_view> names_in(std::string_view list) {
+  std::set<std::string_view> names;
+  for (const auto name : std::views::split(list, ' ')) names.emplace(name);
+  return names;
+}
+
+}  // namespace
+
+/// A client that has been silent for its ping timeout no longer counts. Neither do the daemons.
+Ipc::Reply Server::find_late_client(const Ipc& query) {
+  Ipc::Reply reply;
+  if (!rpc_) return reply;
+  using generation::Generation;
+  const Generation current = Generation::parse(options_.generation);
+  const auto wanted = names_in(query.xdata.get_text(late_clients::graph_bricks).value_or(""));
+  rpc_->for_each([&](Connection& connection) {
+    const auto* session = connection.state<Session>();
+    if (!session || session->is_lost || session->repeats_its_work) return;
+    if (!Generation::parse(session->generation).is_superseded_by(current)) return;
+    const auto known = names_in(session->graph_bricks);
+    if (known.empty() || std::ranges::includes(known, wanted)) return;
+    const std::chrono::seconds timeout(session->ping_timeout_s > 0 ? session->ping_timeout_s
+                                                                   : default_silence_s);
+    connection.ping();
+    if (connection.silence() < timeout)
+      reply.xdata.set_text(late_clients::address, connection.peer().text);
+  });
+  return reply;
+}
 
 void Server::describe_generation(Dict& notice) const {
   if (!options_.generation.empty()) notice.set_text(generation::key, options_.generation);

@@ -7,6 +7,7 @@
 #include "protocol/brick/place_key.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
+#include "protocol/cluster/late_clients.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/handshake_keys.h"
@@ -146,6 +147,8 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
+  session->generation = dict.get_text(generation::key).value_or("");
+  session->graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
   if (!authorize(connection, *session, auth_name(*brick))) {

@@ -92,6 +92,8 @@ class Server final : public Xlator, public ClientSource {
   void watch_client(Connection& connection, Session& session);
   /// Serves a client's lag::check_ipc. Suspends.
   Result<Ipc::Reply> serve_check(Call& call, Ipc& op);
+  /// Answers late_clients::query_ipc.
+  Ipc::Reply find_late_client(const Ipc& query);
   StallWatch& stall_watch() { return stall_watch_; }
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }

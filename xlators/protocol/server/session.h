@@ -73,7 +73,9 @@ struct Session final : Slot {
   /// The values of mount_keys::token and mount_keys::epoch. The token is empty without them.
   std::pair<std::string, std::int64_t> mount_epoch;
   std::string username, password;
-  std::string place;  ///< See handshake_keys::place; empty if the client has sent none.
+  std::string place;         ///< See handshake_keys::place; empty if the client has sent none.
+  std::string generation;    ///< Of the client's volfile when it connected.
+  std::string graph_bricks;  ///< See late_clients::graph_bricks.
   std::string process_name, version;
   std::int64_t op_version = 0;
   bool is_reopening = false;        ///< See handshake_keys::reopens.

@@ -50,8 +50,8 @@ class IpcSendersTest : public PairTest {
   const std::set<std::uint32_t> answered_by_client = {
       unsynced::query_ipc, lost_writes::known_crash_ipc, lag::leave_ipc,
       lag::return_ipc,     mapped_writes::hold_ipc,      mapped_writes::release_ipc};
-  const std::set<std::uint32_t> answered_by_server = {seal::set_ipc, lag::check_ipc,
-                                                      thin_arbiter_report::ipc};
+  const std::set<std::uint32_t> answered_by_server = {
+      seal::set_ipc, lag::check_ipc, thin_arbiter_report::ipc, late_clients::query_ipc};
   const Names of_any_client = {"check brick",        "clone support",     "renew lease",
                                "probe receiver",     "begin replication", "save progress",
                                "query lost writes",  "make loss final",   "set stray aside",
@@ -75,10 +75,10 @@ TEST_P(IpcSendersTest, ATrustedClientMaySendAllButTheRequestsOfTheProcessItself)
   give_brick_credentials();
   client_options = {{"username", "user"}, {"password", "secret"}};
   with([&] {
-    EXPECT_EQ(
-        admitted(pids::self_heal),
-        joined(of_heal_daemon, {"scan handles", "probe handle", "examine handle", "read journal",
-                                "scan for changes", "journal status", "seal brick"}));
+    EXPECT_EQ(admitted(pids::self_heal),
+              joined(of_heal_daemon,
+                     {"scan handles", "probe handle", "examine handle", "read journal",
+                      "scan for changes", "journal status", "seal brick", "query late clients"}));
   });
 }
 

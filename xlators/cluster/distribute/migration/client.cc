@@ -160,8 +160,10 @@ Result<bool> MigrationClient::is_elsewhere(Call& call, const InodePtr& inode, Ch
 
 /// A reply through `fd`, the descriptor for `child`, suggests a migration, but no other subvolume
 /// has the file. A retired source must not stand in for it, because it lacks all later changes.
+/// was_file  the source answered before it was retired, so a deletion since then is no error
 /// errors  stale: it is such a source · those of the subvolume. Suspends; cost 1 or 3 round trips
-Result<Void> MigrationClient::check_not_retired(Call& call, const FdPtr& fd, Child child) {
+Result<Void> MigrationClient::check_not_retired(Call& call, const FdPtr& fd, Child child,
+                                                bool was_file) {
   Call own = as_root(call);
   Fstat look{.fd = fd};
   TRY(const Fstat::Reply now, at(child, own, look));
@@ -177,7 +179,14 @@ Result<Void> MigrationClient::check_not_retired(Call& call, const FdPtr& fd, Chi
   // A source that was deleted just before the commit point keeps its role, and is still the file.
   const MigrationState state = migration_state(now.stat, xattrs);
   const bool is_retired = state.is_linkto() && state.role != MigrationState::Role::source;
-  if (!is_retired) return Void{};
+  if (state.is_linkto() && !state.peer && (is_retired || now.stat.nlink > 0)) {
+    log_.warning(
+        "<gfid:{}> has migrated to a subvolume that this client's volfile lacks; the request fails "
+        "with ESTALE",
+        fd->gfid().text());
+    return raise(Errno::stale, "the file has migrated to a subvolume that the volfile lacks");
+  }
+  if (!is_retired || was_file) return Void{};
   log_.warning(
       "<gfid:{}> has migrated, and was deleted before this client could open it again; "
       "its descriptors fail with ESTALE",
@@ -263,6 +272,30 @@ Result<Void> MigrationClient::cancel_migration(Call& call, const InodePtr& inode
                                 [&](std::uint32_t now) { return (now & ~migration_bits) | bits; }));
   reached("migration: a client cancels a migration");
   return durability_.sync_file(call, inode, source);
+}
+
+/// A graph cannot bring a change to a target that it lacks, so the source must remain the file.
+/// errors  as cancel_migration. Suspends; cost 2 to 5 round trips
+Result<Propagation> MigrationClient::cancel_if_target_unknown(Call& call, const InodePtr& inode,
+                                                              Child source) {
+  LockSet lock(context_, call);
+  TRY_VOID(unless_gone(lock.lock_inode(source, inode, dht_keys::copy_domain, Flock::write)));
+  TRY(const auto seen, unless_gone(steps_.read_state(call, inode, source)));
+  if (!seen || seen->phase == Phase::linkto) return Propagation::moved;
+  if (seen->is_active_source() && !seen->peer)
+    TRY_VOID(cancel_migration(call, inode, source, *seen,
+                              Error(Errno::stale, name(), "this client's volfile lacks it")));
+  return Propagation::done;
+}
+
+Result<Void> MigrationClient::confirm_on_single(Call& call, const FdPtr& fd, Phase shown,
+                                                bool is_change) {
+  if (shown == Phase::migrating) {
+    if (!is_change) return Void{};
+    TRY(const Propagation outcome, cancel_if_target_unknown(call, fd->inode(), 0));
+    if (outcome == Propagation::done) return Void{};
+  }
+  return check_not_retired(call, fd, 0);
 }
 
 bool MigrationClient::is_lock_lost(const FdPtr& fd, const Error& error) const {

@@ -60,6 +60,10 @@ class MigrationClient : Component {
   ///       to change a migrating file
   template <class F>
   Result<typename F::Reply> on_file(Call& call, F& op);
+  /// Reads or changes data in a graph with one subvolume. The volume may have gained another one.
+  /// errors  stale: the file has migrated there. Suspends; cost 1 round trip for an ordinary file
+  template <class F>
+  Result<typename F::Reply> on_single(Call& call, F& op);
   /// Opens the file where its data is. cost  1 round trip
   Result<Open::Reply> fop(Call& call, Open& op);
   /// Copies within one subvolume.
@@ -113,7 +117,9 @@ class MigrationClient : Component {
                             const Dict& sums);
   template <class F>
   Result<Void> undo_chmod(Call& call, F op, Child child);
-  Result<Void> check_not_retired(Call& call, const FdPtr& fd, Child child);
+  Result<Propagation> cancel_if_target_unknown(Call& call, const InodePtr& inode, Child source);
+  Result<Void> confirm_on_single(Call& call, const FdPtr& fd, Phase shown, bool is_change);
+  Result<Void> check_not_retired(Call& call, const FdPtr& fd, Child child, bool was_file = false);
   bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
   Result<bool> is_append_kept(Call& call, const FdPtr& fd,
                               const std::vector<AppendRecord>& appends);

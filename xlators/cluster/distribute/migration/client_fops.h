@@ -69,6 +69,11 @@ bool has_met_linkto(const F& op, const typename F::Reply& reply) {
     return false;
 }
 
+inline std::string describe_failed_chmod(const Inode& file) {
+  return fmt::format("<gfid:{}>: the file migrated during each of {} attempts to change its mode",
+                     file.gfid().text(), retry_limits::file_fop);
+}
+
 /// The request promises that the file survives a power loss.
 template <class F>
 bool is_sync(const F& op) {
@@ -216,6 +221,19 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
   }
 }
 
+template <class F>
+Result<typename F::Reply> MigrationClient::on_single(Call& call, F& op) {
+  const InodePtr inode = inode_of(op);
+  FdPtr fd;
+  if constexpr (FdFop<F>) fd = op.fd;
+  Result<typename F::Reply> reply = xlator().next(call, op);
+  const Iatt* stat = reply ? attributes_in(*reply) : nullptr;
+  if (stat && phase_of(*stat) != Phase::normal)
+    TRY_VOID(confirm_on_single(call, fd ? fd : Fd::anonymous(inode, O_RDONLY), phase_of(*stat),
+                               ChangesData<F>));
+  return reply;
+}
+
 /// Sends the fop to where the file is, and again to where it has migrated.
 template <class F>
 Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
@@ -262,10 +280,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
     }
     if (has_met_linkto(copy, *reply)) {
       if (attempt < retry_limits::file_fop) continue;  // the migration was rolled back
-      return raise(
-          Errno::again,
-          fmt::format("<gfid:{}>: the file migrated during each of {} attempts to change its mode",
-                      inode->gfid().text(), retry_limits::file_fop));
+      return raise(Errno::again, describe_failed_chmod(*inode));
     }
     if constexpr (MustReachBoth<F>) {
       if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
@@ -277,6 +292,8 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
           if (has_moved) done_before = *reply;
           if (has_moved) continue;
+          if constexpr (ChangesData<F> && FdFop<F>)
+            TRY_VOID(check_not_retired(call, copy.fd, child, true));
         }
       }
     }

@@ -52,6 +52,8 @@ Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Ex
   Result<MigrationState> seen = steps_.read_state(call, inode, child);
   if (!seen) return gone(seen.error());
   if (seen->phase == Phase::linkto) return Propagation::moved;
+  if (ChangesData<F> && seen->is_active_source() && !seen->peer)
+    return cancel_if_target_unknown(call, inode, child);
   if (seen->phase != Phase::migrating || !seen->peer)
     return Propagation::done;  // the migration is over, or S+T is the file's own mode
   if (seen->role == MigrationState::Role::target) {

@@ -119,6 +119,7 @@ Result<Void> Rebalance::prepare() {
       if (!answer) return std::unexpected(answer.error());
   }
   if (!resumes) TRY_VOID(begin_checkpoints());
+  TRY_VOID(await_late_clients());
   placement_.refresh_space(call, root);
   if (is_node_job()) TRY_VOID(find_nodes());
   count_files();

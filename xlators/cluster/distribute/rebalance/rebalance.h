@@ -147,6 +147,10 @@ class Rebalance : Component {
   bool has_lost_subvolume_since(std::uint64_t connection_changes) const;
   void await_subvolumes(Nanos deadline = never);
 
+  // late_clients.cc
+  Result<std::string> find_late_client();
+  Result<Void> await_late_clients();
+
   // new_layouts.cc
   Result<LockSet> lock_layout(const InodePtr& directory);
   Layout ranges_for(const Gfid& gfid, const Layout& old, const ClassSet& classes,
