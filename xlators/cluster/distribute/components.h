@@ -50,7 +50,7 @@ struct Components {
   // The fops.
   MigrationClient migration{context, durability, lookup, steps, unsynced, open_files};
   CreateFops create{*this, placement, migration};
-  RemoveFops remove{*this};
+  RemoveFops remove{*this, open_files};
   RenameFops rename{*this, remove, recovery};
   DirectoryFops directory_fops{context, directories};
   ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};

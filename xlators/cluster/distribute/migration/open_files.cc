@@ -50,6 +50,16 @@ void OpenFiles::follow(const Gfid& gfid) {
   });
 }
 
+Result<Void> OpenFiles::keep_open(const Call& caller, const Gfid& gfid, Child child) {
+  const std::shared_ptr<OpenFile> file = find(gfid);
+  if (!file || file->places.contains(child)) return Void{};
+  Call call = as_root(caller);
+  Open open{.loc = Loc::of(file->inode), .flags = O_RDONLY};
+  TRY(const auto opened, unless_gone(at(child, call, open)));
+  if (opened) file->places.insert_or_assign(child, opened->fd);
+  return Void{};
+}
+
 /// Until the migration has ended, both of its ends count.
 /// errors  those of a subvolume that may have the file. Suspends; cost 2 or 3 round trips
 Result<Void> OpenFiles::open_where_it_is(Call& call, OpenFile& file) {

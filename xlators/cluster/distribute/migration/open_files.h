@@ -23,7 +23,7 @@ struct OpenFile {
 
 /// A brick keeps a deleted file only while a client has it open there, but a descriptor moves to
 /// the target of a migration only when it is next used. So the client opens the file on the target
-/// as soon as it learns of the migration (docs/internals/migration.md). No method suspends.
+/// as soon as it learns of the migration (docs/internals/migration.md).
 class OpenFiles : Component {
  public:
   OpenFiles(Context& context, MigrationSteps& steps) : Component(context), steps_(steps) {}
@@ -35,6 +35,9 @@ class OpenFiles : Component {
   bool contains(const Gfid& gfid) const { return find(gfid) != nullptr; }
   /// Opens the file wherever it is now, if this client has it open.
   void follow(const Gfid& gfid);
+  /// Opens the file on `child` now, if this client has it open only elsewhere. The client's own
+  /// unlink could otherwise overtake follow(). Only this method suspends; cost 0 or 1 round trip
+  Result<Void> keep_open(const Call& caller, const Gfid& gfid, Child child);
   /// Follows the files that have left the subvolume while its bricks could not report that.
   void subvolume_up(Child child);
 

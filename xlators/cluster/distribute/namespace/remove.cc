@@ -26,6 +26,7 @@
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/durability.h"
+#include "xlators/cluster/distribute/migration/open_files.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -61,6 +62,7 @@ Result<Unlink::Reply> RemoveFops::fop(Call& call, Unlink& op) {
   // A migrating file is removed after its migration. Until then its other end is locked.
   if (place.cached == place.hashed && phase_of(place.stat) != Phase::migrating &&
       place.hidden.empty()) {
+    TRY_VOID(open_files_.keep_open(call, place.stat.gfid, place.hashed));
     Result<Unlink::Reply> reply =
         unlink_at_hashed(call, op, place.hashed, place.stat.gfid, is_done);
     if (is_done) return reply;
@@ -130,6 +132,7 @@ Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, Unlink& op) {
     if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
       if (replace_condition::expected_in(op.xdata).value_or(place.stat.gfid) != place.stat.gfid)
         return replace_condition::refusal(name());
+      TRY_VOID(open_files_.keep_open(call, place.stat.gfid, *place.cached));
       TRY_VOID(remove_other_holders(lock.call, loc, place));
       TRY_VOID(remove_hidden_files(lock.call, op, place));
       return unlink_file(call, op, place);

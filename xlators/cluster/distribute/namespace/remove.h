@@ -6,12 +6,14 @@
 
 namespace ashlar::distribute {
 
+class OpenFiles;
 struct DirectoryView;
 
 /// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
 class RemoveFops : NameComponent {
  public:
-  using NameComponent::NameComponent;
+  RemoveFops(Components& parts, OpenFiles& open_files)
+      : NameComponent(parts), open_files_(open_files) {}
 
   /// cost  on the hashed subvolume 1 round trip, or 2 without a hint; elsewhere 6
   Result<Unlink::Reply> fop(Call& call, Unlink& op);
@@ -44,6 +46,7 @@ class RemoveFops : NameComponent {
       const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);
   Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
 
+  OpenFiles& open_files_;
   /// In the last rmdir, every subvolume has confirmed compound_keys::before_rmdir.
   bool has_rmdir_steps_ = false;
 };
