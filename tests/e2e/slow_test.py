@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import lagging, network, rebalance
 from lib.case import timeout
+from lib.disks import LoopDisk
 from lib.gfapi_client import GfapiClient
 from lib.kinds import create, for_kinds
 from lib.shell import has_linux, unshare_descriptors, wait_for
@@ -142,3 +143,56 @@ def a_rebalance_waits_for_a_client_whose_writes_are_delayed(box, kind):
     rebalance.wait_until_done(volume, "rebalance", volume.name)
     assert len(rebalance.data_files(volume.bricks[0])) < len(names), "no file has migrated"
     assert [(other / name).read_bytes() for name in names] == [b"before, during"] * len(names)
+
+
+@timeout(180)
+def test_a_lock_request_keeps_waiting_through_two_graph_switches_in_a_row(box):
+    disk, node = LoopDisk(box, "ext4"), box.node()
+    node.gluster("volume", "create", "vol", *(f"{node.address}:{disk.path}/{name}" for name in "ab"), "force")
+    node.gluster("volume", "start", "vol")
+    mount, other = (node.mount(node, "vol") for _ in range(2))
+
+    def lock():
+        with open(mount / "locked", "rb") as wanted:
+            fcntl.flock(wanted, fcntl.LOCK_EX)
+
+    def delay_the_switch():
+        with open(mount / "file", "wb", buffering=0) as file:
+            os.fsync(file.fileno())
+            time.sleep(2)
+            file.write(b"data")
+            time.sleep(6)
+
+    with ThreadPoolExecutor(2, initializer=unshare_descriptors) as threads, open(other / "locked", "wb") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        try:
+            waiting, written = threads.submit(lock), threads.submit(delay_the_switch)
+            time.sleep(1)
+            with lagging.frozen(disk.path):
+                time.sleep(2)
+                node.gluster("volume", "set", "vol", "performance.quick-read", "off")
+                time.sleep(1)
+                node.gluster("volume", "add-brick", "vol", f"{node.address}:{box.new_store()}/c", "force")
+                time.sleep(12)
+            written.result()
+            wait_for("the second switch", lambda: waiting.done() or "switched to graph 2" in mount.log())
+            assert not waiting.done(), waiting.exception()
+        finally:
+            fcntl.flock(held, fcntl.LOCK_UN)
+        waiting.result()
+
+
+def test_a_library_client_keeps_waiting_for_a_lock_through_a_graph_switch(box):
+    volume, client = volume_and_client(box, "single")
+    with (GfapiClient(client, volume.node, volume.name) as holder,
+          GfapiClient(client, volume.node, volume.name) as waiter, ThreadPoolExecutor(1) as thread):
+        assert [holder.ask("open f"), waiter.ask("open f"), holder.ask("lock f")] == ["ok"] * 3
+        waiting = thread.submit(waiter.ask, "lock f")
+        try:
+            change_bricks(volume, "add")
+            wait_for("the new volfile", lambda: holder.ask("volfile-has client-1") == "yes")
+            time.sleep(2)
+            assert not waiting.done(), waiting.result()
+        finally:
+            holder.ask("close f")
+        assert waiting.result() == "ok"

@@ -3,7 +3,7 @@
 import subprocess
 
 PROGRAM = """
-import ctypes, errno, os, sys
+import ctypes, errno, fcntl, os, sys
 from ctypes import c_size_t, c_void_p
 lib = ctypes.CDLL("libgfapi.so.0", use_errno=True)
 lib.glfs_new.restype = lib.glfs_creat.restype = lib.glfs_opendir.restype = lib.glfs_readdir.restype = c_void_p
@@ -29,13 +29,16 @@ for line in sys.stdin:
         fd = lib.glfs_creat(fs, words[0], os.O_WRONLY | os.O_EXCL, 0o644)
         is_written = fd and lib.glfs_write(c_void_p(fd), b"x", c_size_t(1), 0) == 1
         answer = outcome(lib.glfs_close(c_void_p(fd)) if is_written else -1)
-    elif verb == b"open":  # creates the file, and keeps it open for the three verbs below
+    elif verb == b"open":  # creates the file, and keeps it open for the four verbs below
         files[words[0]] = c_void_p(lib.glfs_creat(fs, words[0], os.O_RDWR, 0o644))
         answer = outcome(0 if files[words[0]] else -1)
     elif verb == b"write":
         answer = outcome(lib.glfs_write(files[words[0]], words[1], c_size_t(len(words[1])), 0))
     elif verb == b"fsync":
         answer = outcome(lib.glfs_fsync(files[words[0]], None, None))
+    elif verb == b"lock":  # waits for a write lock on the whole file
+        whole = ctypes.create_string_buffer(bytes(ctypes.c_short(fcntl.F_WRLCK)), 64)
+        answer = outcome(lib.glfs_posix_lock(files[words[0]], fcntl.F_SETLKW, whole))
     elif verb == b"close":
         answer = outcome(lib.glfs_close(files.pop(words[0])))
     elif verb == b"exit":  # without closing its files

@@ -51,10 +51,11 @@ Result<std::int64_t> start_of(Request& request, const glfs_fd& file, const FdPtr
   }
 }
 
-/// Waits for the lock without a time limit, and repeats the request after a graph switch.
+/// Waits for the lock without a time limit, and repeats the request after a graph switch. The
+/// caller must not hold an fd or an inode, because the wait can outlast their graph.
 Result<Void> wait_for_lock(Request& request, const glfs_fd& file, const Lk& wanted) {
   for (;;) {
-    TRY(const FdPtr fd, request.use(file));
+    TRY(FdPtr fd, request.use(file));
     Result<Lk::Reply> reply = fail(Errno::canceled);
     std::list<WaitingLock>& waiting = request.volume().waiting_locks;
     const auto place = waiting.emplace(waiting.end());
@@ -78,16 +79,20 @@ Result<Void> wait_for_lock(Request& request, const glfs_fd& file, const Lk& want
     Flock given_up = wanted.flock;
     given_up.type = Flock::unlock;
     request.volume().record_lock(given_up, file, fd->gfid(), false);
+    fd = {};
+    op.fd = {};
     request.change_graph();
   }
 }
 
-Result<Void> lock_range(Request& request, const glfs_fd& file, const FdPtr& fd, int command,
-                        struct flock& lock, bool is_mandatory) {
+Result<Void> lock_range(Request& request, const glfs_fd& file, int command, struct flock& lock,
+                        bool is_mandatory) {
+  TRY(FdPtr fd, request.use(file));
+  const Gfid gfid = fd->gfid();
   TRY(Flock range, front::to_flock(lock, static_cast<std::uint32_t>(request.call().pid)));
   TRY(range.start, start_of(request, file, fd, lock));
   range.lk_owner = request.call().lk_owner;
-  Lk op{.fd = fd, .cmd = LockCmd::setlk, .flock = range};
+  Lk op{.fd = std::move(fd), .cmd = LockCmd::setlk, .flock = range};
   if (is_mandatory) op.xdata.set_uint(keys::lock_mode, GLFS_LK_MANDATORY);
   if (command == F_GETLK || command == F_GETLK64) {
     op.cmd = LockCmd::getlk;
@@ -97,6 +102,7 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, const FdPtr& fd, 
   }
   if ((command == F_SETLKW || command == F_SETLKW64) && range.type != Flock::unlock) {
     op.cmd = LockCmd::setlkw;
+    op.fd = {};
     TRY_VOID(wait_for_lock(request, file, op));
   } else if (command == F_SETLK || command == F_SETLK64 || command == F_SETLKW ||
              command == F_SETLKW64) {
@@ -104,16 +110,17 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, const FdPtr& fd, 
   } else {
     return fail(Errno::inval);
   }
-  request.volume().record_lock(range, file, fd->gfid(), is_mandatory);
+  request.volume().record_lock(range, file, gfid, is_mandatory);
   return Void{};
 }
 
 int lock_file(glfs_fd_t* given, int command, struct flock* lock, bool is_mandatory) {
   if (!lock) return failed(EINVAL);
   const FileUse file(given);
-  return status_of(serve_file(given, [&](Request& request, const FdPtr& fd) {
-    return lock_range(request, *file, fd, command, *lock, is_mandatory);
-  }));
+  if (!file) return failed(EBADF);
+  return status_of(file->instance->serve(
+      [&](Request& request) { return lock_range(request, *file, command, *lock, is_mandatory); },
+      Caller::with_open_file()));
 }
 
 /// Whether a file that is open with `flags` may take the lease. GLFS_GET_LEASE is always allowed.

@@ -135,6 +135,9 @@ Result<Lk::Reply> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file
     Flock given_up = lock;
     given_up.type = Flock::unlock;
     record_lock(request, id, info, given_up);
+    // The old graph can be destroyed while this request waits for the next one.
+    blocked.reset();
+    interrupt.blocked.reset();
     if (moved) request.change_graph();
   }
 }
