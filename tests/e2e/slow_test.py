@@ -196,3 +196,25 @@ def test_a_library_client_keeps_waiting_for_a_lock_through_a_graph_switch(box):
         finally:
             holder.ask("close f")
         assert waiting.result() == "ok"
+
+
+@timeout(180)
+def test_the_open_of_a_growing_file_succeeds_when_each_request_takes_seconds(box):
+    volume, client = volume_and_client(box, "single")
+    mount, other = (node.mount(volume.node, volume.name) for node in (client, volume.node))
+    with ThreadPoolExecutor(2) as threads, open(other / "log", "ab", buffering=0) as log:
+        lagging.write_synced(mount / "file", b"")
+        limit_uplink(client, "1mbit")
+        copy = threads.submit(lagging.write_synced, mount / "file", bytes(8 << 20))
+
+        def open_during_the_copy():
+            while not copy.done():
+                (mount / "log").open("ab").close()
+
+        opens = threads.submit(open_during_the_copy)
+        while not opens.done():
+            log.write(b"line\n")
+            os.fsync(log.fileno())
+            time.sleep(0.2)
+        opens.result()
+        copy.result()

@@ -56,11 +56,13 @@ Request::Request(fuse_req_t request)
   umask_ = context.umask;
   ++bridge_.request_count_;
   caller_.identify(context.pid);
+  bridge_.retries_.request_began(thread_);
   join_graph();
 }
 
 Request::~Request() {
   check(replied_, "every request is replied to");
+  bridge_.retries_.request_ended(thread_, began_);
   leave_graph();
 }
 

@@ -37,6 +37,15 @@ void PathRetries::end(pid_t thread) {
   if (auto ended = retries_.extract(thread)) unpin(ended.mapped());
 }
 
+void PathRetries::request_began(pid_t thread) {
+  if (Retry* retry = find(thread)) retry->awaits_reply = true;
+}
+
+void PathRetries::request_ended(pid_t thread, Nanos began) {
+  if (Retry* retry = find(thread); retry && std::exchange(retry->awaits_reply, false))
+    retry->until += bridge_.lane_.now() - began;
+}
+
 void PathRetries::unpin(Retry& retry) {
   const std::uint64_t id = std::exchange(retry.pinned_node, 0);
   bridge_.drop_handle(std::exchange(retry.handle, 0));
@@ -117,7 +126,7 @@ void PathRetries::expire() {
     if (bridge_.pause_.is_active() || bridge_.switching_) continue;
     std::vector<pid_t> expired;
     for (const auto& [thread, retry] : retries_)
-      if (retry.until <= bridge_.lane_.now()) expired.push_back(thread);
+      if (!retry.awaits_reply && retry.until <= bridge_.lane_.now()) expired.push_back(thread);
     for (const pid_t thread : expired) end(thread);
   }
   is_expiring_ = false;

@@ -42,6 +42,9 @@ class PathRetries {
   void begin_open(pid_t thread, std::uint64_t node, int flags);
   bool has(pid_t thread) const { return retries_.contains(thread); }
   void end(pid_t thread);
+  /// A record does not age while its thread waits for a reply, however slow the bricks are.
+  void request_began(pid_t thread);
+  void request_ended(pid_t thread, Nanos began);
 
   /// Sends a lookup of a thread that is retrying, and pins what it finds. Suspends.
   /// cost  2 round trips, repeated if the file is replaced between them
@@ -66,6 +69,7 @@ class PathRetries {
  private:
   struct Retry {
     Nanos until{0};
+    bool awaits_reply = false;
     int flags = O_RDONLY;
     std::uint64_t refused_node = 0;
     EntryName file_name;  ///< Under which a regular file was found; parent 0: none yet.
