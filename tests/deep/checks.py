@@ -1,0 +1,149 @@
+"""The checks of the deep suite, as the source tree has them. A check's name begins with its part."""
+
+import json
+import os
+import re
+import subprocess
+import tempfile
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from deep.record import FAILED
+from deep.runner import ROOT, Counts, Runner, summarized, tallied
+
+TESTS = ROOT / "tests"
+
+
+class Check(NamedTuple):
+    name: str
+    run: Callable[[Runner], Counts]
+    file: str = ""  # of Python tests, below tests/
+    is_parallel: bool = False
+    has_own_build: bool = False
+
+    @property
+    def part(self) -> str:
+        return self.name.partition("/")[0]
+
+
+def listed_by(program: Path) -> list[str]:
+    return subprocess.check_output([program, "--list"], text=True).split()
+
+
+def long_meson_tests() -> list[str]:
+    text = "".join(path.read_text() for path in TESTS.rglob("meson.build"))
+    calls = re.split(r"\btest\('", text)[1:]
+    return sorted(call.partition("'")[0] for call in calls if "suite: 'long'" in call and "'sanitized'" not in call)
+
+
+def run_short_unit_tests(runner: Runner) -> Counts:
+    tests = json.loads(subprocess.check_output(["meson", "introspect", "--tests", runner.build()]))
+    names = [test["name"] for test in tests if not any(suite.endswith(":long") for suite in test["suite"])]
+    return summarized(TESTS / "unit.py", runner.build(), *names)
+
+
+def run_long_unit_test(name: str, runner: Runner) -> Counts:
+    return summarized(TESTS / "unit.py", runner.build(), name)
+
+
+def run_on_build(program: str, word: str, runner: Runner) -> Counts:
+    return tallied(TESTS / program, runner.build(), word)
+
+
+def run_file(file: str, runner: Runner) -> Counts:
+    return runner.python_tests(runner.build(), file, ASHLAR_SEEDS=os.environ.get("ASHLAR_SEEDS", "1-8"))
+
+
+def run_upgrade(release: str, file: str, runner: Runner) -> Counts:
+    return runner.python_tests(runner.build(), file, ASHLAR_PREVIOUS_IMAGE=runner.previous(release))
+
+
+def run_with_kubernetes(file: str, runner: Runner) -> Counts:
+    image = runner.build() / "ashlar-csi.tar"
+    runner.build_once("image", "--stage", runner.build() / "stage", "--output", image)
+    return runner.python_tests(runner.build(), file, ASHLAR_CSI_IMAGE=str(image))
+
+
+def run_package_installation(runner: Runner) -> Counts:
+    runner.build_once("package")
+    return tallied(TESTS / "package/run")
+
+
+def run_package_upgrade(release: str, runner: Runner) -> Counts:
+    runner.build_once("package")
+    return tallied(TESTS / "package/upgrade", runner.previous(release, "--packages"))
+
+
+def run_platform(name: str, runner: Runner) -> Counts:
+    return tallied(TESTS / "platforms" / name, *([runner.build()] if name == "rpm" else []))
+
+
+def run_sanitized(runner: Runner) -> Counts:
+    build = runner.beside("sanitize")
+    runner.build_once("build", "--tests", "--no-install", "--sanitize", "--build", build)
+    defaults = {"ASAN_OPTIONS": "abort_on_error=1:detect_stack_use_after_return=0:verify_asan_link_order=0",
+                "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
+                "LSAN_OPTIONS": f"suppressions={TESTS}/lib/leaks.supp:print_suppressions=0"}
+    options = {name: os.environ.get(name, value) for name, value in defaults.items()}
+    counts = summarized(TESTS / "unit.py", build, **options)
+    # A daemon has no terminal, so each process writes its report to a file.
+    with tempfile.TemporaryDirectory() as reports:
+        os.chmod(reports, 0o1777)
+        for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
+            options[name] += f":log_path={reports}/report"
+        counts += runner.python_tests(build, "e2e", "--quick", "--bricks", "dir", ASHLAR_SEEDS="1", **options)
+        for report in Path(reports).iterdir():
+            print("FAIL a sanitizer has reported an error", report.read_text(errors="replace"), sep="\n", flush=True)
+            counts[FAILED] += 1
+    return counts
+
+
+def run_fuzz_target(target: str, runner: Runner) -> Counts:
+    return tallied(TESTS / "fuzz/run", runner.beside("fuzz"), os.environ.get("FUZZ_SECONDS", "10"), target)
+
+
+def run_bench_smoke(runner: Runner) -> Counts:
+    build = runner.build()
+    return tallied(ROOT / "tools/bench", "--smoke", "--build", build, "--image", build / "stage",
+                   "--json", build / "bench-smoke.json")
+
+
+def run_campaign(runner: Runner) -> Counts:
+    return tallied(TESTS / "sim/campaign.py", runner.build(), "--histories", os.environ.get("HISTORIES", "100000"))
+
+
+def files_of(folder: str) -> list[str]:
+    return sorted(f"{folder}/{path.name}" for path in (TESTS / folder).glob("*_test.py"))
+
+
+def all_checks() -> Iterator[Check]:
+    releases = listed_by(ROOT / "tools/build-previous")
+    yield Check("unit/short", run_short_unit_tests)
+    for name in long_meson_tests():
+        yield Check(f"unit/{name}", partial(run_long_unit_test, name))
+    for file in files_of("e2e") + files_of("interop") + files_of("csi"):
+        yield Check(file, partial(run_file, file), file, is_parallel="@alone" not in (TESTS / file).read_text())
+    for patch in sorted((TESTS / "sim/mutants").glob("*.patch")):
+        yield Check(f"mutants/{patch.stem}", partial(run_on_build, "sim/mutants.py", patch.stem), is_parallel=True)
+    for release in reversed(releases):
+        for file in files_of("upgrade"):
+            yield Check(f"{file}@{release}", partial(run_upgrade, release, file), file, is_parallel=True)
+    for file in files_of("rdma"):
+        yield Check(file, partial(run_file, file), file)
+    for file in files_of("kubernetes"):
+        yield Check(file, partial(run_with_kubernetes, file), file)
+    yield Check("package/install", run_package_installation, has_own_build=True)
+    for release in reversed(releases):
+        yield Check(f"package/upgrade@{release}", partial(run_package_upgrade, release), has_own_build=True)
+    for name in ("arm64", "rhel9", "boost", "rpm"):
+        yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
+    yield Check("sanitize", run_sanitized, has_own_build=True)
+    for source in sorted((TESTS / "fuzz").glob("*_fuzz.cc")):
+        yield Check(f"fuzz/{source.stem}", partial(run_fuzz_target, source.stem), has_own_build=True)
+    yield Check("bench-smoke", run_bench_smoke)
+
+
+# The campaign has a record of its own, and runs only if it is named.
+CAMPAIGN = Check("simulate", run_campaign)

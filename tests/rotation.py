@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+"""Runs checks of the deep suite, and records in tests/last-passed.tsv where each has last passed.
+
+    tools/test --deep                      every check
+    tools/test --deep interop e2e/tls_test.py    parts or single checks, in this order
+    tools/test --deep e2e -k lock          only the tests whose names contain a word
+    tools/test --oldest 60 [PART...]       for an hour: checks that have never run, then failed ones, then the oldest
+    tools/test --deep --report             lists the checks that have not passed on the present code
+
+A run is recorded only if it covers a whole check, at its normal size, on a committed tree. A check with a skipped test
+has not passed.
+"""
+
+import argparse
+import itertools
+import math
+import os
+import re
+import subprocess
+import sys
+import time
+from collections import Counter
+from multiprocessing.pool import ThreadPool
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+from deep.checks import CAMPAIGN, Check, all_checks  # noqa: E402
+from deep.record import FAILED, NONE, PASSED, PATH, SKIPPED, Record  # noqa: E402
+from deep.runner import ROOT, BuildFailed, Counts, Runner, outcome_of  # noqa: E402
+
+RESULTS_PAGE = "docs/reference/testing.md"
+# Any other variable with this prefix can make a test smaller, or give it another program.
+HARMLESS_VARIABLES = {"ASHLAR_CURRENT_AWS", "ASHLAR_KUBERNETES_PATH", "ASHLAR_LINT_BASE", "ASHLAR_SCREENSHOTS", "ASHLAR_FULL"}
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser("tools/test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="PART", help=f"a part, or a check as {PATH} names it")
+    parser.add_argument("--deep", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--oldest", type=float, metavar="MINUTES", help="start no check after this time")
+    parser.add_argument("--report", action="store_true", help=f"run nothing; also rewrites the table in {RESULTS_PAGE}")
+    parser.add_argument("-k", dest="word", default="")
+    parser.add_argument("--jobs", type=int, default=1, help="how many tests run at a time")
+    parser.add_argument("--build", type=Path, default=ROOT / "build", metavar="DIR")
+    parser.add_argument("--develop", action="store_true", help="use the quick suite's build instead of the optimized one")
+    parser.add_argument("--no-install", action="store_true", help="do not look for missing packages")
+    options = parser.parse_intermixed_args()
+    if options.jobs < 1:
+        parser.error("--jobs must be at least 1")
+    if options.oldest is not None and not options.oldest > 0:
+        parser.error("--oldest needs a positive number of minutes")
+    return options
+
+
+def named_checks(checks: list[Check], names: list[str]) -> list[Check]:
+    chosen: dict[str, Check] = {}
+    for name in names:
+        found = {check.name: check for check in [*checks, CAMPAIGN] if name in (check.name, check.part)}
+        if not found:
+            parts = ", ".join(dict.fromkeys(check.part for check in [*checks, CAMPAIGN]))
+            raise ValueError(f"the deep suite has no '{name}'; name a check of {PATH}, or one of the parts {parts}")
+        chosen |= found
+    return list(chosen.values()) if names else checks
+
+
+def checks_with_word(checks: list[Check], word: str) -> list[Check]:
+    files = sorted({check.file for check in checks if check.file})
+    tests = subprocess.check_output([ROOT / "tests/run.py", *files, "--list", "-k", word], text=True) if files else ""
+    matching = {line.partition(":")[0] + ".py" for line in tests.splitlines()}
+    chosen = [check for check in checks
+              if (check.file in matching if check.file else word in check.name or check.name == "sanitize")]
+    if not chosen:
+        raise ValueError(f"no test of these parts has '{word}' in its name")
+    return chosen
+
+
+def obstacle_to_recording(record: Record, word: str) -> str:
+    if record.clean_commit() is None:
+        return "the tree is not that of a git commit; commit your changes first"
+    if variables := sorted(name for name in os.environ if name.startswith("ASHLAR_") and name not in HARMLESS_VARIABLES):
+        return f"{variables[0]} can change the tests; unset it"
+    return "-k selects single tests; name whole checks instead" if word else ""
+
+
+def run_checks(checks: list[Check], runner: Runner, record: Record | None, minutes: float) -> Counts:
+    """Runs the checks, and records each as soon as it ends, so that an interrupted run loses nothing."""
+    deadline = time.monotonic() + 60 * minutes
+    commit = record.clean_commit() if record else None
+
+    def run_one(check: Check) -> tuple[Check, Counts, float] | None:
+        if time.monotonic() > deadline:
+            return None
+        began = time.monotonic()
+        try:
+            if not check.has_own_build:
+                runner.build()
+                began = time.monotonic()
+            counts = check.run(runner)
+        except BuildFailed as command:
+            print(f"FAIL {check.name} needs a build that has failed: {command}", flush=True)
+            counts = Counter([FAILED])
+        return check, counts, time.monotonic() - began
+
+    total: Counts = Counter()
+    jobs = runner.jobs
+    if jobs > 1:
+        checks = sorted(checks, key=lambda check: not check.is_parallel) if minutes == math.inf else checks
+    for is_parallel, adjacent in itertools.groupby(checks, lambda check: check.is_parallel):
+        group = list(adjacent)
+        at_once = min(jobs, len(group)) if is_parallel else 1
+        runner.jobs = jobs // at_once
+        with ThreadPool(at_once) as pool:
+            for check, counts, seconds in filter(None, pool.imap_unordered(run_one, group)):
+                print(f"== {check.name} {outcome_of(counts)} in {seconds:.0f} s", flush=True)
+                total += counts
+                if not (record and commit and check.name in record.rows):
+                    continue
+                if record.clean_commit() != commit:
+                    print(f"test: {check.name} is not recorded, because the tree has changed during the run", flush=True)
+                    continue
+                build = "own" if check.has_own_build else "develop" if runner.is_develop else "release"
+                record.update(check.name, outcome_of(counts), seconds, commit, build)
+    return total
+
+
+def report(record: Record) -> int:
+    record.save()
+    page = record.root / RESULTS_PAGE
+    text, found = re.subn(r"^\| Part \| Passed .*\n(\|.*\n)*", record.table(), page.read_text(), flags=re.M)
+    if not found:
+        raise ValueError(f"{RESULTS_PAGE} has lost its table of results; restore it from git")
+    page.write_text(text)
+    rows = record.without_current_pass()
+    for row in rows:
+        print(f"{row.check}: {row.outcome}" + (f"; last pass at {row.commit}" if row.commit != NONE else ""))
+    print(f"{len(record.rows) - len(rows)} of {len(record.rows)} checks have passed on the present code")
+    return 1 if rows else 0
+
+
+def main(options: argparse.Namespace) -> int:
+    known = list(all_checks())
+    record = Record(ROOT, (check.name for check in known))
+    if options.report:
+        return report(record)
+    checks = named_checks(known, options.names)
+    if options.word:
+        checks = checks_with_word(checks, options.word)
+    obstacle = obstacle_to_recording(record, options.word)
+    if options.oldest:
+        if obstacle or CAMPAIGN in checks:
+            raise ValueError(f"--oldest cannot record its results: {obstacle or 'simulate has no row; use --deep for it'}")
+        checks = named_checks(known, record.by_urgency(check.name for check in checks))
+    elif obstacle:
+        print(f"test: this run is not recorded: {obstacle}", flush=True)
+    if os.geteuid() != 0:
+        raise ValueError("the deep suite mounts file systems; run it as root")
+    if not options.no_install and subprocess.run([ROOT / "tools/install-deps", "--deep"]).returncode != 0:
+        print("FAIL installing packages\n0 passed, 1 failed")
+        return 1
+    needs_csi = not options.develop or any(check.part in ("csi", "kubernetes") for check in checks)
+    runner = Runner(options.build.resolve(), options.develop, needs_csi, options.word, options.jobs)
+    total = run_checks(checks, runner, None if obstacle else record, options.oldest or math.inf)
+    print(f"{total[PASSED]} passed, {total[FAILED]} failed" + (f", {total[SKIPPED]} skipped" if total[SKIPPED] else ""))
+    return 0 if outcome_of(total) == PASSED else 1
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(parse_arguments()))
+    except ValueError as error:
+        print(f"test: {error}", file=sys.stderr)
+        sys.exit(2)
