@@ -10,6 +10,7 @@
 
 #include "core/xlator.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/delegation.h"
 #include "protocol/listing_keys.h"
 #include "tests/sim/trace.h"
@@ -115,6 +116,8 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
     bool is_exempt = call.id == 0 || AnyOf<F, Flush, Statfs, Ipc>;
     if constexpr (requires { op.flock; }) is_exempt |= op.flock.type == Flock::unlock;
     if constexpr (requires { op.basename; }) is_exempt |= op.cmd == EntrylkCmd::unlock;
+    // A set that decides about a lagging brick gives the replies to no application and no cache.
+    if constexpr (std::same_as<F, Lookup>) is_exempt |= op.xdata.contains(lag::pending);
     DelegationLedger::Access access{.fop = F::name, .is_change = ashlar::is_change(op)};
     if (const Inode* inode = target_inode(op)) access.objects.push_back(inode->gfid());
     if constexpr (LocFop<F>) access.objects.push_back(op.loc.pargfid());
