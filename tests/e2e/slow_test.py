@@ -201,20 +201,14 @@ def test_a_library_client_keeps_waiting_for_a_lock_through_a_graph_switch(box):
 @timeout(180)
 def test_the_open_of_a_growing_file_succeeds_when_each_request_takes_seconds(box):
     volume, client = volume_and_client(box, "single")
-    mount, other = (node.mount(volume.node, volume.name) for node in (client, volume.node))
-    with ThreadPoolExecutor(2) as threads, open(other / "log", "ab", buffering=0) as log:
-        lagging.write_synced(mount / "file", b"")
-        limit_uplink(client, "1mbit")
-        copy = threads.submit(lagging.write_synced, mount / "file", bytes(8 << 20))
-
-        def open_during_the_copy():
-            while not copy.done():
-                (mount / "log").open("ab").close()
-
-        opens = threads.submit(open_during_the_copy)
-        while not opens.done():
+    mount = client.mount(volume.node, volume.name, "entry-timeout=600,attribute-timeout=600")
+    other = volume.node.mount(volume.node, volume.name)
+    with ThreadPoolExecutor(1) as thread, open(other / "log", "ab", buffering=0) as log:
+        (mount / "log").stat()
+        network._slow_down(client, "delay", 7_000_000)
+        opened = thread.submit(os.open, mount / "log", os.O_WRONLY | os.O_APPEND)
+        while not opened.done():
             log.write(b"line\n")
             os.fsync(log.fileno())
             time.sleep(0.2)
-        opens.result()
-        copy.result()
+        os.close(opened.result())

@@ -306,6 +306,24 @@ TEST(LaggingBrick, TheOnlySourceOfAPendingHealIsAwaited) {
     });
 }
 
+TEST(LaggingBrick, AFileWhoseCreationAnotherBrickHasMissedNeedsIt) {
+  for (const SetType& type : {replica3, arbiter, disperse3})
+    on_site(type, [](LagSite& site) {
+      Graph& client = site.connect("a");
+      const FdPtr fd = site.create(client, "f");
+      site.cut(2);
+      this_fiber::sleep_for(1s);
+      const FdPtr missed = site.create(client, "missed");
+      site.restore(2);
+      this_fiber::sleep_for(10s);
+      site.during_pause(0, false, [&] {
+        site.time_write(client, fd);
+        site.time_write(client, missed);
+      });
+      EXPECT_THAT(site.events, testing::IsEmpty());
+    });
+}
+
 TEST(LaggingBrick, AHealThatAnotherBrickCanServeIsNoObstacle) {
   for (const SetType& type : {replica3, disperse6})
     on_site(type, [](LagSite& site) {
