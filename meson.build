@@ -124,7 +124,9 @@ if get_option('tests')
   subdir('tests/pch')
   gtest_dep = declare_dependency(dependencies: [dependency('gtest'), test_pch_dep], compile_args: test_args)
   gmock_dep = dependency('gmock')
-  gtest_main_dep = declare_dependency(dependencies: [dependency('gtest_main'), test_pch_dep], compile_args: test_args)
+  xlator_test_lib = static_library('xlator-test', 'tests/unit/xlators/xlator_test.cc', dependencies: [core_dep, gtest_dep])
+  gtest_main_dep = declare_dependency(dependencies: [dependency('gtest_main'), test_pch_dep], compile_args: test_args,
+    link_with: xlator_test_lib)
   subdir('tests')
 endif
 if get_option('bench') and not minimal

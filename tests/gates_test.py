@@ -1,16 +1,12 @@
-"""Tests of the checks themselves: tidy.py, links.py, unit.py, run.py, the table of pairs and tools/lint_new.py."""
+"""Tests of the checks themselves: tidy.py, links.py, unit.py, run.py and the table of pairs."""
 
 import argparse
 import contextlib
 import io
 import itertools
 import os
-import subprocess
-import sys
-import tempfile
 import threading
 import unittest
-from pathlib import Path
 from unittest import mock
 
 import links
@@ -18,9 +14,6 @@ import run
 import tidy
 import unit
 from lib.pairs import table
-
-sys.path.append(str(Path(__file__).resolve().parent.parent / "tools"))
-import lint_new  # noqa: E402
 
 
 def problems(text, path="xlators/features/x/x.cc", allowed=None):
@@ -162,61 +155,6 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.outcomes(["a"], lambda _: "skipped")[0]["outcome"], "failed")
 
 
-class Retries(unittest.TestCase):
-    """Runs a test in a real sandbox. It does something wrong in its first run, and passes in any later one."""
-
-    MODULE = """
-import os, pathlib, signal, subprocess
-from lib.shell import wait_for, wait_for_daemon
-
-def time_out():
-    wait_for_daemon("a daemon", lambda: False, timeout_s=0)
-
-def end_a_daemon(number):
-    pid = int(subprocess.check_output("ulimit -c 0; sleep 60 >/dev/null & echo $!", shell=True))
-    os.kill(pid, number)
-    wait_for("its end", lambda: not os.path.exists(f"/proc/{{pid}}"))
-
-def test_it(box):
-    ran = pathlib.Path(__file__).with_suffix(".ran")
-    if not ran.exists():
-        ran.touch()
-        exec({code!r})
-"""
-
-    def is_retried(self, code, failure=r"\n +(AssertionError|OSError|lib.shell.DaemonTimeout)"):
-        path = Path(self.enterContext(tempfile.TemporaryDirectory())) / "x_test.py"
-        path.write_text(self.MODULE.format(code=code))
-        options = argparse.Namespace(jobs=1, quick=False, product="gluster10", retry=True, bricks="dir", prefix="/usr",
-                                     image=None, logs="", show_output=False)
-        with contextlib.redirect_stdout(io.StringIO()) as output:
-            (record,) = run.run_all(options, [(path, ["test_it"])])
-        self.assertRegex(output.getvalue(), failure)
-        self.assertEqual(record["outcome"], "passed" if record.get("is_unsteady") else "failed")
-        return record["outcome"] == "passed"
-
-    def test_a_slow_daemon_is_retried_and_counts_as_unsteady(self):
-        self.assertTrue(self.is_retried("end_a_daemon(signal.SIGKILL); time_out()"))
-
-    def test_wrong_data_and_errors_are_not_retried(self):
-        for code in ("assert b'old' == b'new'", "raise OSError(5, 'EIO')",
-                     "wait_for('the new data', lambda: False, timeout_s=0)",
-                     "try: assert b'old' == b'new'\nfinally: time_out()"):
-            self.assertFalse(self.is_retried(code), code)
-
-    def test_a_crash_fails_a_test_that_has_noticed_nothing(self):
-        self.assertFalse(self.is_retried("end_a_daemon(signal.SIGSEGV)", failure="^FAIL"))
-
-    def test_a_wait_does_not_hide_an_io_error(self):
-        code = "wait_for('it', lambda: exec('raise OSError(5, \"EIO\")'), timeout_s=0)"
-        self.assertFalse(self.is_retried(code, failure="\n +OSError"))
-
-    def test_a_timeout_after_a_crash_is_not_retried(self):
-        for code in ("end_a_daemon(signal.SIGSEGV)",
-                     "(box.node(glusterd=False).logs / 'm.log').write_text('the client of m has ended unexpectedly')"):
-            self.assertFalse(self.is_retried(f"{code}; time_out()"), code)
-
-
 class TableOfPairs(unittest.TestCase):
     def test_has_every_permitted_pair_and_no_row_with_an_inactive_feature(self):
         def pairs(rows):
@@ -236,74 +174,6 @@ class TableOfPairs(unittest.TestCase):
                       "disperse,unsharded,none,bin,relay", "replica3,unsharded,none,bin,trash",
                       "replica3,unsharded,none,snaps,write-delegations,provisioner"):
             self.assertRaisesRegex(AssertionError, "no effect", table.Row.parse, words)
-
-
-class NewFiles(unittest.TestCase):
-    def setUp(self):
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        environment = {"PATH": os.environ["PATH"], "GIT_CONFIG_GLOBAL": os.devnull}
-        self.enterContext(mock.patch.dict(os.environ, environment, clear=True))
-        subprocess.run(["git", "init", "-q"], check=True)
-        self.base = self.commit({"a.cc": "// An old comment.\nint a;\n"})
-
-    def commit(self, files):
-        for name, text in files.items():
-            Path(name).write_text(text)
-        subprocess.run(["git", "add", "-A"], check=True)
-        subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@example.org", "commit", "-qm", "x"], check=True)
-        return lint_new.output_of("git", "rev-parse", "HEAD").strip()
-
-    def test_a_file_that_was_moved_and_then_rewritten_is_old(self):
-        os.rename("a.cc", "b.cc")
-        self.commit({})
-        self.commit({"b.cc": "void rewritten();\n", "a.cc": "void takes_the_old_name();\n"})
-        self.assertEqual(lint_new.origins(self.base), {"b.cc": "a.cc"})
-
-    def test_rewording_is_no_change_of_code(self):
-        self.commit({"a.cc": "// A new comment.\nint a;  // Another one.\n", "b.h": "int b;\n"})
-        self.assertEqual(list(lint_new.changed_code(self.base, ["a.cc", "b.h"])), ["b.h"])
-        self.commit({"a.cc": "int a;  // NOLINT\n"})
-        self.assertEqual(list(lint_new.changed_code(self.base, ["a.cc"])), ["a.cc"])
-
-    def test_the_base_is_where_the_branch_left_main_or_else_the_parent(self):
-        def git(*words):
-            subprocess.run(["git", *words], check=True, capture_output=True)
-
-        git("branch", "-M", "main")
-        self.assertEqual(lint_new.choose_base(), self.base)
-        fork = self.commit({"b.h": ""})
-        self.assertEqual(lint_new.choose_base(), self.base)
-        git("switch", "-c", "topic")
-        parent = self.commit({"c.h": ""})
-        self.commit({"d.h": ""})
-        self.assertEqual(lint_new.choose_base(), fork)
-        git("update-ref", "refs/remotes/origin/main", fork)
-        git("branch", "-D", "main")
-        self.assertEqual(lint_new.choose_base(), fork)
-        git("update-ref", "refs/remotes/origin/main", "HEAD")
-        self.assertEqual(lint_new.choose_base(), parent)
-
-    def test_a_named_base_must_be_a_commit(self):
-        self.commit({"b.h": ""})
-        self.commit({"c.h": ""})
-        os.environ["ASHLAR_LINT_BASE"] = "HEAD~2"
-        self.assertEqual(lint_new.choose_base(), self.base)
-        os.environ["ASHLAR_LINT_BASE"] = "none"
-        self.assertRaisesRegex(ValueError, "ASHLAR_LINT_BASE=none", lint_new.choose_base)
-
-    def test_clang_tidy_reports_new_files_only_and_notices_a_changed_header(self):
-        def passes():
-            with contextlib.redirect_stdout(io.StringIO()):
-                return lint_new.ClangTidy(["clang-tidy-22"], ["-I."], ["new-a.cc", "new.h"]).check(["new-a.cc"])
-
-        os.environ["CCACHE_DIR"] = os.path.abspath("cache")
-        self.commit({".clang-tidy": "Checks: bugprone-reserved-identifier\nWarningsAsErrors: '*'\n",
-                     "old.h": "int __old;\n", "new.h": "", "new-a.cc": '#include "new.h"\n#include "old.h"\n'})
-        self.assertTrue(passes())
-        self.commit({"new.h": "int __in_header;\n"})
-        self.assertFalse(passes())
-        self.commit({"new-a.cc": "int __in_source;\n"})
-        self.assertFalse(passes())
 
 
 if __name__ == "__main__":

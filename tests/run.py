@@ -36,9 +36,9 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parent
 sys.path[:0] = [str(TESTS), str(TESTS / "posix")]
-sys.dont_write_bytecode = True
+sys.dont_write_bytecode = sys.pycache_prefix is None  # no compiled modules in the source tree
 
-from lib import crashes, isolate, product, rdma, skips  # noqa: E402
+from lib import crashes, isolate, needs, product, rdma, skips  # noqa: E402
 from lib.case import Skipped, timeout_of  # noqa: E402
 from lib.sandbox import Sandbox  # noqa: E402
 from lib.shell import DaemonTimeout  # noqa: E402
@@ -62,6 +62,7 @@ def parse_arguments():
     parser.add_argument("--show-output", action="store_true", help="also print the output of tests that pass")
     parser.add_argument("--list", action="store_true", help="only list the tests")
     parser.add_argument("--inside", nargs=3, help=argparse.SUPPRESS)  # scratch, module, test
+    needs.add_option(parser)
     options = parser.parse_args()
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
@@ -156,7 +157,8 @@ def run_isolated(options, path, names):
     """Runs tests of one module in one sandbox; returns their records."""
     scratch = tempfile.mkdtemp(prefix="ashlar-test-", dir=os.environ.get("TMPDIR"))
     os.chmod(scratch, 0o755)  # ordinary users must get through to the mounts
-    argv = [sys.executable, __file__, "--product", options.product, "--bricks", options.bricks]
+    cache = ["-X", f"pycache_prefix={sys.pycache_prefix}"] if sys.pycache_prefix else []
+    argv = [sys.executable, *cache, __file__, "--product", options.product, "--bricks", options.bricks]
     argv += ["--prefix", options.prefix] + (["--image", options.image] if options.image else [])
     argv += ["--inside", scratch, str(path), ",".join(names)]
     module = load(path)
@@ -271,19 +273,30 @@ def select(options):
                 yield from ((file, [name]) for name in names)
 
 
+def leave_out(sandboxes, lacking):
+    """Returns the sandboxes that can run without these needs, and (need, file) for each test that cannot."""
+    kept, left_out = [], []
+    for path, names in sandboxes:
+        lacked = {name: needs.of_end_to_end_test(getattr(load(path), name), lacking) for name in names}
+        left_out += [(need, path.stem) for need in lacked.values() if need]
+        if runnable := [name for name in names if not lacked[name]]:
+            kept.append((path, runnable))
+    return kept, left_out
+
+
 def main():
     options = parse_arguments()
     if options.inside:
         return run_inside(options)
-    if os.geteuid() != 0:
-        sys.exit("these tests mount file systems and make namespaces: run them as root")
     os.environ["ASHLAR_STRICT_INVARIANTS"] = "1"
+    sandboxes, left_out = leave_out(select(options), options.without)
+    if os.geteuid() != 0 and sandboxes and not options.list:
+        sys.exit("these tests mount file systems and make namespaces: run them as root")
     if options.image:
         options.image = str(Path(options.image).resolve())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     counts = {"passed": 0, "failed": 0, "skipped": 0}
     unsteady = []
-    sandboxes = list(select(options))
     if options.list:
         for path, names in sandboxes:
             print("\n".join(f"{path.parent.name}/{path.stem}:{name}" for name in names))
@@ -292,11 +305,12 @@ def main():
             counts[record["outcome"]] += 1
             if record.get("is_unsteady"):
                 unsteady.append(record["label"])
+    needs.report(left_out)
     if options.summary:
-        Path(options.summary).write_text(json.dumps({**counts, "unsteady": unsteady}))
+        Path(options.summary).write_text(json.dumps({**counts, "left_out": len(left_out), "unsteady": unsteady}))
     skipped = f", {counts['skipped']} skipped" if counts["skipped"] else ""
-    print(f"{counts['passed']} passed, {counts['failed']} failed{skipped}")
-    ran = counts["passed"] or counts["skipped"]
+    print(f"{counts['passed']} passed, {counts['failed']} failed{skipped}" + (f", {len(left_out)} left out" if left_out else ""))
+    ran = counts["passed"] or counts["skipped"] or left_out
     return 1 if counts["failed"] or not ran and not options.list else 0
 
 

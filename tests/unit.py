@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Runs the unit tests of a build directory through meson, and counts what each program reports.
 
-    tests/unit.py BUILD-DIRECTORY --summary FILE [--quick] [NAME...]
+    tests/unit.py BUILD-DIRECTORY --summary FILE [--quick] [--without NEED]... [NAME...]
 
---quick leaves out the suite "long", the cases in SLOW_CASES, and the suite "lint", which tools/lint runs. A failed test
-is never run again. A skip counts as a failure unless lib/skips.py lists it.
+--quick leaves out the suite "long", the cases in SLOW_CASES, and the suite "lint", for `tools/test lint`. A failed test
+is never run again. A skip counts as a failure unless lib/skips.py lists it. --without leaves out the tests that have
+declared this need in lib/needs.py.
 """
 
 import argparse
@@ -16,7 +17,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from lib import skips
+from lib import needs, skips
 
 
 def later_seeds(*suites, first):
@@ -47,22 +48,35 @@ SLOW_CASES = [
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce", "ConnectionsThatBreakLoseNothing",
         "Locks", "Link", "AnotherMover", "Xattrs", "Read", "Rename", "ModeOwnerAndTimes",
         "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt", "ReadersSeeNoHoleWhileTheFileGrows", "RenameOverIt",
-        "Truncate", "Unlink")),
+        "Truncate", "Unlink", "ALinkSucceedsAlthoughTheMigratorRollsBackItsSource")),
+    "DurabilityTest.OldAndNewFragmentsThatFitByChanceAreNotKept",
+    "DurabilityTest.VerificationSurvivesTheLossOfAllBricksAtEachSync",
+    "FaultTest.AChangeOfAFileThatIsGoneSaysSo", "FaultTest.AnOpenFileThatLostItsNameOnABrickGetsItBack",
+    "IncompleteReplicaTest.ADirtyFileOutlivesTheSourceThatHealHasChosen",
+    "InterruptedRename.HealDoesNotCompleteAStepThatOnlyAnAbsentBrickHasTaken",
+    *(f"Store/StoreCrash.*/{command}" for command in ("Create", "Start", "Set", "SetAll")),
     "Sets/ReplaceTest.AFileThatIsCreatedDuringTheRenameIsNeverReplaced/*",
     # These heal a file of 5 MiB.
     "HealOfTwoTest.WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost", "HealWhileAwayTest.ACopyThatIsNotWholeBlamesItself",
+    "IncompleteReplicaTest.HealMakesTheReplicasOfALargeDirtyFileEqual",
     # These wait for seconds of real time, or create many files.
     "PosixCrashTest.AKilledBrickIsServedAgain",
     "IndexTest.StoreSaysThatABaseFileIsFull",
     "RecoveryTest.ListsChangedObjectsInPages",
     "S3Listing.EqualsThatOfASortedList",
+    "DelegationTable.AFullTableDropsOnlyTheLongestIdleHolder",
+    "FuseSwitch.WaitsForRequestsThatAreUnderWay",
+    "Growth.ShardsAndVeryLargeDirectoriesGetEqualRanges", "Planner.RepeatedGrowthDoesNotDrift",
+    "LaggingBrick.PausesOfOneBrickAfterAnotherCostNoErrorAndNoFile",
+    "LongTask.ABrickGetsNoMoreRequestsOnMoreNodes", "LongTask.ABatchSharesItsSyncsIfTheBricksConfirmThem",
+    "S3Limits.AKeyWithTooManyConnections*",
     "Slow/S3Durability.*", "S3Limits.OneConnectionTooMany*", "S3Limits.AnUploadExpires*",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",
     *later_seeds("AccountingTest.*/", first=5),
     *later_seeds("DistributeFailure.*/", "DistributeRace.*/", "RebalanceRace.*/", "SharedFolder.*/", "WholeTask.*/",
-                 first=2),
-    *later_seeds("ChaosTest.*seed_", "ReconnectTest.*seed_", "ReuseTest.*seed_", first=3),
+                 first=1),
+    *later_seeds("ChaosTest.*seed_", "ReconnectTest.*seed_", "ReuseTest.*seed_", first=2),
 ]
 
 
@@ -71,6 +85,7 @@ class Counts(NamedTuple):
     failed: int = 0
     skipped: int = 0
     unexpected_skips: tuple = ()  # descriptions; each is also counted as failed
+    left_out: tuple = ()  # the lacking need of each such test
 
 
 def _ended(word, output):
@@ -85,14 +100,16 @@ def _skips(output):
             yield found.group(1), test[:found.start()].rpartition(": Skipped\n")[2].strip()
 
 
-def count(record):
+def count(record, lacking=()):
     """The Counts of one program. A program that reports no single tests counts as one test."""
     output = (record.get("stdout") or "") + (record.get("stderr") or "")
     if record["result"] == "SKIP":
         return Counts(failed=1, unexpected_skips=(f"the whole program: {output.strip()}",))
     passed, skipped = _ended("OK", output), list(_skips(output))
-    unexpected = [f"{name}: {reason}" for name, reason in skipped if not skips.is_expected(name, reason)]
-    expected = len(skipped) - len(unexpected)
+    left_out = [need for _, reason in skipped if (need := needs.of_skip(reason, lacking))]
+    unexpected = [f"{name}: {reason}" for name, reason in skipped
+                  if not needs.of_skip(reason, lacking) and not skips.is_expected(name, reason)]
+    expected = len(skipped) - len(unexpected) - len(left_out)
     if found := re.search(r"^OK \(.*skipped=(\d+)", output, re.MULTILINE):
         unexpected.append(f"{found.group(1)} Python tests")
     if "[==========] Running 0 tests" in output:
@@ -102,10 +119,22 @@ def count(record):
         failed += max(1, _ended("FAILED", output))
     elif not (passed or skipped or unexpected):
         passed = 1
-    return Counts(passed, failed, expected, tuple(unexpected))
+    return Counts(passed, failed, expected, tuple(unexpected), tuple(left_out))
 
 
-def run(build, words):
+def short_name(name):
+    """Meson puts the project and the suite before the name of a test."""
+    return name.rpartition(" / ")[2]
+
+
+def leave_out(build, words, lacking):
+    """Returns the names of the chosen programs that run without these needs, and (need, name) of the others."""
+    listed = subprocess.check_output(["meson", "test", "-C", build, "--no-rebuild", "--list", *words], text=True)
+    lacked = {name: needs.of_program(name, lacking) for name in map(short_name, listed.splitlines())}
+    return [name for name in lacked if not lacked[name]], [(need, name) for name, need in lacked.items() if need]
+
+
+def run(build, words, lacking=()):
     """Runs meson's tests; one record for each program."""
     log = build / "meson-logs" / "testlog.json"
     log.unlink(missing_ok=True)
@@ -113,7 +142,7 @@ def run(build, words):
     command += ["--num-processes", str(len(os.sched_getaffinity(0)) + 1)]  # some programs mostly wait
     status = subprocess.run([*command, *words], stdin=subprocess.DEVNULL).returncode
     records = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
-    if not records or status != 0 and not any(count(record).failed for record in records):
+    if not records or status != 0 and not any(count(record, lacking).failed for record in records):
         records.append({"name": "meson test", "result": f"exit status {status}"})
     return records
 
@@ -124,22 +153,32 @@ def main():
     parser.add_argument("--summary", type=Path, required=True)
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("names", nargs="*")
+    needs.add_option(parser)
     options = parser.parse_intermixed_args()
 
     os.environ["ASHLAR_STRICT_INVARIANTS"] = "1"
-    if options.quick:
-        os.environ["GTEST_FILTER"] = "-" + ":".join(SLOW_CASES)
-    left_out = ["--no-suite", "long", "--no-suite", "lint"] if options.quick else []
-    records = run(options.build, [*left_out, *options.names])
-    counts = [count(record) for record in records]
+    excluded = list(SLOW_CASES) if options.quick else []
+    words = (["--no-suite", "long", "--no-suite", "lint"] if options.quick else []) + options.names
+    left_out = []
+    if options.without:
+        words, left_out = leave_out(options.build, words, options.without)
+        cases = [(need, case) for need, program, case in needs.CASES if need in options.without and program in words]
+        left_out += cases
+        excluded += [case for _, case in cases]
+    if excluded:
+        os.environ["GTEST_FILTER"] = "-" + ":".join(excluded)
+    records = run(options.build, words, options.without) if words or not left_out else []
+    counts = [count(record, options.without) for record in records]
     for record, one in zip(records, counts):
+        left_out += [(need, short_name(record["name"])) for need in one.left_out]
         if unexpected := one.unexpected_skips:
             more = f" (and {len(unexpected) - 1} more)" if len(unexpected) > 1 else ""
             print(f"FAIL {record['name']} skipped {unexpected[0]}{more}")
     if any(one.unexpected_skips for one in counts):
         print(f"An unexpected skip is a failure; {skips.advice()}.")
+    needs.report(left_out)
     sums = {key: sum(getattr(one, key) for one in counts) for key in ("passed", "failed", "skipped")}
-    options.summary.write_text(json.dumps({**sums, "unsteady": []}))
+    options.summary.write_text(json.dumps({**sums, "left_out": len(left_out), "unsteady": []}))
     sys.exit(1 if sums["failed"] else 0)
 
 

@@ -1,4 +1,4 @@
-# Runs the quick suite (tools/test) for every pull request and every push to main.
+# Runs the linters and the quick suite (.ci/run) for every pull request and every push to main.
 name: test
 
 on:

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from e2e.monitoring_test import metrics
 from lib import bitrot, qos, quota, rebalance, snapshots
-from lib.case import Skipped, expect_errno, only_ashlar, quick, timeout
+from lib.case import Skipped, expect_errno, needs, only_ashlar, quick, timeout
 from lib.clones import clone, used_bytes
 from lib.disks import FORMS, SHARDS, DiskVolume, LoopDisk
 from lib.gfapi_client import as_uid
@@ -87,6 +87,7 @@ def marked(volume):
 
 
 @quick
+@needs("loop")
 def test_clones_share_the_space_of_their_source(box):
     volume, mount = start(box, "distribute")
     write(mount / "source", SMALLER)

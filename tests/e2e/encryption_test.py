@@ -6,7 +6,7 @@ import uuid
 from pathlib import Path
 
 from lib import s3
-from lib.case import Skipped, quick, timeout
+from lib.case import Skipped, needs, quick, timeout
 from lib.disks import LoopDisk
 from lib.manual import SERVERS, Site, steps
 from lib.pool import connected, make_pool
@@ -30,8 +30,7 @@ class Disks:
 
     def new(self, is_encrypted):
         """Returns a path for a brick."""
-        store = self.node.sandbox.new_store(kind="dir")
-        run(["mount", "-t", "tmpfs", "tmpfs", store])
+        store = LoopDisk(self.node.sandbox, "xfs").path  # tmpfs has no user.* xattrs before Linux 6.6
         self.present(store, is_encrypted)
         return store / "brick"
 
@@ -68,6 +67,7 @@ def test_the_s3_gateway_accepts_aes256_only_while_encryption_is_required(box):
 
 
 @quick
+@needs("loop")
 def test_commands_refuse_a_plain_disk_on_any_node(box):
     nodes = make_pool(box, 2)
     node, disks = nodes[0], [Disks(node) for node in nodes]

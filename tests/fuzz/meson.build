@@ -23,11 +23,16 @@ fuzz_targets = {
   'volfile_id_fuzz': [volfiles_dep],
   'write_ranges_fuzz': [core_dep],
 }
+fuzz_objects = []
 foreach name, deps : fuzz_targets
   if get_option('fuzz')
     executable(name, name + '.cc', dependencies: deps, link_args: '-fsanitize=fuzzer')
-  elif not is_sanitized
-    # Only compiled, so that the quick suite fails if a change of an interface breaks a target.
-    static_library(name, name + '.cc', dependencies: [deps, declare_dependency(compile_args: test_args)])
+  else
+    fuzz_objects += static_library(name, name + '.cc', build_by_default: false,
+      dependencies: [deps, declare_dependency(compile_args: test_args)])
   endif
 endforeach
+if not get_option('fuzz')
+  # `tools/test lint` compiles these, and so fails if a change of an interface breaks a target.
+  alias_target('fuzz-objects', fuzz_objects)
+endif

@@ -42,6 +42,16 @@ def alone(test):
     return test
 
 
+def needs(*names):
+    """Decorator: this test needs more from the machine than every end-to-end test does (lib/needs.py)."""
+
+    def mark(test):
+        test.needs = names
+        return test
+
+    return mark
+
+
 def timeout_of(test):
     return getattr(test, "timeout_s", DEFAULT_TIMEOUT_S)
 

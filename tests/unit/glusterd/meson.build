@@ -20,6 +20,6 @@ test('glusterd daemon', glusterd_daemon_test, timeout: 120)
 raft_test = executable('raft_test', 'raft_pool.cc', 'raft_sim_test.cc', 'raft_test.cc',
   cpp_args: '-Wframe-larger-than=65536',
   override_options: jumbo, dependencies: [glusterd_dep, places_dep, gtest_main_dep])
-test('raft', raft_test, timeout: 120)
+test('raft', raft_test, env: {'ASHLAR_SEEDS': '1-4'}, timeout: 120)
 test('raft-long', raft_test, args: ['--gtest_filter=RaftSimulation.*'],
-  env: {'ASHLAR_SEEDS': is_sanitized ? '13-200' : '13-6000'}, suite: 'long', timeout: 1800)
+  env: {'ASHLAR_SEEDS': is_sanitized ? '5-200' : '5-6000'}, suite: 'long', timeout: 1800)

@@ -5,7 +5,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "core/graph.h"
@@ -13,34 +12,21 @@
 
 namespace ashlar {
 
-namespace detail {
-
-template <class List>
-struct ScriptTuple;
-template <class... F>
-struct ScriptTuple<FopList<F...>> {
-  using type = std::tuple<std::function<Result<typename F::Reply>(Call&, F&)>...>;
-};
-
-}  // namespace detail
-
 /// Bottom of a graph under test: answers each fop as its script says, notes the names of the fops
 /// that it saw, and fails those that have no script with `nosys`.
-class FakeChild final : public EveryFopXlator<FakeChild> {
+class FakeChild final : public Xlator {
  public:
-  using EveryFopXlator<FakeChild>::EveryFopXlator;
+  template <class F>
+  using Script = std::function<Result<typename F::Reply>(Call&, F&)>;
+
+  explicit FakeChild(Setup setup);
+  ~FakeChild() override;
 
   template <class F>
-  void on(std::function<Result<typename F::Reply>(Call&, F&)> script) {
-    std::get<std::function<Result<typename F::Reply>(Call&, F&)>>(scripts_) = std::move(script);
-  }
-  template <class F>
-  Result<typename F::Reply> every(Call& call, F& op) {
-    seen.emplace_back(F::name);
-    auto& script = std::get<std::function<Result<typename F::Reply>(Call&, F&)>>(scripts_);
-    if (!script) return raise(Errno::nosys, "no script");
-    return script(call, op);
-  }
+  void on(Script<F> script);
+#define ASHLAR_FAKE_FOP(F) Result<F::Reply> fop(Call& call, F& op) override;
+  ASHLAR_EACH_FOP(ASHLAR_FAKE_FOP)
+#undef ASHLAR_FAKE_FOP
   void catch_up() override {
     if (on_catch_up) on_catch_up();
   }
@@ -51,37 +37,21 @@ class FakeChild final : public EveryFopXlator<FakeChild> {
   std::function<void()> on_catch_up;
 
  private:
-  detail::ScriptTuple<AllFops>::type scripts_;
+  template <class List>
+  struct Scripts;
+
+  template <class F>
+  Result<typename F::Reply> answer(Call& call, F& op);
+
+  std::unique_ptr<Scripts<AllFops>> scripts_;
 };
 
 /// A graph of the xlator under test over one FakeChild, on a SimLane.
 class XlatorTest : public testing::Test {
  public:
   /// Runs `body` on a fiber in a started graph whose top is `module`, and stops the graph after it.
-  void with(const XlatorModule& module, const OptionMap& options, std::function<void()> body) {
-    static const XlatorModule fake = {xlator_abi_hash(), "test/fake",
-                                      &XlatorFactory<FakeChild>::make,
-                                      &XlatorFactory<FakeChild>::options};
-    XlatorLoader loader("");
-    loader.add(fake);
-    loader.add(module);
-    lane.spawn([&] {
-      auto built =
-          Graph::build({{"child", "test/fake", {}, {}}, {"top", module.type, options, {"child"}}},
-                       loader, lane, 0, 1024);
-      ASSERT_TRUE(built) << describe(built.error());
-      graph = std::move(*built);
-      graph->on_event([this](const Event& event) { events.push_back(event); });
-      child = static_cast<FakeChild*>(graph->find("child"));
-      if (before_start) before_start();
-      auto started = graph->start();
-      ASSERT_TRUE(started) << describe(started.error());
-      body();
-      graph->stop();
-      graph.reset();
-    });
-    lane.run();
-  }
+  void with(const XlatorModule& module, const OptionMap& options,
+            const std::function<void()>& body);
   template <class F>
   Result<typename F::Reply> send(Call& call, F op) {
     return graph->top().fop(call, op);
