@@ -87,6 +87,9 @@ Errno write_scrub_state(const Checksums& checksums, const std::string& text, Syn
 void Scrubber::start(const Options& options) {
   configure(options);
   if (checksums_.epochs().is_enabled()) load();
+  // status() must report the renewal even before the fiber has run.
+  if (checksums_.epochs().is_enabled() && checksums_.epochs().take_invalidation())
+    is_renewal_wanted_ = true;
   if (state_.scrub.is_running) last_scrub_ = lane_.random() >> 1 | 1;
   nursery_.spawn([this] { run(); });
 }

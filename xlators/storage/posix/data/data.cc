@@ -120,6 +120,10 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
         done = static_cast<std::size_t>(got);
         if (done < size && op.offset + done < static_cast<std::uint64_t>(st.st_size)) return false;
         TRY_VOID(verify());
+        // Without mdata the backend's atime counts, which the first read after a change advances.
+        if (reply.stat.atime <= reply.stat.ctime && !target.object().times.value()) {
+          TRY(reply.stat, target.iatt_now());
+        }
         return true;
       }));
   if (!is_done && size <= brief_bytes_max)
