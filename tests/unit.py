@@ -37,11 +37,15 @@ SLOW_CASES = [
     "FaultTest.HealThatLosesABrickKeepsARenamedFile",
     "FaultTest.NoAnsweredChangeIsLostWithABrick",
     "FaultTest.WhatHalfOfTheBricksHaveMadeIsThereOrNot",
+    "HealRenameTest.AClientThatDiesLeavesOneObjectOfAName", "HealRenameTest.AnObjectHasOneNameWhenBothAreHealed",
+    "HealTest.BeforeACopyIsCutAllBlameIt", "HealTest.KeepsCapabilities",
+    "InterruptedHealTest.ReplicasKeepBothFilesWithoutAnonymousInodesOrBackReferences",
     "HealRenameTest.TwoBricksSettleARenameWithoutTheThird",
     "HealTest.AFileThatIsWrittenWithoutAPauseNeedsHealOnlyWhereABrickIsBehind",
     "HealTest.ASmallFileIsHealedAlthoughABrickIsLostMeanwhile",
     "HealTest.KnowsTheNamesThatChangedWhenABrickWasLost",
     "ShardTest.AFileThatOneClientMakesLongerWhileAnotherRemovesItLeavesNothing",
+    "ShardTest.NoFailureLosesWhatWasAcknowledged", "ShardTest.ItIsOneFileWhateverOneClientDoes",
     "UnlinkedTest.AFileThatGetsANameAsItsLastOneGoesLeavesNothing",
     *(f"MoveRace.{case}" for case in (
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
@@ -56,7 +60,8 @@ SLOW_CASES = [
     "InterruptedRename.HealDoesNotCompleteAStepThatOnlyAnAbsentBrickHasTaken",
     *(f"Store/StoreCrash.*/{command}" for command in ("Create", "Start", "Set", "SetAll")),
     "Sets/ReplaceTest.AFileThatIsCreatedDuringTheRenameIsNeverReplaced/*",
-    # These heal a file of 5 MiB.
+    # These heal a file of several MiB.
+    "FewMessagesTest.OfALargeFileOnlyWhatDiffersIsCopied",
     "HealOfTwoTest.WhatIsHalfCopiedIsNotReadWhenTheSourceIsLost", "HealWhileAwayTest.ACopyThatIsNotWholeBlamesItself",
     "IncompleteReplicaTest.HealMakesTheReplicasOfALargeDirtyFileEqual",
     # These wait for seconds of real time, or create many files.
@@ -73,6 +78,9 @@ SLOW_CASES = [
     "Slow/S3Durability.*", "S3Limits.OneConnectionTooMany*", "S3Limits.AnUploadExpires*",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",
+    # The quick suite runs these on other layouts, or in other modes.
+    "Layouts/DegradedLayoutTest.*/2", "Layouts/AttachedLayoutTest.*/5", "Modes/RmdirStepsTest.*/2",
+    "Seeds/SharedFolder.OnGroupsOfCopies/*", "Formats/StripeTest.ItIsOneFileWhateverIsDone/sparse",
     *later_seeds("AccountingTest.*/", first=5),
     *later_seeds("DistributeFailure.*/", "DistributeRace.*/", "RebalanceRace.*/", "SharedFolder.*/", "WholeTask.*/",
                  first=1),
@@ -162,7 +170,8 @@ def main():
     left_out = []
     if options.without:
         words, left_out = leave_out(options.build, words, options.without)
-        cases = [(need, case) for need, program, case in needs.CASES if need in options.without and program in words]
+        cases = [(need, case) for need, program, case in needs.CASES
+                 if need in options.without and program in words and case not in excluded]
         left_out += cases
         excluded += [case for _, case in cases]
     if excluded:

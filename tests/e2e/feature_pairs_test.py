@@ -25,5 +25,5 @@ def _add_test(row):
 
 
 _chosen = [Row.parse(os.environ["ASHLAR_ROW"])] if "ASHLAR_ROW" in os.environ else []
-for _row in (*table(), *_chosen):
+for _row in (*table(), QUICK_ROW, *_chosen):
     _add_test(_row)

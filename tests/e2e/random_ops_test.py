@@ -78,13 +78,11 @@ def compare_as_users(box, acls=True, volume_options=(), **form):
         comparison.run(UsersDraw(seed, local, acls), STEPS_OF_USERS)
 
 
-@quick
 @timeout(3600)
 def test_users_on_one_brick(box):
     compare_as_users(box)
 
 
-@quick
 @timeout(3600)
 def test_users_on_a_mount_without_acls(box):
     compare_as_users(box, acls=False, bricks=3)

@@ -107,22 +107,22 @@ def _spread(name, rows, all_rows):
         missing.difference_update(best.values())
 
 
-def _quick_row():
+def _full_dispersed_row():
     row = Row("disperse", "sharded", "brick-down", "snaps")
     for name in FEATURES:
         row = row.adding(name) if row.adding(name).is_permitted() else row
     return row
 
 
-QUICK_ROW = _quick_row()
+QUICK_ROW = Row.parse("replica3,unsharded,none,bin,quota,bitrot")
 
 
 def table():
-    """All rows. The result is the same in every run."""
+    """All rows but QUICK_ROW. The result is the same in every run."""
     def is_permitted(*values):
         return Row(*values).adding().is_permitted()
 
-    rows = [QUICK_ROW, *_rows_of_largest_sets()]
+    rows = [_full_dispersed_row(), *_rows_of_largest_sets()]
     given = [row.values() for row in rows]
     rows += [Row(*values).adding() for values in covering_rows(DIMENSIONS, is_permitted, given)]
     all_rows = [Row(*values) for values in itertools.product(*DIMENSIONS)]
