@@ -31,8 +31,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
 
   bool is_healed_now = false;
   bool is_wanted = false;  ///< A brick reported contention while the CREATE was still under way.
-  bool waits_for_heal = false;  ///< In the queue of background heals.
-  Nanos heals_after{0};         ///< The earliest time for a background heal after one that failed.
+  bool waits_for_heal = false;     ///< In the queue of background heals.
+  bool is_heal_requested = false;  ///< Since the last background heal began.
+  Nanos heals_after{0};  ///< The earliest time for a background heal after one that failed.
 };
 
 /// Caches, for each inode, which bricks have every change of it. Nothing here suspends.

@@ -47,12 +47,19 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
 void Disperse::heal_in_background(const InodePtr& inode) {
   const Options& options = group_.options();
   InodeState& state = good_bricks_.state(*inode);
+  state.is_heal_requested = true;
   if (options.is_heal_daemon || state.waits_for_heal || lane().now() < state.heals_after) return;
   state.waits_for_heal = heals_.add(
       {.running = options.background_heals_max, .waiting = options.waiting_heals_max},
       [this, inode] {
         const Call call{.pid = pids::self_heal};
-        const Result<Healed> healed = healer_.heal(call, inode);
+        good_bricks_.state(*inode).is_heal_requested = false;
+        Result<Healed> healed = healer_.heal(call, inode);
+        // A read may have reported damage that this heal had passed.
+        if (healed && good_bricks_.state(*inode).is_heal_requested) {
+          const Result<Healed> again = healer_.heal(call, inode);
+          if (again != Healed::clean) healed = again;
+        }
         if (!healed)
           log_.info("<gfid:{}> is not healed: {}", inode->gfid().text(), describe(healed.error()));
         InodeState& after = good_bricks_.state(*inode);
