@@ -11,6 +11,25 @@
 #include "core/report.h"
 
 namespace ashlar::glusterd {
+namespace {
+
+/// As ServiceProcess::adopt(), but a glusterd that is ending leaves a silent process to the next.
+bool adopt_until_closing(Lane& lane, ServiceProcess& process, const bool& is_closing) {
+  std::optional<bool> is_adopted;
+  Condition ended;
+  Nursery attempt;
+  attempt.spawn([&] {
+    is_adopted = process.adopt();
+    ended.notify_all();
+  });
+  const auto is_over = [&] { return is_adopted.has_value() || is_closing; };
+  while (ended.wait_until(is_over, lane.now() + std::chrono::seconds(1)) == Wake::timed_out) {
+  }
+  attempt.close();
+  return is_adopted.value_or(true);
+}
+
+}  // namespace
 
 std::string RestartFacts::crash_text() const {
   if (crashes < 2) return "has crashed with " + signal;
@@ -89,7 +108,7 @@ ProcessSupervisor::Entry& ProcessSupervisor::entry_of(const std::string& key,
 Outcome<Void> ProcessSupervisor::start_process(Entry& entry, const ProcessSpec& spec) {
   entry.backoff.count_start(lane_.now());
   Outcome<Void> started = Void{};
-  if (!entry.process->adopt()) {
+  if (!adopt_until_closing(lane_, *entry.process, is_closing_)) {
     read_exit_cause(entry);
     started = spec.launch(*entry.process);
   }

@@ -37,7 +37,7 @@ def test_a_leftover_daemon_does_not_remove_the_files_of_its_successor(box):
 def test_glusterd_starts_no_daemon_after_sigterm(box):
     volume, healer = start_healed_volume(box)
     node = volume.node
-    # The next glusterd waits five seconds for this daemon, and then stops it.
+    # The next glusterd waits for this daemon, and would then replace it.
     node.kill_glusterd()
     for socket in node.file("/run/gluster").glob("*.socket"):
         if socket.name.encode() in node.file(f"/proc/{healer}/cmdline").read_bytes():
@@ -46,4 +46,5 @@ def test_glusterd_starts_no_daemon_after_sigterm(box):
     wait_for("the bricks", lambda: volume.is_brick_up(0) and volume.is_brick_up(1))
     node.kill_glusterd(signal.SIGTERM)
     before, _, after = (node.logs / "glusterd.log").read_text().rpartition("ending: SIGTERM")
-    assert before and "does not respond" in after and "starting the self-heal daemon" not in after, after
+    assert before and "starting the self-heal daemon" not in after, after
+    assert is_alive(healer) and "daemon of volume vol is already running" not in before
