@@ -181,8 +181,10 @@ def a_forced_rebalance_and_remove_brick_move_clones(box, kind):
 @for_kinds("replica3", "arbiter", "disperse", "sharded-2x3")
 def a_copy_is_correct_with_a_brick_down_and_with_a_stale_source(box, kind):
     volume, mount = start(box, kind)
-    for option in ("cluster.data-self-heal", "cluster.metadata-self-heal", "cluster.entry-self-heal"):
-        if kind != "disperse":
+    if kind == "disperse":
+        volume.set("disperse.background-heals", "0")
+    else:
+        for option in ("cluster.data-self-heal", "cluster.metadata-self-heal", "cluster.entry-self-heal"):
             volume.set(option, "off")
     volume.node.gluster("volume", "heal", volume.name, "disable")
     write(mount / "source", SMALLER)

@@ -50,7 +50,8 @@ def mount_example(box, example, store, port):
 
 @timeout(180)
 def test_every_example_mounts_and_stores_a_file(box):
-    assert {path.stem for path in EXAMPLES.iterdir()} == {*STORED, "brick", "arbiter-brick"}
+    # thin_arbiter_test.py runs the volfile of the thin arbiter.
+    assert {path.stem for path in EXAMPLES.iterdir()} == {*STORED, "brick", "arbiter-brick", "thin-arbiter"}
     for _ in range(6):
         box.node(glusterd=False)
     store, content = box.new_store(), os.urandom(SIZE)
