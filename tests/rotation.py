@@ -2,7 +2,7 @@
 """Runs checks of the deep suite, and records in tests/last-passed.tsv where each has last passed.
 
     tools/test --deep                      every check
-    tools/test --deep interop e2e/tls_test.py    parts or single checks, in this order
+    tools/test --deep interop e2e/tls_test.py    parts or single checks
     tools/test --deep e2e -k lock          only the tests whose names contain a word
     tools/test --oldest 60 [PART...]       for an hour: checks that have never run, then failed ones, then the oldest
     tools/test --deep --report             lists the checks that have not passed on the present code
@@ -18,6 +18,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from collections import Counter
 from multiprocessing.pool import ThreadPool
@@ -28,6 +29,7 @@ sys.dont_write_bytecode = True
 from deep.checks import CAMPAIGN, Check, all_checks  # noqa: E402
 from deep.record import FAILED, NONE, PASSED, PATH, SKIPPED, Record  # noqa: E402
 from deep.runner import ROOT, BuildFailed, Counts, Runner, outcome_of  # noqa: E402
+from lib import needs  # noqa: E402
 
 RESULTS_PAGE = "docs/reference/testing.md"
 # Any other variable with this prefix can make a test smaller, or give it another program.
@@ -38,6 +40,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser("tools/test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="PART", help=f"a part, or a check as {PATH} names it")
     parser.add_argument("--deep", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--strict", action="store_true", help=argparse.SUPPRESS)  # the deep suite always is
     parser.add_argument("--oldest", type=float, metavar="MINUTES", help="start no check after this time")
     parser.add_argument("--report", action="store_true", help=f"run nothing; also rewrites the table in {RESULTS_PAGE}")
     parser.add_argument("-k", dest="word", default="")
@@ -68,6 +71,7 @@ def checks_with_word(checks: list[Check], word: str) -> list[Check]:
     files = sorted({check.file for check in checks if check.file})
     tests = subprocess.check_output([ROOT / "tests/run.py", *files, "--list", "-k", word], text=True) if files else ""
     matching = {line.partition(":")[0] + ".py" for line in tests.splitlines()}
+    matching |= {file.partition("/")[0] for file in matching}
     chosen = [check for check in checks
               if (check.file in matching if check.file else word in check.name or check.name == "sanitize")]
     if not chosen:
@@ -104,8 +108,8 @@ def run_checks(checks: list[Check], runner: Runner, record: Record | None, minut
 
     total: Counts = Counter()
     jobs = runner.jobs
-    if jobs > 1:
-        checks = sorted(checks, key=lambda check: not check.is_parallel) if minutes == math.inf else checks
+    if jobs > 1 and minutes == math.inf:
+        checks = sorted(checks, key=lambda check: not check.is_parallel)
     for is_parallel, adjacent in itertools.groupby(checks, lambda check: check.is_parallel):
         group = list(adjacent)
         at_once = min(jobs, len(group)) if is_parallel else 1
@@ -153,8 +157,9 @@ def main(options: argparse.Namespace) -> int:
         checks = named_checks(known, record.by_urgency(check.name for check in checks))
     elif obstacle:
         print(f"test: this run is not recorded: {obstacle}", flush=True)
-    if os.geteuid() != 0:
-        raise ValueError("the deep suite mounts file systems; run it as root")
+    if subprocess.run([ROOT / "tools/check-machine", tempfile.gettempdir(), *needs.ALL]).returncode != 0:
+        print("FAIL checking the machine\n0 passed, 1 failed")
+        return 1
     if not options.no_install and subprocess.run([ROOT / "tools/install-deps", "--deep"]).returncode != 0:
         print("FAIL installing packages\n0 passed, 1 failed")
         return 1

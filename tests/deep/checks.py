@@ -19,7 +19,7 @@ TESTS = ROOT / "tests"
 class Check(NamedTuple):
     name: str
     run: Callable[[Runner], Counts]
-    file: str = ""  # of Python tests, below tests/
+    file: str = ""  # the file or folder of Python tests, below tests/
     is_parallel: bool = False
     has_own_build: bool = False
 
@@ -34,8 +34,8 @@ def listed_by(program: Path) -> list[str]:
 
 def long_meson_tests() -> list[str]:
     text = "".join(path.read_text() for path in TESTS.rglob("meson.build"))
-    calls = re.split(r"\btest\('", text)[1:]
-    return sorted(call.partition("'")[0] for call in calls if "suite: 'long'" in call and "'sanitized'" not in call)
+    calls = re.split(r"\ntest\('", text)[1:]  # an indented test exists only in some builds
+    return sorted(call.partition("'")[0] for call in calls if "suite: 'long'" in call.partition("test(")[0])
 
 
 def run_short_unit_tests(runner: Runner) -> Counts:
@@ -56,8 +56,8 @@ def run_file(file: str, runner: Runner) -> Counts:
     return runner.python_tests(runner.build(), file, ASHLAR_SEEDS=os.environ.get("ASHLAR_SEEDS", "1-8"))
 
 
-def run_upgrade(release: str, file: str, runner: Runner) -> Counts:
-    return runner.python_tests(runner.build(), file, ASHLAR_PREVIOUS_IMAGE=runner.previous(release))
+def run_upgrade(release: str, runner: Runner) -> Counts:
+    return runner.python_tests(runner.build(), "upgrade", ASHLAR_PREVIOUS_IMAGE=runner.previous(release))
 
 
 def run_with_kubernetes(file: str, runner: Runner) -> Counts:
@@ -125,18 +125,19 @@ def all_checks() -> Iterator[Check]:
         yield Check(f"unit/{name}", partial(run_long_unit_test, name))
     for file in files_of("e2e") + files_of("interop") + files_of("csi"):
         yield Check(file, partial(run_file, file), file, is_parallel="@alone" not in (TESTS / file).read_text())
+    for layout in listed_by(TESTS / "sim/sweep.py"):
+        yield Check(f"sweep/{layout}", partial(run_on_build, "sim/sweep.py", layout), is_parallel=True)
     for patch in sorted((TESTS / "sim/mutants").glob("*.patch")):
         yield Check(f"mutants/{patch.stem}", partial(run_on_build, "sim/mutants.py", patch.stem), is_parallel=True)
     for release in reversed(releases):
-        for file in files_of("upgrade"):
-            yield Check(f"{file}@{release}", partial(run_upgrade, release, file), file, is_parallel=True)
+        yield Check(f"upgrade/{release}", partial(run_upgrade, release), "upgrade")
     for file in files_of("rdma"):
         yield Check(file, partial(run_file, file), file)
     for file in files_of("kubernetes"):
         yield Check(file, partial(run_with_kubernetes, file), file)
     yield Check("package/install", run_package_installation, has_own_build=True)
     for release in reversed(releases):
-        yield Check(f"package/upgrade@{release}", partial(run_package_upgrade, release), has_own_build=True)
+        yield Check(f"package/upgrade-{release}", partial(run_package_upgrade, release), has_own_build=True)
     for name in ("arm64", "rhel9", "boost", "rpm"):
         yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
     yield Check("sanitize", run_sanitized, has_own_build=True)

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import sys
 import tempfile
 from collections import Counter
 from dataclasses import dataclass, field
@@ -47,7 +48,8 @@ def summarized(*argv: Word, **environment: str) -> Counts:
         child = subprocess.run([*argv, "--summary", summary.name], stdin=subprocess.DEVNULL, env=os.environ | environment)
         sums = json.loads(summary.read() or "{}")
     counts = Counter({outcome: sums.get(outcome, 0) for outcome in (PASSED, FAILED, SKIPPED)})
-    return counts | Counter([FAILED]) if child.returncode != 0 else counts
+    has_only_skipped = counts[SKIPPED] and not counts[PASSED]  # for which tests/run.py fails too
+    return counts | Counter([FAILED]) if child.returncode != 0 and not has_only_skipped else counts
 
 
 @dataclass
@@ -84,5 +86,6 @@ class Runner:
         return subprocess.check_output([ROOT / "tools/build-previous", *words], text=True).strip()
 
     def python_tests(self, build: Path, *words: str, **environment: str) -> Counts:
-        return summarized(ROOT / "tests/run.py", *words, "--image", build / "stage", "--logs", build / "test-logs",
+        return summarized(sys.executable, "-X", f"pycache_prefix={build}/pycache", ROOT / "tests/run.py", *words,
+                          "--image", build / "stage", "--logs", build / "test-logs",
                           "-k", self.word, "--jobs", str(self.jobs), **environment)

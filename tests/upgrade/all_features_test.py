@@ -8,7 +8,7 @@ through descriptors that it opened before, holds a lock and lists a directory, a
 import signal
 
 from lib import restarts
-from lib.case import Skipped, timeout
+from lib.case import Inapplicable, timeout
 from lib.ok_to_stop import wait_until_ok
 from lib.pairs.events import Event
 from lib.pairs.run import run_row
@@ -68,7 +68,7 @@ def _add_test(row):
     @timeout(900)
     def test(box):
         if previous_version() == "0.1.0":
-            raise Skipped("release 0.1.0 lacks most of these features")
+            raise Inapplicable("release 0.1.0 lacks most of these features")
         event = RollingUpgrade(box.ours)
         box.ours = previous_release()  # for all new nodes
         run_row(box, row, event)

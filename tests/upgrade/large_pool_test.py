@@ -3,7 +3,7 @@
 import json
 
 from lib import snapshots
-from lib.case import Skipped, timeout
+from lib.case import Inapplicable, timeout
 from lib.pool import connected, kill_host, probe
 from lib.quota import enable_with_user_limits
 from lib.shell import wait_for
@@ -16,9 +16,9 @@ COMMANDS_PER_COMPACTION = 500
 def mixed_pool(box, limits, name_bytes):
     """Returns a volume on a node of the previous release, and a current node of the same pool."""
     if previous_pool_version() < 4:
-        raise Skipped("the snapshots of this release have no quota limits")
+        raise Inapplicable("the snapshots of this release have no quota limits")
     if previous_pool_version() > 4:
-        raise Skipped("this release stores and sends the configuration as the current one does")
+        raise Inapplicable("this release stores and sends the configuration as the current one does")
     old, new = box.node(previous_release()), box.node()
     volume = Volume.create(old)
     enable_with_user_limits(volume, limits, name_bytes)

@@ -3,7 +3,7 @@
 import os
 
 from lib import product
-from lib.case import Skipped
+from lib.case import Inapplicable, Skipped
 
 
 def previous_release():
@@ -32,9 +32,9 @@ def previous_version():
 
 
 def only_before_0_2(feature):
-    """Skips a test of what happens while the previous release lacks the feature."""
+    """Ends a test of what happens while the previous release lacks the feature, if that release has it."""
     if previous_pool_version() >= 4:
-        raise Skipped(f"release 0.2.0 has {feature}")
+        raise Inapplicable(f"release 0.2.0 has {feature}")
 
 
 def try_rename(node):

@@ -1,13 +1,13 @@
 """Releases before 0.3.0 keep no index of recent changes, so a brick that one has served must be scanned."""
 
-from lib.case import Skipped, timeout
+from lib.case import Inapplicable, timeout
 from lib.recovery import check_scan_after
 from upgrade.previous import previous_pool_version, previous_release
 
 
 def release_without_index():
     if previous_pool_version() >= 5:
-        raise Skipped("release 0.3.0 has the index of recent changes")
+        raise Inapplicable("release 0.3.0 has the index of recent changes")
     return previous_release()
 
 
