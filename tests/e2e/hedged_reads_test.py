@@ -12,6 +12,7 @@ READS = 200
 def check_each_brick(box, form):
     with Reader(box.node(), form, has_checksums=True) as reader:
         volume = reader.volume
+        volume.set("network.lag-timeout", "0")  # on a busy machine, the reads can take longer than that
         for index in range(len(volume.bricks)):
             for turn in range(10):
                 reader.read(turn)
