@@ -28,7 +28,8 @@ void Pool::serve(std::unique_ptr<Transport> below, PendingConnections::TicketPtr
   InboundConnection inbound{.transport = **transport, .frames = frames};
   for (;;) {
     const bool is_member = member_of((*transport)->peer_key()) != nullptr;
-    if (is_member) ticket.reset();
+    // An accepted prober may take long to store its configuration before it sends the join.
+    if (is_member || inbound.was_accepted) ticket.reset();
     const Result<std::string> text = frames.receive(is_member ? SIZE_MAX : non_member_bytes_max);
     if (!text) return;
     const Result<Request> request = cli_protocol::decode_request(*text);
