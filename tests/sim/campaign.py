@@ -4,7 +4,8 @@
     tests/sim/campaign.py BUILD                       until it is stopped
     tests/sim/campaign.py BUILD --histories 20000     until the commit has that many
     tests/sim/campaign.py BUILD --with race           only configurations with this text; + stands for disk faults
-    tests/sim/campaign.py --report [--marks]          the results so far, for each commit
+    tests/sim/campaign.py --report [--marks]          the results of each commit, and the rate of failures
+    tests/sim/campaign.py --label SEED FAMILY SEVERITY    records the diagnosis of a failure
 
 The campaign runs a copy of the build and gives each layout the same CPU time. It appends each history to a record
 outside the tree, and continues from that record when it is started again. With --follow BRANCH it builds that branch in
@@ -23,6 +24,8 @@ import tempfile
 import threading
 from collections import Counter, defaultdict
 from pathlib import Path
+
+import rate
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAM = "tests/sim/cluster_sim"
@@ -54,6 +57,20 @@ def fault_of(problem):
     return re.sub(r"(N[.,/ -]*)+", "N ", re.sub(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+", "N", text))[:110].strip()
 
 
+def brick_directory():
+    """A temporary directory where the simulator would put its bricks. Before Linux 6.6, tmpfs has no user.* xattrs."""
+    bases = [os.environ["TMPDIR"]] if "TMPDIR" in os.environ else ["/dev/shm", "/tmp"]
+    for base in bases:
+        try:
+            with tempfile.TemporaryDirectory(prefix="ashlar-", dir=base) as probe:
+                os.setxattr(probe, "user.ashlar.probe", b"1")
+            return tempfile.TemporaryDirectory(prefix="ashlar-", dir=base)
+        except OSError as error:
+            cause = error.strerror
+    sys.exit(f"bricks need user.* xattrs, which cannot be set in {' or '.join(bases)}: {cause}; "
+             "set TMPDIR to a directory that has them")
+
+
 def histories(command, environment=None, is_idle=False):
     """Runs `cluster_sim --records`, and yields a dictionary for each history. A crash is the problem of the last."""
     with tempfile.TemporaryFile("w+", errors="replace") as errors, \
@@ -83,12 +100,15 @@ def histories(command, environment=None, is_idle=False):
 
 
 def read_record(path):
-    """The histories of each commit, in the order of the record. A line that was cut short is left out."""
+    """The histories in the order of the record. A line that was cut short is left out."""
+    return [json.loads(line) for line in (path.read_text().splitlines() if path.exists() else [])
+            if line.startswith("{") and line.endswith("}}") and line.count('"commit"') == 1]
+
+
+def by_commit(each):
     commits = defaultdict(list)
-    for line in path.read_text().splitlines() if path.exists() else []:
-        if line.startswith("{") and line.endswith("}") and line.count('"commit"') == 1:
-            history = json.loads(line)
-            commits[history["commit"]].append(history)
+    for history in each:
+        commits[history["commit"]].append(history)
     return commits
 
 
@@ -117,7 +137,7 @@ class Campaign:
     def __init__(self, build, record, wanted, is_outdated, text):
         self.build, self.record, self.wanted, self.is_outdated = build, record, wanted, is_outdated
         self.commit = commit_of(build)
-        commits = read_record(record)
+        commits = by_commit(read_record(record))
         self.text = text
         earlier = with_text(commits[self.commit], text)
         self.count = len(earlier)
@@ -161,9 +181,8 @@ class Campaign:
             self.errors.append(error)
 
     def run(self, processes):
-        with tempfile.TemporaryDirectory(prefix="ashlar-campaign-") as copy, \
-                tempfile.TemporaryDirectory(prefix="ashlar-", dir="/dev/shm") as bricks:
-            environment = {"TMPDIR": bricks} | copy_build(self.build, Path(copy))
+        with tempfile.TemporaryDirectory(prefix="ashlar-campaign-") as copy, brick_directory() as bricks:
+            environment = copy_build(self.build, Path(copy)) | {"TMPDIR": bricks}
             program = Path(copy, PROGRAM)
             layouts = subprocess.run([program, "--layouts"], env=environment, check=True, capture_output=True,
                                      text=True).stdout.split()
@@ -223,17 +242,26 @@ def main():
     what.add_argument("build", nargs="?", type=Path, help="a build directory with the tests")
     what.add_argument("--follow", metavar="BRANCH", help="build and test each new commit of this branch")
     what.add_argument("--report", action="store_true", help="only print the results")
+    what.add_argument("--label", nargs=3, metavar=("SEED", "FAMILY", "SEVERITY"),
+                      help="correct the label of a failure; tests/sim/failures.py has the words")
     parser.add_argument("--histories", type=int, help="end when the commit has this many")
     parser.add_argument("--with", dest="text", default="", help="run and count only configurations with this text")
     parser.add_argument("--marks", action="store_true", help="also list how many histories have reached each mark")
     parser.add_argument("--processes", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--record", type=Path, default=Path("/var/tmp/ashlar-campaign/record.jsonl"))
     options = parser.parse_args()
+    if options.label:
+        try:
+            rate.add_label(options.record, read_record(options.record), *options.label)
+        except ValueError as error:
+            sys.exit(f"campaign: {error}")
+        return 0
     if options.report:
         if not options.record.exists():
             sys.exit(f"campaign: there is no record {options.record}; run a campaign first, or give --record")
-        commits = read_record(options.record)
-        report({commit: with_text(each, options.text) for commit, each in commits.items()}, options.marks)
+        recorded = with_text(read_record(options.record), options.text)
+        report(by_commit(recorded), options.marks)
+        print(rate.describe(recorded, rate.read_labels(options.record)))
         return 0
     if options.build and not (options.build / PROGRAM).exists():
         sys.exit(f"campaign: {options.build} has no {PROGRAM}; run tools/build --tests")
@@ -250,8 +278,10 @@ def main():
         campaign.run(options.processes)
         if stop.is_set() or not has_moved():
             break
-    each = with_text(read_record(options.record)[campaign.commit], options.text)
+    recorded = with_text(read_record(options.record), options.text)
+    each = by_commit(recorded)[campaign.commit]
     report({campaign.commit: each}, options.marks)
+    print(rate.describe(recorded, rate.read_labels(options.record)))
     failed = sum(bool(history["problem"]) for history in each)
     print(f"{'FAIL' if failed or not each else 'PASS'} {len(each)} simulated histories, {failed} failed")
     return 1 if failed or not each else 0

@@ -7,9 +7,8 @@ another pid, another environment and bricks in another place, and compares the h
 
 import os
 import sys
-import tempfile
 
-from campaign import histories
+from campaign import brick_directory, histories
 
 
 def hashes(program, seeds, times=1, **environment):
@@ -21,7 +20,7 @@ def main():
     program, seeds = sys.argv[1:]
     twice = hashes(program, seeds, times=2)
     first, second = twice[0::2], twice[1::2]
-    with tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as elsewhere:
+    with brick_directory() as elsewhere:
         other = hashes(program, seeds, TMPDIR=elsewhere, ASHLAR_UNUSED="x" * 1000)
     differing = [a for a, b, c in zip(first, second, other) if not a == b == c]
     for line in differing:
