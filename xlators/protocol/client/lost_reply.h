@@ -40,6 +40,10 @@ std::optional<Result<typename F::Reply>> ProtocolClient::find_lost_outcome(
   else
     place = &op.loc;
   const Result<Lookup::Reply> seen = lookup_name(connection, call, *place);
+  // An object without a gfid may be half of this request, and would make a resend fail with EEXIST.
+  if (NewEntryOrPut<F> && !seen && seen.error() == Errno::nodata)
+    return raise(Errno::notconn,
+                 fmt::format("{} {}: connection lost, outcome unknown", F::name, describe(*place)));
   if (is_unknown(seen)) return std::nullopt;  // a resend will get the same error
   const Gfid found = gfid_of(seen);
   if constexpr (NewEntryOrPut<F>) {

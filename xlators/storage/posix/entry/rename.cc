@@ -79,7 +79,8 @@ struct RenamePlan {
   int from_dir, to_dir;
   Gfid from_parent, to_parent;
   Operand source, victim;
-  Object* object;  ///< The source's; null when it has no gfid.
+  Object* object;                ///< The source's; null when it has no gfid.
+  bool has_lost_handle = false;  ///< The source is a directory, and is left without a handle.
 
   bool moves_directory() const { return source.is_dir() && !source.gfid.is_null(); }
   bool replaces() const {
@@ -151,7 +152,7 @@ Errno replace_on_backend(const RenamePlan& plan) {
   return code;
 }
 
-Errno rename_on_backend(const RenamePlan& plan) {
+Errno rename_on_backend(RenamePlan& plan) {
   // A crash must not leave a handle that leads to a name which may become another directory.
   if (plan.moves_directory())
     if (const Errno begun =
@@ -173,6 +174,7 @@ Errno rename_on_backend(const RenamePlan& plan) {
   if (plan.moves_directory()) {
     Result<Void> restored =
         plan.brick.end_directory_move(plan.source.gfid, plan.from_parent, plan.op.from.name, false);
+    plan.has_lost_handle = !restored;
     if (!restored)
       plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
                      describe(plan.op.from), describe(restored.error()));
@@ -181,7 +183,7 @@ Errno rename_on_backend(const RenamePlan& plan) {
 }
 
 /// cost  a file onto a new name: 4 syscalls (rename, 2 xattrs, stat)
-Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view origin) {
+Result<struct stat> execute_rename(RenamePlan& plan, std::string_view origin) {
   const bool is_same_file = plan.victim.exists && plan.victim.st.st_ino == plan.source.st.st_ino &&
                             plan.victim.st.st_dev == plan.source.st.st_dev;
   if (is_same_file) return plan.source.st;  // rename(2) leaves both names
@@ -192,6 +194,7 @@ Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view orig
   if (plan.moves_directory()) {
     Result<Void> linked =
         plan.brick.end_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name, true);
+    plan.has_lost_handle = !linked;
     if (!linked)
       plan.log.error("cannot create the handle of {}: {}; the next lookup by name creates it",
                      describe(plan.op.to), describe(linked.error()));
@@ -200,6 +203,16 @@ Result<struct stat> execute_rename(const RenamePlan& plan, std::string_view orig
   const Errno found = Node::of_name(plan.to_dir, plan.op.to.name).stat(st);
   if (found != Errno::ok) return fail(found, origin);
   return st;
+}
+
+void report_victim(const Rename& op, const Operand& source, const Operand& victim,
+                   Rename::Reply& reply) {
+  if (victim.exists && !victim.is_dir() && victim.gfid == source.gfid)
+    reply.xdata.set_int(rename_keys::kept_both, 1);
+  if (op.xdata.contains(keys::get_link_count))
+    reply.xdata.set_uint(keys::get_link_count, victim.exists ? victim.user_links() : 0);
+  if (op.xdata.contains(keys::request_link_count))
+    reply.xdata.set_uint(keys::response_link_count, victim.exists ? victim.user_links() : 0);
 }
 
 }  // namespace
@@ -282,12 +295,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
       if (flags) object->times.advance_and_flush(node, flags, call.time);
       object->times.show_in(node, reply.stat);
     }
-    if (victim.exists && !victim.is_dir() && victim.gfid == source.gfid)
-      reply.xdata.set_int(rename_keys::kept_both, 1);
-    if (op.xdata.contains(keys::get_link_count))
-      reply.xdata.set_uint(keys::get_link_count, victim.exists ? victim.user_links() : 0);
-    if (op.xdata.contains(keys::request_link_count))
-      reply.xdata.set_uint(keys::response_link_count, victim.exists ? victim.user_links() : 0);
+    report_victim(op, source, victim, reply);
     TRY(reply.postoldparent, from.parent_after(call));
     reply.postnewparent = reply.postoldparent;
     if (!is_one_parent) {
@@ -295,10 +303,16 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
     }
     return Void{};
   };
-  TRY_VOID(offload_brief(act));
+  const Result<Void> outcome = offload_brief(act);
+  // A lookup checks the handle of a directory only if the directory is not cached.
+  if (plan.has_lost_handle) {
+    fds_.drop(*object);
+    forget_ino(*object);
+  }
+  TRY_VOID(outcome);
   if (victim.is_open && plan.ends_a_file()) track_unlinked(*replaced, object_of(*replaced));
   if (object) {
-    cache_ino(*object, st);
+    if (!plan.has_lost_handle) cache_ino(*object, st);
     queue_if_dirty(*inode, *object);
   }
   return reply;
