@@ -96,7 +96,11 @@ void Cluster::start_brick(std::size_t brick) {
   }
   booting_.unlock();
   if (one.graph) static_cast<Disk&>(*one.graph->find("disk")).faults = &one.disk;
-  one.directory.forget_times();
+  if (!one.halt) {
+    one.is_serving = false;  // The next call is not the brick's, so no fault may strike it.
+    one.directory.forget_times();
+    one.is_serving = one.graph != nullptr;
+  }
   one.changing.unlock();
 }
 
@@ -145,16 +149,29 @@ void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
 }
 
+void Cluster::disconnect(std::size_t brick) {
+  Brick& one = *bricks_[brick];
+  one.is_serving = false;
+  static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
+  network.refuse(host(brick), true);
+  network.cut(host(brick));
+}
+
+void Cluster::halt_brick(std::size_t brick) {
+  if (!is_serving(brick)) return;
+  disconnect(brick);
+  bricks_[brick]->halt.emplace(path(brick), [](const DiskChange&) { return EIO; });
+}
+
 /// The caller holds the brick's mutex.
 void Cluster::stop_graph(std::size_t brick) {
   Brick& one = *bricks_[brick];
   if (!one.graph) return;
-  static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
-  network.refuse(host(brick), true);
-  network.cut(host(brick));
+  disconnect(brick);
   if (one.file_system) one.file_system->is_brick_killed = true;
   one.graph->stop();
   one.graph.reset();
+  one.halt.reset();
   // A brick that is killed does not save its ledger.
   if (shape().has_quota) std::filesystem::remove(path(brick) + "/.glusterfs/quota");
   if (one.file_system) one.file_system->is_brick_killed = false;
@@ -277,6 +294,9 @@ void Cluster::connect(Tap& tap) {
   tap.on_change = [this, &process, brick = tap.brick] {
     // A fault that is aimed at a change on the thin arbiter may also hit the first brick.
     if (on_change) on_change(process, brick < bricks_.size() ? brick : 0);
+  };
+  tap.before_change = [this, &process, brick = tap.brick](std::string_view fop) {
+    if (const auto hook = before_change) hook(process, brick < bricks_.size() ? brick : 0, fop);
   };
   tap.before_name_change = [this](const NameChange& change) {
     if (const auto hook = before_name_change) hook(change);

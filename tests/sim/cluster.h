@@ -11,6 +11,7 @@
 #include "core/sync.h"
 #include "rpc/transport/sim.h"
 #include "tests/sim/brick_directory.h"
+#include "tests/sim/change_filter.h"
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/file_system.h"
@@ -54,8 +55,13 @@ class Cluster {
   const std::string& path(std::size_t brick) const { return bricks_[brick]->directory.path(); }
   static std::string host(std::size_t brick) { return Volume::host(brick); }
 
-  /// As kill -9: from this moment on it changes nothing on its disk.
+  /// As kill -9, except that storage/posix finishes the fops that it has begun.
   void kill_brick(std::size_t brick);
+  /// No further system call of the brick changes its disk, and it sends no further reply.
+  /// kill_brick() must follow. Does not suspend.
+  void halt_brick(std::size_t brick);
+  /// Whether the brick has started, and is neither halted nor being killed.
+  bool is_serving(std::size_t brick) const { return bricks_[brick]->is_serving; }
   void start_brick(std::size_t brick);
   /// Kills the brick and discards what it has not made durable. Only for kinds with disk faults.
   void cut_power(std::size_t brick);
@@ -129,6 +135,9 @@ class Cluster {
   LockModel lock_model;
   /// Is called before a process sends a change to a brick. It must not suspend.
   std::function<void(Process&, std::size_t brick)> on_change;
+  /// As on_change, but it may hold the request back. It also sees the locks that change a counter,
+  /// and does not see the xattrops that only read one.
+  std::function<void(Process&, std::size_t brick, std::string_view fop)> before_change;
   /// Is called before a process sends a MKDIR or a RENAME, and may hold the request back.
   std::function<void(const NameChange&)> before_name_change;
   /// Is called when a brick has carried out an UNLINK or a RENAME. It must not suspend.
@@ -166,11 +175,14 @@ class Cluster {
     std::unique_ptr<DelegationLedger> ledger;
     std::size_t boot = 0;
     std::unique_ptr<Graph> graph;
+    bool is_serving = false;
+    std::optional<ChangeFilter> halt;
     Mutex changing;
   };
 
   void audit(Brick& brick);
   void audit_cached_name(const Xlator& cache, const Gfid& directory);
+  void disconnect(std::size_t brick);
   void stop_graph(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
   GraphSpec brick_spec(std::size_t brick) const;

@@ -93,6 +93,10 @@ void Faults::strike(RandomStream& random, const Target& target) {
   if (disks_ && (!shape.has_network_faults || random.one_in(target.is_aimed ? 3 : 1)))
     return strike_disks(random, target);
   if (shape.has_bad_disks && random.one_in(3)) return spoil_disk(random, target.brick);
+  if (shape.dies_within_fops && random.one_in(3))
+    return strike_within_fop(random, target, CallFault::Kind::death);
+  if (shape.lacks_space && random.one_in(3))
+    return strike_within_fop(random, target, CallFault::Kind::full);
   // A brick that misses a change counts as failed, so only those may whose disks may fail.
   const bool is_confined = shape.guarantee == Guarantee::redundancy;
   if (is_confined && (!disks_->includes(target.brick) || random.one_in(2)))
@@ -188,6 +192,21 @@ void Faults::kill_brick(RandomStream& random, const Target& target) {
   wait(random);
   say("brick {} comes again", target.brick);
   cluster_.start_brick(target.brick);
+}
+
+void Faults::strike_within_fop(RandomStream& random, const Target& target, CallFault::Kind kind) {
+  constexpr std::uint64_t calls_max = 12;  // about those of one operation
+  bool has_struck = false;
+  const CallFault fault(cluster_, {target.brick}, kind, 1 + random.below(calls_max),
+                        [&](std::size_t) {
+                          has_struck = true;
+                          changed_.notify_all();
+                        });
+  changed_.wait_until([&] { return is_over_ || has_struck; });
+  if (!has_struck) return;
+  if (kind == CallFault::Kind::death) return kill_brick(random, target);
+  wait(random);
+  say("the disk of brick {} has space again", target.brick);
 }
 
 void Faults::slow_down(RandomStream& random, const Target&) {

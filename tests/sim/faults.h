@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "tests/sim/call_fault.h"
 #include "tests/sim/cluster.h"
 
 namespace ashlar::sim {
@@ -92,6 +93,7 @@ class Faults {
   void kill_brick(RandomStream& random, const Target& target);
   void slow_down(RandomStream& random, const Target& target);
   void break_often(RandomStream& random, const Target& target);
+  void strike_within_fop(RandomStream& random, const Target& target, CallFault::Kind kind);
   void spoil_disk(RandomStream& random, std::size_t brick);
 
   void strike_disks(RandomStream& random, const Target& target);

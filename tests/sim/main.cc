@@ -14,6 +14,7 @@
 
 #include "tests/lib/places.h"
 #include "tests/sim/run.h"
+#include "tests/sim/sweep/trial.h"
 
 namespace {
 
@@ -26,6 +27,9 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
   --layout NAME         draws only the guarantee and the features
   --with TEXT           skips the seeds whose configuration lacks this text; + stands for disk faults
   --layouts             lists the layouts
+  --sweep SETUP:OPERATION:FAULT[+heal][:POINT]
+                        runs one operation on --volume, with the fault at that point or at each
+                        point in turn; may be repeated (see tests/sim/sweep.py)
   --trace               prints all messages of a failed history, and logs to standard error
   --schedule N          another interleaving of the same operations and faults
   --skip PART,...       leaves out these workers, bursts and faults
@@ -38,6 +42,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
 struct Request {
   std::optional<std::string> volume, layout;
   std::string text;
+  std::vector<std::string> sweeps;
   unsigned long long first = 1, last = 20, times = 1, schedule = 0;
   std::set<std::string> skipped, expected;
   bool wants_trace = false, wants_records = false, wants_layouts = false, ends_at_failure = false;
@@ -57,6 +62,8 @@ bool parse_value(const std::string& word, const char* value, Request& request) {
     request.layout = value;
   } else if (word == "--with") {
     request.text = value;
+  } else if (word == "--sweep") {
+    request.sweeps.emplace_back(value);
   } else if (word == "--expect") {
     request.expected.insert(value);
   } else if (word == "--skip") {
@@ -91,9 +98,12 @@ void print_record(const nlohmann::json& record) {
 }
 
 /// A history that computes for longer is ended by SIGPROF.
-sim::Outcome run_recorded(const sim::Plan& plan, XlatorLoader& loader) {
+sim::Outcome run_recorded(const sim::Plan& plan, XlatorLoader& loader,
+                          nlohmann::json heading = {}) {
   constexpr time_t cpu_max_s = 60;
-  print_record({{"volume", plan.shape.name}, {"seed", plan.seed}});
+  heading["volume"] = plan.shape.name;
+  heading["seed"] = plan.seed;
+  print_record(heading);
   const itimerval limit{.it_value = {.tv_sec = cpu_max_s}};
   ::setitimer(ITIMER_PROF, &limit, nullptr);
   const std::clock_t began = std::clock();
@@ -104,9 +114,57 @@ sim::Outcome run_recorded(const sim::Plan& plan, XlatorLoader& loader) {
                   {"requests", outcome.requests},
                   {"hash", fmt::format("{:016x}", outcome.hash)},
                   {"problem", outcome.problems.empty() ? "" : outcome.problems.front()},
+                  {"problems", outcome.problems},
                   {"marks", outcome.marks},
                   {"parts", outcome.problems.empty() ? std::set<std::string>() : outcome.parts}});
   return outcome;
+}
+
+int reject(std::string_view reason) {
+  fmt::print(stderr, "cluster_sim: {}\n", reason);
+  return 2;
+}
+
+int skip() {
+  std::puts("skipped: needs root and a file system with trusted.* and user.* xattrs");
+  return skipped;
+}
+
+int conclude(const Request& request, std::size_t runs, std::size_t failures) {
+  for (const std::string& mark : request.expected)
+    fmt::print(stderr, "no history has reached the mark \"{}\"\n", mark);
+  if (!request.wants_records) fmt::print("{} histories, {} failed\n", runs, failures);
+  return failures == 0 && runs > 0 && request.expected.empty() ? 0 : 1;
+}
+
+/// A sweep ends with the first trial that does not reach its point, and so runs without a fault.
+int run_sweeps(Request request) {
+  if (!request.volume) return reject("--sweep needs --volume");
+  const Result<sim::Shape> shape = sim::parse_shape(*request.volume);
+  if (!shape) return reject(shape.error().detail);
+  XlatorLoader loader(places::built_xlators());
+  sim::Plan plan{*shape, request.first, request.schedule, {}, request.wants_trace};
+  std::size_t runs = 0, failures = 0;
+  for (const std::string& sweep : request.sweeps) {
+    Result<sim::Trial> trial = sim::Trial::parse(sweep);
+    if (!trial) return reject(trial.error().detail);
+    plan.course = [&](sim::Cluster& cluster) { sim::run_trial(cluster, *trial); };
+    const bool is_single = trial->point > 0;
+    for (bool goes_on = true; goes_on; ++runs) {
+      const std::string name = is_single ? sweep : fmt::format("{}:{}", sweep, ++trial->point);
+      const sim::Outcome outcome = request.wants_records
+                                       ? run_recorded(plan, loader, {{"trial", name}})
+                                       : sim::run(plan, loader);
+      if (!outcome.can_run) return skip();
+      for (const auto& [mark, visits] : outcome.marks) request.expected.erase(mark);
+      goes_on = !is_single && outcome.marks.contains(sim::Trial::fault_mark);
+      if (outcome.problems.empty()) continue;
+      ++failures;
+      if (!request.wants_records) fmt::print("{}--sweep '{}' failed\n\n", outcome.report, name);
+      if (request.ends_at_failure) return conclude(request, runs + 1, failures);
+    }
+  }
+  return conclude(request, runs, failures);
 }
 
 int run_all(Request request, const char* program) {
@@ -116,19 +174,13 @@ int run_all(Request request, const char* program) {
     const std::uint64_t seed = request.first + step / request.times;
     Result<sim::Shape> shape =
         request.volume ? sim::parse_shape(*request.volume) : sim::draw_shape(seed, request.layout);
-    if (!shape) {
-      fmt::print(stderr, "cluster_sim: {}\n", shape.error().detail);
-      return 2;
-    }
+    if (!shape) return reject(shape.error().detail);
     if (shape->name.find(request.text) == std::string::npos) continue;
     const sim::Plan plan{*std::move(shape), seed, request.schedule, request.skipped,
                          request.wants_trace};
     const sim::Outcome outcome =
         request.wants_records ? run_recorded(plan, loader) : sim::run(plan, loader);
-    if (!outcome.can_run) {
-      std::puts("skipped: needs root and a file system with trusted.* and user.* xattrs");
-      return skipped;
-    }
+    if (!outcome.can_run) return skip();
     ++runs;
     for (const auto& [mark, visits] : outcome.marks) request.expected.erase(mark);
     if (outcome.problems.empty()) continue;
@@ -139,10 +191,7 @@ int run_all(Request request, const char* program) {
     std::fflush(stdout);
     if (request.ends_at_failure) break;
   }
-  for (const std::string& mark : request.expected)
-    fmt::print(stderr, "no history has reached the mark \"{}\"\n", mark);
-  if (!request.wants_records) fmt::print("{} histories, {} failed\n", runs, failures);
-  return failures == 0 && runs > 0 && request.expected.empty() ? 0 : 1;
+  return conclude(request, runs, failures);
 }
 
 }  // namespace
@@ -152,6 +201,7 @@ int main(int count, char** words) {
   ::setenv("ASHLAR_STRICT_INVARIANTS", "1", 1);
   Request request;
   if (!parse(count, words, request) || request.times == 0) return 2;
+  if (!request.sweeps.empty()) return run_sweeps(std::move(request));
   if (!request.wants_layouts) return run_all(std::move(request), words[0]);
   fmt::print("{}\n", fmt::join(sim::layout_names(), "\n"));
   return 0;

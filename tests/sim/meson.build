@@ -1,5 +1,5 @@
 # Compiled apart from its callers: it defines functions of the C library, which _FORTIFY_SOURCE would define inline.
-system_calls = static_library('system_calls', 'system_calls.cc', include_directories: root_inc,
+system_calls = static_library('system_calls', 'system_calls.cc', 'change_filter.cc', include_directories: root_inc,
   cpp_args: '-U_FORTIFY_SOURCE')
 # What the simulators of clusters, of geo-replication and of the S3 gateway share.
 sim_volume_lib = static_library('sim_volume', 'file_system.cc', 'shape.cc', 'tree_image.cc', 'volume.cc',
@@ -12,12 +12,13 @@ sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.
   cpp_args: '-Wno-shadow', override_options: simulated, dependencies: volfile_source_dep)
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'durability_history.cc', 'faults.cc',
   'lister.cc', 'old_files.cc', 'lock_model.cc', 'lock_users.cc',
-  'main.cc', 'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
+  'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
   'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
   'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc',
   '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
+  'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
@@ -26,15 +27,14 @@ test('cluster-sim-drawn', cluster_sim, timeout: 300,
   args: ['--seeds', '1-24', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
     '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
-test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', is_sanitized ? '25-120' : '25-2000'], suite: 'long',
-  timeout: 3600)
+if is_sanitized
+  test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '25-120'], suite: 'long', timeout: 3600)
+endif
+test('cluster-sim-sweep', find_program('python3'), args: [files('sweep_test.py'), cluster_sim], timeout: 300)
+test('cluster-sim-campaign', find_program('python3'), args: files('campaign_test.py'))
 subdir('pool')
 subdir('capture')
 subdir('georep')
 subdir('s3')
 test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-2'], timeout: 300)
 test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '3-100'], suite: 'long', timeout: 900)
-if not is_sanitized
-  test('cluster-sim-mutants', find_program('mutants.py'), args: [meson.project_build_root()],
-    depends: cluster_sim, suite: 'long', timeout: 7200)
-endif

@@ -106,7 +106,10 @@ Outcome run(const Plan& plan, XlatorLoader& loader) {
       std::fflush(stdout);
       std::_Exit(1);  // nothing else ends a simulation that waits for itself
     });
-    if (cluster.start()) run_history(cluster);
+    if (plan.course)
+      plan.course(cluster);
+    else if (cluster.start())
+      run_history(cluster);
     cluster.stop();
     watch.close();
   });

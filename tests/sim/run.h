@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -11,6 +12,8 @@
 
 namespace ashlar::sim {
 
+class Cluster;
+
 /// Everything that decides a history.
 struct Plan {
   Shape shape;
@@ -18,6 +21,8 @@ struct Plan {
   std::uint64_t schedule = 0;     ///< See Streams.
   std::set<std::string> skipped;  ///< See Selection.
   bool is_detailed = false;       ///< Traces the messages, and logs to standard error.
+  /// If set, this starts the cluster and takes the place of the drawn operations and faults.
+  std::function<void(Cluster&)> course = {};
 };
 
 struct Outcome {

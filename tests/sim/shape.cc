@@ -78,6 +78,11 @@ constexpr std::array features = {
     Feature{"sync-points", &Shape::fails_after_sync, 15,
             [](const Shape& shape) { return !uses_model(shape); }},
     Feature{"delays", &Shape::has_delays, 25, uses_model},
+    Feature{"mid-fop", &Shape::dies_within_fops, 5,
+            [](const Shape& shape) { return !shape.has_disk_faults(); }},
+    Feature{"no-space", &Shape::lacks_space, 5,
+            [](const Shape& shape) { return !shape.has_disk_faults(); }},
+    Feature{"defaults", &Shape::has_default_options, 0},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -50,6 +50,7 @@ struct Shape {
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_bitrot = false;
   bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
+  bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.
   bool grows = false;            ///< Groups join and leave, and files migrate meanwhile.
@@ -67,6 +68,8 @@ struct Shape {
   bool has_network_faults = false;
   /// Power fails right after a sync, when a step that depends on the sync has just begun.
   bool fails_after_sync = false;
+  bool dies_within_fops = false;  ///< Bricks also die between two system calls.
+  bool lacks_space = false;       ///< System calls that add names, xattrs or data get ENOSPC.
 
   std::uint32_t user() const { return is_unprivileged ? 1000 : 0; }
   bool has_delegations() const { return has_read_delegations || has_write_delegations; }

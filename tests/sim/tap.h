@@ -5,7 +5,9 @@
 
 #include "core/reached.h"
 #include "core/xlator.h"
+#include "protocol/compound_steps.h"
 #include "protocol/disperse/write_ranges.h"
+#include "protocol/fops/effects.h"
 #include "protocol/index_keys.h"
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/process.h"
@@ -41,6 +43,7 @@ class Tap final : public EveryFopXlator<Tap> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Mkdir, Rename>) before_name_change(name_change(call, op));
+    if (changes_brick(op)) before_change(F::name);
     if (process->is_killed) return raise(Errno::notconn, "the process was killed");
     if constexpr (EntryWrite<F> || InodeWrite<F> || AnyOf<F, Put, Fsync>) on_change();
     if constexpr (std::same_as<F, Ipc>)
@@ -68,8 +71,19 @@ class Tap final : public EveryFopXlator<Tap> {
   std::size_t* requests = nullptr;
   std::function<void()> on_change;  ///< Is called before a request that changes something.
   std::function<void(const NameChange&)> before_name_change, after_removal;  ///< See Cluster.
+  std::function<void(std::string_view fop)> before_change;
 
  private:
+  template <class F>
+  static bool changes_brick(const F& op) {
+    if constexpr (AnyOf<F, Inodelk, Finodelk>)
+      for (const auto& [key, operand] : op.xdata)
+        if (key.text().starts_with(compound_keys::count) &&
+            changes_value(XattropFlags::add32, operand))
+          return true;
+    if constexpr (ChangesObject<F>) return is_change(op);
+    return ChangesNames<F> || std::same_as<F, Fsync>;
+  }
   template <class F>
   NameChange name_change(const Call& call, const F& op) const {
     NameChange change{.process = process, .brick = brick, .fop = F::name, .pid = call.pid};

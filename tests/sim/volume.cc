@@ -53,6 +53,11 @@ Volume::Volume(const Shape& shape, RandomStream random, std::string site)
     definition_.thin_arbiters = {{.host = thin_arbiter_host, .path = std::string(brick_path)}};
   set_creation_options(definition_);
   set_features();
+  if (shape_.has_default_options) {
+    if (shape_.is_sharded) block_bytes_ = shard_bytes;
+    if (shape_.is_striped) block_bytes_ = chunk_bytes;
+    return;
+  }
   draw_options();
   // Blocks that share a shard, or have one each.
   if (shape_.is_sharded) block_bytes_ = random_.one_in(2) ? shard_bytes : shard_bytes / 2;

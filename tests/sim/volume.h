@@ -78,7 +78,7 @@ class Volume {
   std::vector<XlatorOverride> overrides_;  ///< For what has no volume option.
   std::size_t block_bytes_ = 512;
   bool writes_in_parallel_ = false;
-  Nanos heal_timeout_{0};
+  Nanos heal_timeout_ = std::chrono::minutes(10);
   std::vector<std::size_t> groups_;
   std::optional<std::size_t> leaving_;
   std::uint32_t commit_hash_ = 1000;
