@@ -160,7 +160,9 @@ class TrialRun {
     if (trial_.fault == Fault::degraded)
       for (const std::size_t brick : first_bricks()) cluster_.start_brick(brick);
     if (is_heal_due(cluster_)) reached("sweep: the fault leaves something to heal");
-    for (const std::string& link : links_of(cluster_.daemon())) cluster_.reunite(link);
+    // A new daemon reaches all bricks at once. The old one would reconnect in a random order, and
+    // the outcome of a heal depends on the bricks that take part.
+    if (const std::shared_ptr<Process> daemon = cluster_.daemon()) cluster_.crash(*daemon);
     if (!settle(cluster_)) cluster_.trace().wrong("recovery does not finish");
   }
 
