@@ -155,5 +155,9 @@ def test_a_directory_keeps_its_class_if_the_other_has_no_room_for_its_subdirecto
 def test_a_class_run_reports_that_a_full_class_has_no_room(box):
     volume, _ = full_default_class(box)
     command(volume, "unset", "/p")
-    classes.run(volume)
+    command(volume, "start")
+    rebalance.wait_until_done(volume, "class", volume.name)
+    # The file counts as a failure, because the full brick has rejected its linkto file.
+    report = classes.status(volume)
+    assert (report["statusStr"], report["failures"]) == ("completed", 1), report
     assert remaining(volume, "class", "vol") == {"no-room": ["/p/file"]}
