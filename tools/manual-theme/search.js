@@ -5,7 +5,8 @@
 const RESULTS_MAX = 30;
 const FILLERS = new Set(['a', 'an', 'the', 'how', 'do', 'i', 'to', 'of', 'in', 'is', 'my']);
 // The manual's own terms for what readers may type. The names server1, server2 and so on in examples do not count.
-const SYNONYMS = new Map([['server', 'server(?!\\d)|node'], ['disk', 'disk|file system']]);
+// Nor does "address" count for "add".
+const SYNONYMS = new Map([['server', 'server(?!\\d)|node'], ['disk', 'disk|file system'], ['add', 'add(?!ress)']]);
 const root = new URL('.', document.currentScript.src);
 const [query, results, article] = ['#query', '#results', 'article'].map((name) => document.querySelector(name));
 let entries;
