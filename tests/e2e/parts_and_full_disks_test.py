@@ -5,7 +5,7 @@ import os
 
 from lib.case import expect_errno
 from lib.disks import FORMS, SHARDS
-from lib.shell import run
+from lib.shell import run, wait_for
 from lib.volume import Volume
 
 MIB = 1 << 20
@@ -18,7 +18,7 @@ def test_a_directory_stays_usable_if_it_is_renamed_on_a_full_disk(box):
     (mount / "old").mkdir()
     (mount / "old/file").write_text("data")
     with open(store / "filler", "wb") as filler:
-        for size in (16 * MIB, 4096):
+        for size in (16 * MIB, MIB, 64 << 10, 4096):
             while run(["fallocate", "-o", os.fstat(filler.fileno()).st_size, "-l", size, filler.name],
                       check=False).returncode == 0:
                 pass
@@ -64,3 +64,15 @@ def test_the_trash_keeps_no_part_of_a_truncated_file(box):
         (mount / "file").write_bytes(os.urandom(4 * MIB + 1000))
         os.truncate(mount / "file", 100)
         assert not list((mount / ".trashcan").glob("file*")), form
+
+
+def test_a_brick_accepts_files_as_soon_as_space_beyond_its_reserve_is_free(box):
+    store = box.new_store(size_mib=400, kind="xfs")
+    volume = Volume.create(box.node(), store=store)
+    mount = volume.node.mount(volume.node, volume.name)
+    run(["fallocate", "-l", 200 * MIB, store / "filler"])
+    volume.set("storage.reserve", "50")
+    wait_for("the brick to be full", lambda: "only the reserve" in next(volume.node.logs.glob("bricks/*.log")).read_text())
+    expect_errno(errno.ENOSPC, (mount / "file").write_text, "data")
+    os.truncate(store / "filler", 0)
+    (mount / "file").write_text("data")

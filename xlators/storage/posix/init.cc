@@ -203,6 +203,18 @@ void Posix::flush_times() {
 
 // --- Reserve and landfill ----------------------------------------------------------------------
 
+/// Rejects a request only on a new measurement, because space may have been freed since the last
+/// round of reserve_loop(). Suspends if the brick was full then.
+Result<Void> Posix::check_space(const Call& call, const Dict& xdata) const {
+  if (!is_full_.load(std::memory_order_relaxed) || call.is_internal()) return Void{};
+  if (xdata.contains(keys::internal_fop)) return Void{};
+  const Settings& settings = *settings_;
+  if (!offload_brief([&] { return is_reserve_reached(brick_->root(), settings, log_); }))
+    return Void{};
+  return raise(Errno::nospc,
+               "only the brick's reserve is left; free space, or lower storage.reserve");
+}
+
 void Posix::reserve_loop() {
   while (!this_fiber::stopping()) {
     const Settings& settings = *settings_;

@@ -205,14 +205,6 @@ Result<Void> Posix::check_entry(const Loc& loc) const {
   return Void{};
 }
 
-Result<Void> Posix::check_space(const Call& call, const Dict& xdata) const {
-  if (!is_full_.load(std::memory_order_relaxed) || call.is_internal()) return Void{};
-  if (xdata.contains(keys::internal_fop)) return Void{};
-  return raise(Errno::nospc,
-               "only the brick's reserve is left; free space, or lower "
-               "storage.reserve");
-}
-
 Result<Gfid> Posix::requested_gfid(const Call& call, const Dict& xdata) {
   const auto gfid = xdata.get_gfid(keys::gfid_req);
   if (gfid && !gfid->is_null()) return *gfid;
