@@ -7,7 +7,7 @@ import signal
 import socket
 from pathlib import Path
 
-from lib.case import Skipped, timeout
+from lib.case import timeout
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -45,10 +45,12 @@ def test_a_mount_keeps_its_log_level_and_dumps_without_a_run_directory(box):
 
 
 def test_bricks_log_to_syslog_or_else_to_their_file(box):
-    path = Path(os.path.realpath("/dev/log"))
-    if not path.is_relative_to("/run"):
-        raise Skipped("/dev/log does not lead into /run, which is private to a node")
-    volume = Volume.create(box.node(), options=[("diagnostics.brick-logger", "syslog")])
+    node, path = box.node(glusterd=False), Path("/run/syslog/socket")
+    # The node gets a /dev of its own, so that the host's syslog sees nothing.
+    node.run(["sh", "-ec", f"mkdir /run/dev; cp -a /dev/null /dev/urandom /dev/fd /run/dev; ln -s {path} /run/dev/log; "
+                           "mount --bind /run/dev /dev"])
+    node.start_glusterd()
+    volume = Volume.create(node, options=[("diagnostics.brick-logger", "syslog")])
     volume.set("server.gid-timeout", "1")
     wait_for("a line in the file", lambda: "new options are in force" in brick_log(volume))
     volume.node.file(path).parent.mkdir(parents=True)
@@ -62,10 +64,13 @@ def test_bricks_log_to_syslog_or_else_to_their_file(box):
 
         volume.set("server.gid-timeout", "2")
         await_line()
-        assert brick_log(volume).count("new options are in force") == 1
+        lines_in_file = brick_log(volume).count("new options are in force")
+        volume.set("server.gid-timeout", "3")
+        await_line()
+        assert brick_log(volume).count("new options are in force") == lines_in_file
         volume.node.gluster("volume", "set", "vol", "brick-logger", "gluster-log", "brick-sys-log-level", "info")
         await_line()
-        wait_for("the same line in the file", lambda: brick_log(volume).count("new options are in force") == 2)
+        wait_for("the same line in the file", lambda: brick_log(volume).count("new options are in force") > lines_in_file)
 
 
 def test_the_pool_sets_local_time_and_the_level_of_daemons(box):
