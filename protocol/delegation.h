@@ -14,6 +14,7 @@
 #include "core/fops.h"
 #include "core/keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/fops/credential_flags.h"
 #include "protocol/fops/effects.h"
 
 namespace ashlar::delegation {
@@ -48,10 +49,6 @@ inline constexpr KeyName new_name_key{"ashlar.delegation.new-name"};
 inline constexpr KeyName xattrs_key{"ashlar.delegation.xattrs"};
 /// In an UNLINK: fail with ESTALE unless the name leads to this gfid.
 inline constexpr KeyName expected_key{"ashlar.delegation.expected"};
-
-/// A bit of Call::time_flags: the client's cache accounts for this change. A client's other
-/// changes, such as heal, recall its own delegations.
-inline constexpr std::uint32_t tracked_flag = 1u << 29;
 
 /// Leaves out security.selinux, which on a brick is the label of its own host, and the xattrs of
 /// geo-replication, which bricks hide.

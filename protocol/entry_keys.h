@@ -43,7 +43,7 @@ namespace ashlar::rename_keys {
 /// In the reply to a RENAME, with the value 1: both names were links to one file, so rename(2) left
 /// both. A brick that has missed a change may see one file where the other replicas see two.
 inline constexpr KeyName kept_both{"ashlar.rename-kept-both"};
-/// In the xdata of an error, within the client: the RENAME was not sent to any brick.
+/// In the xdata of an error, within the client: the RENAME or UNLINK was not sent to any brick.
 inline constexpr KeyName not_sent{"ashlar.not-sent"};
 
 /// In a LINK that is the first step of a rename: the gfid of the directory that holds the old name.

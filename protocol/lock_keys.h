@@ -1,6 +1,7 @@
 // Ashlar's extensions of the LK fop. See docs/internals/protocol-extensions.md.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "core/fops.h"
@@ -13,14 +14,11 @@ namespace ashlar::lock_keys {
 /// I/O, and with EBUSY if the caller is fenced.
 inline constexpr KeyName tests_io{"ashlar.lk.test-io"};
 
-/// In a GETLK request, within the client: protocol/client answers without asking its brick. The
-/// request fails with EBADFD if a lock of the fd was lost with a connection.
+/// In a GETLK request, within the client: the value is a LockProbe.
 inline constexpr KeyName probe{"ashlar.lk.probe"};
 
 /// In a request for a lock, with the value 1: if the connection ends, the brick keeps the lock for
 /// some time, because another process will resume the mount and reclaim it.
-/// In a request with `probe`: the process is about to end for such a successor. protocol/client
-/// then does not release the fd on the brick, which would release its locks.
 inline constexpr KeyName keep{"ashlar.lk.keep"};
 
 /// In an unlock, with the value 1: other bricks have refused the lock, so no program has held it.
@@ -57,12 +55,25 @@ inline constexpr KeyName lockinfo{"trusted.glusterfs.lockinfo"};
 
 namespace ashlar {
 
-/// Returns the request with lock_keys::probe. A translator that keeps a file's data in other places
-/// than its locks sends it before I/O through an fd that may hold locks.
-inline Lk lock_probe(FdPtr fd) {
+/// The requests in the form of an LK that protocol/client answers without asking its brick.
+enum class LockProbe : std::uint8_t {
+  none,  ///< An ordinary LK.
+  /// Fails with EBADFD if a lock of the fd was lost with a connection. A translator that keeps a
+  /// file's data in other places than its locks sends it before I/O through an fd with locks.
+  check_locks,
+  /// The process is about to end for a successor. The fd is then not released on the brick, which
+  /// would release its locks.
+  keep_open,
+};
+
+inline Lk lock_probe(FdPtr fd, LockProbe kind = LockProbe::check_locks) {
   Lk op{.fd = std::move(fd), .cmd = LockCmd::getlk, .flock = {.type = Flock::read}};
-  op.xdata.set_int(lock_keys::probe, 1);
+  op.xdata.set_int(lock_keys::probe, static_cast<std::int64_t>(kind));
   return op;
+}
+
+inline LockProbe probe_kind(const Lk& op) {
+  return static_cast<LockProbe>(op.xdata.get_int(lock_keys::probe).value_or(0));
 }
 
 /// Updates `has_locks`, which says whether the fd may hold POSIX locks, after `op` has succeeded.

@@ -86,6 +86,13 @@ class Tidy(unittest.TestCase):
         self.assertIn("column 101", problems("// " + "x" * 98)[0])
         self.assertIn("outside the repository", problems(os.path.join("spec", "wire.md"), "tools/x")[0])
 
+    def test_the_number_of_keys_within_one_process_only_falls(self):
+        files = {"protocol/x.h": 'a{"ashlar.wire"}, b{"ashlar.inner"};  // "ashlar.comment"',
+                 tidy.EXTENSIONS_PAGE: "| `ashlar.wire` |"}
+        self.assertEqual(list(tidy.check_process_keys(files, 1)), [])
+        self.assertIn("the limit is 0", next(tidy.check_process_keys(files, 0)))
+        self.assertIn("lower PROCESS_KEYS_MAX to 1", next(tidy.check_process_keys(files, 2)))
+
     def test_bounds_folders_and_the_overview(self):
         for folder, count, expected in (("cli", 40, 0), ("cli", 41, 1), ("core", 41, 0)):
             self.assertEqual(len(list(tidy.check_tree({f"{folder}/{n}.h": "" for n in range(count)}))), expected)

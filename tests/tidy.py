@@ -66,6 +66,11 @@ LONG_FUNCTIONS = {
     "rows": [129],
 }
 
+# A key that the page of extensions does not list is a hidden interface within one process. Do not raise the number.
+PROCESS_KEYS_MAX = 74
+EXTENSIONS_PAGE = "docs/internals/protocol-extensions.md"
+OWN_KEY = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
+
 # Words that an outsider would not understand, with the term to use instead.
 RETIRED_WORDS = {
     r"tenures?": "eager lock",
@@ -230,6 +235,17 @@ def check_tree(files):
             yield f"{path}:{line_number(text, found.start())}: cites a page outside the repository; cite the manual"
 
 
+def check_process_keys(files, limit):
+    defined = {key for path, text in product_sources(files).items() if path.startswith("protocol/")
+               for key in re.findall(f'"({OWN_KEY})"', re.sub(r"//.*", "", text))}
+    count = len(defined - set(re.findall(f"`({OWN_KEY})`", files.get(EXTENSIONS_PAGE, ""))))
+    if count > limit:
+        yield (f"protocol/: {count} keys within one process, and the limit is {limit}; "
+               f"use an existing key, or list a key that leaves the process in {EXTENSIONS_PAGE}")
+    elif count < limit:
+        yield f"tests/tidy.py: lower PROCESS_KEYS_MAX to {count}"
+
+
 def violations(files, allowed_functions):
     sources = product_sources(files)
     codes = {path: code_of(text) for path, text in sources.items()}
@@ -255,7 +271,7 @@ def main():
         for name, overloads in found.items():
             print(f'    "{name}": {[length for length, _ in overloads]},')
         return 0
-    problems = list(violations(files, LONG_FUNCTIONS))
+    problems = [*violations(files, LONG_FUNCTIONS), *check_process_keys(files, PROCESS_KEYS_MAX)]
     for problem in problems:
         print(problem)
     return 1 if problems else 0

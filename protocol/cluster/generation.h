@@ -27,7 +27,7 @@ inline constexpr Nanos grace = std::chrono::seconds(10);
 /// protocol/client reports a newer generation to the owner of its graph as a CacheInvalidation that
 /// has `key`, and the brick's host under this key.
 inline constexpr KeyName host{"ashlar.generation-host"};
-/// The options of protocol/client that the owner of a graph sets while it replaces that graph.
+/// The graph's owner tells protocol/client: a switch has begun; it adds no brick to existing sets.
 inline constexpr std::string_view is_switching_option = "ashlar.is-switching";
 inline constexpr std::string_view keeps_sets_option = "ashlar.keeps-sets";
 

@@ -1,10 +1,10 @@
 // Tells a graph that the volume's bricks have changed. See docs/internals/generations.md.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include "core/call.h"
+#include "protocol/fops/credential_flags.h"
 
 namespace ashlar::generation {
 
@@ -12,11 +12,6 @@ namespace ashlar::generation {
 inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
 /// The option of protocol/client that it sets after a failed switch, for each brick that has left.
 inline constexpr std::string_view has_left_option = "ashlar.has-left";
-
-/// In Call::time_flags: the caller repeats a creation, or another change, that it has acknowledged.
-/// An outdated graph answers its lookups, although they miss the files on a new brick.
-inline constexpr std::uint32_t repeats_creation_flag = 1U << 30, repeats_change_flag = 1U << 23;
-inline constexpr std::uint32_t repeat_flags = repeats_creation_flag | repeats_change_flag;
 
 /// The call for a lookup that confirms damage before its repair. To an outdated graph, the range of
 /// a new brick or a linkto file that points there looks like damage, so it fails the lookup.

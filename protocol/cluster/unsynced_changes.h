@@ -16,7 +16,7 @@ namespace ashlar::unsynced {
 inline constexpr std::uint32_t query_ipc = 0x41555702;
 /// In the request: the gfid of the file.
 inline constexpr KeyName file_key{"ashlar.unsynced.file"};
-inline constexpr KeyName fate_key{"ashlar.unsynced.fate"};
+inline constexpr KeyName fate_key{"ashlar.unsynced.fate"};  ///< In the reply: a Fate.
 /// In the reply of features/shard: the gfids of the shards with unsynced writes, as text.
 inline constexpr KeyName shards_key{"ashlar.unsynced.shards"};
 

@@ -35,7 +35,7 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
     case msg::inodelk_contention:
       if (auto m = xdr::read<msg::InodelkContentionBody>(body);
           m && m->domain == lock_delegation::recall_domain)
-        recall_delegation(m->gfid);
+        lock_delegations_.recall(m->gfid);
       else if (m)
         notify_parents(InodelkContention{
             .gfid = m->gfid, .flock = m->flock, .pid = m->pid, .domain = std::move(m->domain)});
@@ -53,7 +53,7 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
         learn_generation(m->dict.dict, false);
       return;
     case lag::notice_procedure:
-      if (const auto m = xdr::read<msg::SetvolumeRequest>(body)) handle_lag_notice(m->dict.dict);
+      if (const auto m = xdr::read<msg::SetvolumeRequest>(body)) lag_.handle_notice(m->dict.dict);
       return;
     default:
       // The other callbacks are for management connections, or come from a newer brick. A callback

@@ -1,9 +1,7 @@
 // The translator protocol/client, which sends fops to one brick.
 #pragma once
 
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -14,9 +12,12 @@
 #include "rpc/client.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/tls/options.h"
+#include "xlators/protocol/client/lag.h"
+#include "xlators/protocol/client/lock_delegations.h"
 #include "xlators/protocol/client/options.h"
 #include "xlators/protocol/client/remote_fd.h"
 #include "xlators/protocol/client/request_slots.h"
+#include "xlators/protocol/client/unsynced.h"
 
 namespace ashlar::client {
 
@@ -47,7 +48,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
 
   Result<Void> init() override;
   /// Returns all lock delegations.
-  void catch_up() override;
+  void catch_up() override { lock_delegations_.return_all(); }
   void fini() override;
   Result<Void> reconfigure(const OptionMap& options) override;
   void dump(StateDump& out) const override;
@@ -64,15 +65,35 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void handle_callback(std::uint32_t procedure, XdrReader& body);
 
  private:
+  friend class LagWatch;
+  friend class LockDelegations;
+  friend class UnsyncedChanges;
+
   static constexpr int attempts_max = 16;
 
   // fops.cc
   template <class F>
   Result<Void> prepare(F& op) const;
+  /// Answers a valid request here if it can, and otherwise delivers it.
+  template <class F>
+  Result<typename F::Reply> dispatch(Call& call, F& op);
+  Result<Ipc::Reply> dispatch(Call& call, Ipc& op);
+  Result<Getxattr::Reply> dispatch(Call& call, Getxattr& op);
+  Result<Fsync::Reply> dispatch(Call& call, Fsync& op);
+  Result<Lk::Reply> dispatch(Call& call, Lk& op);
+  Result<Flush::Reply> dispatch(Call& call, Flush& op);
+  Result<Fsetxattr::Reply> dispatch(Call& call, Fsetxattr& op);
+  Result<Fxattrop::Reply> dispatch(Call& call, Fxattrop& op);
+  Result<Write::Reply> dispatch(Call& call, Write& op);
   /// Sends the request until the brick answers it or a resend is not safe.
   /// is_in_doubt  is left set if a request that has failed may have taken effect
   template <class F>
   Result<typename F::Reply> deliver(Call& call, F& op, bool& is_in_doubt);
+  template <class F>
+  Result<typename F::Reply> deliver(Call& call, F& op) {
+    bool is_in_doubt = false;
+    return deliver(call, op, is_in_doubt);
+  }
   template <class F>
   Result<typename F::Reply> lock_until_deadline(const Call& call, const F& op);
   template <class F>
@@ -82,12 +103,18 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<typename F::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, F& op);
   /// As exchange(), unless the file's LastSync has the answer.
   Result<Fsync::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, Fsync& op);
+  /// As exchange(), unless the file's lock delegation has the answer.
+  Result<Lk::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, Lk& op) {
+    return lock_delegations_.exchange_or_answer(connection, call, op);
+  }
+  Result<Flush::Reply> exchange_tracked(const ConnectionPtr& connection, Call& call, Flush& op) {
+    return lock_delegations_.exchange_or_answer(connection, call, op);
+  }
   template <class F>
   Result<Void> finish(const ConnectionPtr& connection, Call& call, F& op, typename F::Reply& reply,
                       std::int64_t number);
   template <class F>
   Result<Void> open_fds(const F& op);
-  Result<DictReply> name_holder(const Call& call);
   template <class F>
   bool may_replay(const F& op) const;
   template <class F>
@@ -138,83 +165,11 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
     return known && known->was_locked;
   }
 
-  // lock_delegations.cc
-  struct LockDelegation;
-  using LockDelegationPtr = std::shared_ptr<LockDelegation>;
-  /// As exchange_tracked(), but a delegation of the file's locks may answer the request.
-  Result<Lk::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, Lk& op);
-  Result<Flush::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, Flush& op);
-  template <class F>
-  Result<typename F::Reply> exchange_or_answer(const ConnectionPtr& connection, Call& call, F& op) {
-    return exchange_tracked(connection, call, op);
-  }
-  template <class F>
-  Result<typename F::Reply> exchange_counted(const ConnectionPtr& connection, Call& call, F& op);
-  template <class F>
-  std::optional<Result<typename F::Reply>> answer_or_return(const Call& call, const F& op);
-  std::optional<Result<Lk::Reply>> answer(const LockDelegation& held, const Call& call,
-                                          const Lk& op);
-  std::optional<Result<Flush::Reply>> answer(const LockDelegation& held, const Call& call,
-                                             const Flush& op);
-  std::optional<std::int64_t> digest_for_delegation(const Call& call, const Lk& op);
-  Result<Lk::Reply> lock_and_delegate(const ConnectionPtr& connection, Call& call, Lk op);
-  void hold_until_due(const LockDelegationPtr& held);
-  void await_mapped_writes(LockDelegation& held);
-  Ipc::Reply hold_for_mapped_writes(const Ipc& op);
-  Result<Void> hand_back(const LockDelegation& held);
-  void end_delegation(LockDelegation& held);
-  /// Ends a delegation that was requested through `fd`, which is being closed. Returns false if the
-  /// fd must stay open on the brick until then; release() is called again.
-  bool end_delegation_of(RemoteFd& fd);
-  void recall_delegation(const Gfid& file);
-  void recall_all_delegations();
-  /// After the locks have been reclaimed on a new connection. Suspends.
-  void return_lost_delegations(Connection& connection);
-
-  // unsynced.cc
-  void record_unsynced(const InodePtr& inode);
-  /// Records a successful sync that covers the first `changes` changes of the inode.
-  /// Sets recovery_keys::earlier_loss in `reply_xdata` if a later sync has to report a loss.
-  /// errors  io: the brick had lost earlier changes in a crash
-  Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, Dict& reply_xdata);
-  /// These bracket an FSYNC, so that a write-back error is not lost with its reply.
-  void add_sync_receipt(const Call& call, Fsync& op);
-  void record_sync_error(const Fsync& op, Error& error);
-  /// Sets lost_writes::unsynced_age_key, for a request on the current connection.
-  void add_unsynced_age(const Call& call, const Gfid& file, Dict& xdata);
-  /// Like an FSYNC, the answer to lost_writes::query_ipc reports on the earlier changes.
-  void record_query(const Ipc& op, const Result<Ipc::Reply>& outcome);
-  /// Answers lost_writes::known_crash_ipc.
-  Result<Ipc::Reply> report_known_crash(const Ipc& op);
-  std::unexpected<Error> crash_error() const;
-  /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
-  Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
-  void record_lost_cache();
-  /// Answers unsynced::query_ipc.
-  Ipc::Reply report_unsynced(const Ipc& op);
-
   // local_reads.cc
   std::optional<Read::Reply> read_locally(const Call& call, const Read& op);
   std::optional<Read::Reply> read_local_disk(const std::shared_ptr<LocalReader>& reader,
                                              const Call& call, const Read& op);
   void open_local_reader(const FdPtr& fd, RemoteFd& remote);
-
-  // lag.cc
-  Nanos lag_timeout() const;
-  bool watches_silence() const;
-  void offer_lag_keys(Dict& request);
-  void watch_for_lag(Connection& connection);
-  void handle_lag_notice(const Dict& notice);
-  void report_lag(lag::State state);
-  void check_all_bricks(bool alerts_others);
-  void check_brick(bool alerts_others);
-  std::vector<ProtocolClient*> all_bricks() const;
-  void send_check(Dict xdata);
-  void announce_departure();
-  /// These answer lag::leave_ipc and lag::return_ipc.
-  Result<Ipc::Reply> leave_brick();
-  Result<Ipc::Reply> return_to_brick();
-  void record_return();
 
   // generation.cc
   bool awaits_volfile() const;
@@ -231,6 +186,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::unexpected<Error> outdated() const;
 
   // connection.cc
+  std::vector<ProtocolClient*> all_bricks() const;
   Result<ConnectionPtr> usable(const Call& call);
   std::unexpected<Error> not_connected() const;
   std::unexpected<Error> too_many_attempts(std::string_view fop, const Inode* inode) const;
@@ -257,20 +213,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   /// The connection on which fd numbers are valid: set from SETVOLUME until the connection is lost.
   ConnectionPtr session_;
   std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
-  std::map<Gfid, LockDelegationPtr> lock_delegations_;
-  std::set<Gfid> lost_delegations_;  ///< The brick may have kept them from an earlier connection.
-  std::uint64_t delegated_lock_count_ = 0;  ///< Of the locks that this client has granted itself.
-
-  struct Lag {
-    bool has_notices = false;  ///< The brick has confirmed lag::notices.
-    bool is_stalled = false;   ///< According to its last notice on this connection.
-    bool is_left = false;      ///< It was left behind, and the client has not connected since.
-    bool is_needed = false;    ///< See lag::return_ipc.
-    bool reports_stall = false, is_checking = false;  ///< A fiber does so.
-    Nanos check_after{0};
-    std::int64_t session = 0;  ///< See lag::session.
-  };
-  Lag lag_;
+  LockDelegations lock_delegations_{*this};
+  LagWatch lag_{*this};
+  UnsyncedChanges unsynced_{*this};
   RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;
@@ -291,8 +236,6 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t request_count_ = 0;    ///< Of fops and releases.
   Pace local_pace_;
   std::uint64_t local_read_count_ = 0;
-  /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.
-  std::string checked_boot_id_, cache_epoch_;
   std::uint64_t setvolume_count_ = 0;
   std::size_t searches_ = 0;  ///< For the brick's host, since the last connection.
   std::uint64_t connection_count_ = 0;

@@ -111,12 +111,20 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   rpc_->transport_options().outage_s = transport_options().outage_s;
   if (const ConnectionPtr& connection = rpc_->connection()) {
     connection->set_timeouts(connection_options().ping_timeout, connection_options().frame_timeout);
-    watch_for_lag(*connection);
+    lag_.watch(*connection);
     if (elsewhere) connection->close(Error(Errno::notconn, name(), "the brick has moved"));
     if (has_tls_changed) connection->close(Error(Errno::notconn, name(), "client.ssl has changed"));
   }
   enforce_generation(true);
   return Void{};
+}
+
+std::vector<ProtocolClient*> ProtocolClient::all_bricks() const {
+  std::vector<ProtocolClient*> bricks;
+  for (const std::unique_ptr<Xlator>& xlator : graph().xlators())
+    // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
+    if (xlator->type() == type()) bricks.push_back(static_cast<ProtocolClient*>(xlator.get()));
+  return bricks;
 }
 
 TransportOptions ProtocolClient::transport_options() const {
@@ -265,7 +273,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   TRY_VOID(set_volume(connection));
   connection.enable_progress_pings();
   TRY_VOID(check_may_connect());
-  TRY_VOID(check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
+  TRY_VOID(unsynced_.check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
@@ -295,7 +303,7 @@ Dict ProtocolClient::handshake_dict() {
     if (!leaf->options_.generation.empty()) bricks.append(leaf->name()).append(" ");
   if (!bricks.empty()) dict.set_text(late_clients::graph_bricks, bricks);
   dict.set_int(sync_keys::counts_writes, 1);
-  offer_lag_keys(dict);
+  lag_.offer_keys(dict);
   if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);
   // A client that does not wait for a reconnect never asks what became of a request.
   if (reconnect_wait() > Nanos(0)) dict.set_int(request_log::token, 1);
@@ -321,7 +329,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   const Dict& dict = reply.dict.dict;
   const std::string text(dict.get_text("ERROR").value_or("no reason given"));
   if (reply.op_ret < 0) {
-    if (dict.contains(lag::is_stalled)) report_lag(lag::State::away);
+    lag_.handshake_refused(dict);
     if (dict.contains(handshake_keys::place)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
@@ -332,7 +340,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
-  lag_.has_notices = dict.get_int(lag::notices) == 1;
+  lag_.handshake_accepted(dict);
   reports_reopening_ = dict.get_int(handshake_keys::reopens) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
@@ -356,8 +364,8 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
 
 void ProtocolClient::went_up(Connection& connection) {
   log_.info("connected to {}, brick {}", connection.peer().text, options_.remote_subvolume);
-  watch_for_lag(connection);
-  record_return();
+  lag_.watch(connection);
+  lag_.record_return();
   was_ever_up_ = true;
   searches_ = 0;
   reported_down_ = false;
@@ -368,7 +376,7 @@ void ProtocolClient::went_up(Connection& connection) {
 void ProtocolClient::went_down(const Error& reason) {
   lost_at_ = lane().now();
   why_lost_ = describe(reason);
-  lag_.is_stalled = false;
+  lag_.record_disconnect();
   session_ = {};
   forget_numbers();
   if (is_stopping_) return;
@@ -388,7 +396,7 @@ void ProtocolClient::went_down(const Error& reason) {
 
 bool ProtocolClient::attempt_failed(const Error& error) {
   const std::string before = std::exchange(why_lost_, describe(error));
-  lag_.is_stalled = false;
+  lag_.record_disconnect();
   // The connection may have failed while files were being reopened. The next one assigns new fd
   // numbers.
   session_ = {};
@@ -446,9 +454,9 @@ void ProtocolClient::dump(StateDump& out) const {
   });
   out.value("open-fds", open);
   out.value("requests-sent", request_count_);
-  out.value("left-behind", lag_.is_left ? 1 : 0);
+  out.value("left-behind", lag_.is_left() ? 1 : 0);
   out.value("lock-delegations", lock_delegations_.size());
-  out.value("locks-granted-locally", delegated_lock_count_);
+  out.value("locks-granted-locally", lock_delegations_.granted_count());
   out.value("near-reads", local_read_count_);
   if (!is_connected) return;
   const Connection& connection = *rpc_->connection();

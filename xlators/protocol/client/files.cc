@@ -87,7 +87,8 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
 void ProtocolClient::release(RemoteFd& fd) {
   fd.is_closed = true;
   const bool ends_delegation = lock_delegations_.contains(fd.gfid);
-  if (!end_delegation_of(fd) || fd.number < 0 || !session_ || fd.stays_open) return;
+  if (!lock_delegations_.end_delegation_of(fd) || fd.number < 0 || !session_ || fd.stays_open)
+    return;
   Connection& connection = *session_;
   XdrWriter out = connection.begin_call(msg::programs::glfs4,
                                         fd.is_dir ? proc_releasedir : proc_release, Call{});
@@ -102,7 +103,7 @@ void ProtocolClient::release(RemoteFd& fd) {
 }
 
 void ProtocolClient::forget_numbers() {
-  recall_all_delegations();
+  lock_delegations_.recall_all();
   std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock()) {
@@ -220,7 +221,7 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
     });
   }
   nursery.join();
-  return_lost_delegations(*connection);
+  lock_delegations_.return_lost(*connection);
   std::vector<RemoteFdPtr> locked, others;
   for (const RemoteFdPtr& fd : open)
     if (!fd->is_dir || !fd->locks.empty()) (fd->locks.empty() ? others : locked).push_back(fd);

@@ -89,8 +89,7 @@ std::optional<Flock> range_released_by(const F& op) {
   if constexpr (std::same_as<F, Flush>) return whole_file_unlock;
   if constexpr (std::same_as<F, Lk>) {
     const bool sets = op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw;
-    if (sets && op.flock.type == Flock::unlock && !op.xdata.contains(lock_keys::probe))
-      return op.flock;
+    if (sets && op.flock.type == Flock::unlock) return op.flock;
   }
   return std::nullopt;
 }
@@ -145,15 +144,6 @@ Result<Void> ProtocolClient::open_fds(const F& op) {
   return Void{};
 }
 
-/// Answers locations::holders without a request. May suspend during a reconnect.
-Result<DictReply> ProtocolClient::name_holder(const Call& call) {
-  TRY_VOID(usable(call));
-  const std::string host = options_.remote_host.empty() ? "localhost" : options_.remote_host;
-  DictReply reply;
-  reply.dict.set_text(locations::holders, fmt::format("{} {}", locations::copies, host));
-  return reply;
-}
-
 template <class F>
 bool ProtocolClient::may_replay(const F& op) const {
   if constexpr (HarmlessToRepeat<F>) return true;
@@ -164,42 +154,68 @@ bool ProtocolClient::may_replay(const F& op) const {
 
 template <class F>
 Result<typename F::Reply> ProtocolClient::every(Call& call, F& op) {
-  if constexpr (std::same_as<F, Ipc>) {
-    if (op.op == mapped_writes::hold_ipc || op.op == mapped_writes::release_ipc)
-      return hold_for_mapped_writes(op);
-    if (op.op == unsynced::query_ipc) return report_unsynced(op);
-    if (op.op == lag::leave_ipc) return leave_brick();
-    if (op.op == lag::return_ipc) return return_to_brick();
-  }
   TRY_VOID(prepare(op));
-  if constexpr (std::same_as<F, Getxattr>)
-    if (op.name_ == locations::holders.text) return name_holder(call);
-  if constexpr (std::same_as<F, Ipc>)
-    if (op.op == lost_writes::known_crash_ipc) return report_known_crash(op);
-  if constexpr (std::same_as<F, Fsync>) add_sync_receipt(call, op);
-  if constexpr (std::same_as<F, Lk>) {
-    if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
-    if (op.xdata.contains(lock_keys::probe) && op.xdata.contains(lock_keys::keep)) {
-      if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;
-      return Lk::Reply{.flock = {.type = Flock::unlock}};
-    }
-  }
-  // Closing the file on the brick may end a delegation, which only release() prepares for.
-  if constexpr (std::same_as<F, Fxattrop>)
-    if (lock_delegations_.contains(op.fd->gfid())) op.xdata.erase(compound_keys::then_release);
-  if constexpr (std::same_as<F, Fsetxattr>)
-    if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
-  if constexpr (std::same_as<F, Flush>)
-    if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
+  return dispatch(call, op);
+}
+
+template <class F>
+Result<typename F::Reply> ProtocolClient::dispatch(Call& call, F& op) {
   if constexpr (InternalLock<F>)
     if (call.deadline != never && unlock_of(op)) return lock_until_deadline(call, op);
+  return deliver(call, op);
+}
+
+Result<Ipc::Reply> ProtocolClient::dispatch(Call& call, Ipc& op) {
+  if (op.op == mapped_writes::hold_ipc || op.op == mapped_writes::release_ipc)
+    return lock_delegations_.hold_for_mapped_writes(op);
+  if (op.op == unsynced::query_ipc) return unsynced_.report_fate(op);
+  if (op.op == lost_writes::known_crash_ipc) return unsynced_.report_known_crash(op);
+  if (op.op == lag::leave_ipc) return lag_.leave_brick();
+  if (op.op == lag::return_ipc) return lag_.return_to_brick();
+  return deliver(call, op);
+}
+
+Result<Getxattr::Reply> ProtocolClient::dispatch(Call& call, Getxattr& op) {
+  if (op.name_ != locations::holders.text) return deliver(call, op);
+  TRY_VOID(usable(call));
+  const std::string host = options_.remote_host.empty() ? "localhost" : options_.remote_host;
+  Getxattr::Reply reply;
+  reply.dict.set_text(locations::holders, fmt::format("{} {}", locations::copies, host));
+  return reply;
+}
+
+Result<Fsync::Reply> ProtocolClient::dispatch(Call& call, Fsync& op) {
+  unsynced_.add_sync_receipt(call, op);
+  return deliver(call, op);
+}
+
+Result<Lk::Reply> ProtocolClient::dispatch(Call& call, Lk& op) {
+  if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
+  if (probe_kind(op) != LockProbe::keep_open) return deliver(call, op);
+  if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;
+  return Lk::Reply{.flock = whole_file_unlock};
+}
+
+Result<Flush::Reply> ProtocolClient::dispatch(Call& call, Flush& op) {
+  if (!may_have_locks(*op.fd)) return Flush::Reply{};  // a flush only drops locks
+  return deliver(call, op);
+}
+
+Result<Fsetxattr::Reply> ProtocolClient::dispatch(Call& call, Fsetxattr& op) {
+  if (op.dict.contains(lock_keys::lockinfo)) record_lock_request(*op.fd);
+  return deliver(call, op);
+}
+
+Result<Fxattrop::Reply> ProtocolClient::dispatch(Call& call, Fxattrop& op) {
+  // Closing the file on the brick may end a delegation, which only release() prepares for.
+  if (lock_delegations_.contains(op.fd->gfid())) op.xdata.erase(compound_keys::then_release);
+  return deliver(call, op);
+}
+
+Result<Write::Reply> ProtocolClient::dispatch(Call& call, Write& op) {
   bool is_in_doubt = false;
-  if constexpr (std::same_as<F, Write>) {
-    Result<Write::Reply> reply = deliver(call, op, is_in_doubt);
-    return append_keys::with_verdict(op, std::move(reply), is_in_doubt);
-  } else {
-    return deliver(call, op, is_in_doubt);
-  }
+  Result<Write::Reply> reply = deliver(call, op, is_in_doubt);
+  return append_keys::with_verdict(op, std::move(reply), is_in_doubt);
 }
 
 /// The brick does not know the caller's deadline, and may grant the lock after it. A fiber of its
@@ -253,18 +269,18 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
       }
     }
     TRY_VOID(open_fds(op));
-    if constexpr (std::same_as<F, Fsync>) add_unsynced_age(call, op.fd->gfid(), op.xdata);
+    if constexpr (std::same_as<F, Fsync>) unsynced_.add_age(call, op.fd->gfid(), op.xdata);
     if constexpr (std::same_as<F, Ipc>)
-      if (lost_writes::is_query(op)) add_unsynced_age(call, lost_writes::file_in(op), op.xdata);
+      if (lost_writes::is_query(op)) unsynced_.add_age(call, lost_writes::file_in(op), op.xdata);
     if constexpr (std::same_as<F, Lk>)
-      if (op.xdata.contains(lock_keys::probe)) return Lk::Reply{.flock = {.type = Flock::unlock}};
+      if (probe_kind(op) == LockProbe::check_locks) return Lk::Reply{.flock = whole_file_unlock};
     if constexpr (std::same_as<F, Read>)
       if (auto reply = read_locally(call, op)) return *std::move(reply);
     [[maybe_unused]] std::uint64_t changes = 0;
-    if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = remote(*op.fd->inode()).changes;
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = unsynced_.change_count(*op.fd->inode());
     const std::optional<std::int64_t> number = is_logged(op) ? claim.begin_attempt() : std::nullopt;
     if (number) op.xdata.set_int(request_log::number, *number);
-    Result<typename F::Reply> outcome = exchange_or_answer(connection, call, op);
+    Result<typename F::Reply> outcome = exchange_tracked(connection, call, op);
     if (number) op.xdata.erase(request_log::number);
     is_in_doubt =
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
@@ -277,10 +293,10 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (AnyOf<F, Readdir, Readdirp>)
       if (options_.has_left) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      if (outcome) TRY_VOID(record_sync(call, *op.fd, changes, outcome->xdata));
+      if (outcome) TRY_VOID(unsynced_.record_sync(call, *op.fd, changes, outcome->xdata));
     if constexpr (std::same_as<F, Fsync>)
-      if (!outcome) record_sync_error(op, outcome.error());
-    if constexpr (std::same_as<F, Ipc>) record_query(op, outcome);
+      if (!outcome) unsynced_.record_sync_error(op, outcome.error());
+    if constexpr (std::same_as<F, Ipc>) unsynced_.record_query(op, outcome);
     if (outcome || connection->is_open()) {
       if constexpr (AnyOf<F, Removexattr, Fremovexattr>) {
         // The first attempt has removed the xattr.
@@ -486,7 +502,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
     if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
       reply.xdata.set_int(atomic_put::key, 1);
   } else if constexpr (std::same_as<F, Put>) {
-    if (!op.data.empty()) record_unsynced(inodes().intern(reply.stat));
+    if (!op.data.empty()) unsynced_.record_change(inodes().intern(reply.stat));
   } else if constexpr (std::same_as<F, Fxattrop>) {
     RemoteFd* known = remote(*op.fd);
     if (known && connection == session_ && reply.xdata.contains(compound_keys::then_release))
@@ -505,20 +521,20 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
 template <class F>
 void ProtocolClient::count_unsynced_change(const F& op) {
   if constexpr (std::same_as<F, Write>) {
-    if (!is_synchronous(op)) record_unsynced(op.fd->inode());
+    if (!is_synchronous(op)) unsynced_.record_change(op.fd->inode());
   } else if constexpr (changes_data<F>) {
-    if ((op.fd->flags() & O_DSYNC) == 0) record_unsynced(op.fd->inode());
+    if ((op.fd->flags() & O_DSYNC) == 0) unsynced_.record_change(op.fd->inode());
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    if (changes_sharded_size(op.dict)) record_unsynced(InodePtr(target_inode(op)));
+    if (changes_sharded_size(op.dict)) unsynced_.record_change(InodePtr(target_inode(op)));
   } else if constexpr (std::same_as<F, CopyFileRange>) {
-    record_unsynced(op.to->inode());
+    unsynced_.record_change(op.to->inode());
   } else if constexpr (std::same_as<F, Truncate>) {
-    record_unsynced(op.loc.inode);
+    unsynced_.record_change(op.loc.inode);
   } else if constexpr (AnyOf<F, Rename, Link>) {
-    if constexpr (std::same_as<F, Rename>) record_unsynced(op.from.parent);
-    record_unsynced(op.to.parent);
+    if constexpr (std::same_as<F, Rename>) unsynced_.record_change(op.from.parent);
+    unsynced_.record_change(op.to.parent);
   } else if constexpr (EntryWriteOrPut<F>) {
-    record_unsynced(op.loc.parent);
+    unsynced_.record_change(op.loc.parent);
   }
 }
 

@@ -26,7 +26,7 @@ std::optional<Read::Reply> ProtocolClient::read_locally(const Call& call, const 
   if (!fd || fd->is_dir || (fd->flags & O_ACCMODE) == O_WRONLY) return {};
   if (const std::shared_ptr<LocalReader> reader = fd->local_reader;
       reader && reader->is_good(lane().now())) {
-    const bool may_wait = lag_timeout() == Nanos(0);
+    const bool may_wait = lag_.timeout() == Nanos(0);
     std::optional<Read::Reply> reply = reader->read(op, call.priority, may_wait);
     if (!reply && !may_wait && reader->is_good(lane().now()))
       reply = read_local_disk(reader, call, op);

@@ -1,13 +1,12 @@
-// Grants the POSIX locks of a file without a request while the brick has delegated them
-// (docs/internals/locks.md).
-//
-// Such a lock is recorded in RemoteFd::locks like any other. It is therefore reclaimed after a lost
-// connection, or makes its fd fail, and the translators above need not know who has granted it.
+// Acquires lock delegations, answers requests under them, and returns them.
+#include "xlators/protocol/client/lock_delegations.h"
+
 #include <algorithm>
 #include <chrono>
 #include <limits>
 #include <utility>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
@@ -48,7 +47,7 @@ Nanos since_epoch(FileTime time) { return std::chrono::seconds(time.sec) + Nanos
 
 }  // namespace
 
-struct ProtocolClient::LockDelegation {
+struct LockDelegations::LockDelegation {
   enum class State : std::uint8_t { requested, held, returning, ended };
 
   /// The monotonic clock stands still while the host is suspended, so the time of day counts too.
@@ -75,8 +74,8 @@ struct ProtocolClient::LockDelegation {
 
 // --- Requests -----------------------------------------------------------------------------------
 
-Result<Lk::Reply> ProtocolClient::exchange_or_answer(const ConnectionPtr& connection, Call& call,
-                                                     Lk& op) {
+Result<Lk::Reply> LockDelegations::exchange_or_answer(const ConnectionPtr& connection, Call& call,
+                                                      Lk& op) {
   for (;;) {
     if (auto reply = answer_or_return(call, op)) return *std::move(reply);
     const std::optional<std::int64_t> digest = digest_for_delegation(call, op);
@@ -90,34 +89,34 @@ Result<Lk::Reply> ProtocolClient::exchange_or_answer(const ConnectionPtr& connec
   }
 }
 
-Result<Flush::Reply> ProtocolClient::exchange_or_answer(const ConnectionPtr& connection, Call& call,
-                                                        Flush& op) {
+Result<Flush::Reply> LockDelegations::exchange_or_answer(const ConnectionPtr& connection,
+                                                         Call& call, Flush& op) {
   if (auto reply = answer_or_return(call, op)) return *std::move(reply);
   return exchange_counted(connection, call, op);
 }
 
 template <class F>
-Result<typename F::Reply> ProtocolClient::exchange_counted(const ConnectionPtr& connection,
-                                                           Call& call, F& op) {
-  const InodePtr inode = op.fd->inode();
-  ++remote(*inode).lock_requests;
-  Result<typename F::Reply> reply = exchange(connection, call, op);
-  --remote(*inode).lock_requests;
+Result<typename F::Reply> LockDelegations::exchange_counted(const ConnectionPtr& connection,
+                                                            Call& call, F& op) {
+  const auto request = under_way_.insert(op.fd->gfid());
+  Result<typename F::Reply> reply = client_.exchange(connection, call, op);
+  under_way_.erase(request);
   return reply;
 }
 
 /// Gives up a delegation that cannot answer the request, and returns nothing once the file has
 /// none. An unlock has been recorded already, so the wait is not interruptible. May suspend.
 template <class F>
-std::optional<Result<typename F::Reply>> ProtocolClient::answer_or_return(const Call& call,
-                                                                          const F& op) {
+std::optional<Result<typename F::Reply>> LockDelegations::answer_or_return(const Call& call,
+                                                                           const F& op) {
   const Shield shield;
   for (;;) {
-    const auto found = lock_delegations_.find(op.fd->gfid());
-    if (found == lock_delegations_.end()) return std::nullopt;
+    const auto found = by_file_.find(op.fd->gfid());
+    if (found == by_file_.end()) return std::nullopt;
     const LockDelegationPtr held = found->second;
-    const RemoteFd* fd = remote(*op.fd);
-    if (held->may_grant(lane()) && fd && fd->number != glfs4::no_fd && !call.lk_owner.is_null())
+    const RemoteFd* fd = client_.remote(*op.fd);
+    if (held->may_grant(client_.lane()) && fd && fd->number != glfs4::no_fd &&
+        !call.lk_owner.is_null())
       if (auto reply = answer(*held, call, op)) return reply;
     if (held->state == LockDelegation::State::held) held->recall();
     held->changed.wait();
@@ -126,17 +125,17 @@ std::optional<Result<typename F::Reply>> ProtocolClient::answer_or_return(const 
 
 /// The brick keeps the queue of waiting requests, and merges the locks that F_GETLK describes. So
 /// only a non-blocking request is answered in spite of a conflict.
-std::optional<Result<Lk::Reply>> ProtocolClient::answer(const LockDelegation& held,
-                                                        const Call& call, const Lk& op) {
+std::optional<Result<Lk::Reply>> LockDelegations::answer(const LockDelegation& held,
+                                                         const Call& call, const Lk& op) {
   if (!is_ordinary_lock(op)) return std::nullopt;
-  RemoteFd& fd = *remote(*op.fd);
+  RemoteFd& fd = *client_.remote(*op.fd);
   Lk::Reply reply{.flock = op.flock};
   if (op.cmd != LockCmd::getlk && op.flock.type == Flock::unlock) {
-    drop_locks(fd.gfid, call.lk_owner, op.flock);
+    client_.drop_locks(fd.gfid, call.lk_owner, op.flock);
     if (!fd.locks.empty()) reply.flock.type = Flock::read;
     return reply;
   }
-  const std::vector<RemoteFdPtr> fds = fds_of(fd.gfid);
+  const std::vector<RemoteFdPtr> fds = client_.fds_of(fd.gfid);
   const auto is_rival = [&](const HeldLocks::Held& lock) {
     return !(lock.owner == call.lk_owner) &&
            (lock.range.type == Flock::write || op.flock.type == Flock::write);
@@ -147,7 +146,7 @@ std::optional<Result<Lk::Reply>> ProtocolClient::answer(const LockDelegation& he
   if (std::ranges::any_of(fds, has_rival)) {
     if (op.cmd != LockCmd::setlk) return std::nullopt;
     reached("a client refuses a lock under its delegation");
-    return raise(Errno::again);
+    return client_.raise(Errno::again);
   }
   if (op.cmd == LockCmd::getlk) {
     reply.flock.type = Flock::unlock;
@@ -157,19 +156,19 @@ std::optional<Result<Lk::Reply>> ProtocolClient::answer(const LockDelegation& he
       op.xdata.contains(lock_keys::keep) != held.outlives_connection)
     return std::nullopt;
   reached("a client grants a lock under its delegation");
-  ++delegated_lock_count_;
-  record_lock(call, op, held.receipt);
+  ++granted_count_;
+  client_.record_lock(call, op, held.receipt);
   reply.xdata.set_int(lock_keys::not_sticky, 1);
   reply.xdata.set_int(lock_delegation::held_since, held.granted_at.count());
   return reply;
 }
 
-std::optional<Result<Flush::Reply>> ProtocolClient::answer(const LockDelegation& /*held*/,
-                                                           const Call& call, const Flush& op) {
+std::optional<Result<Flush::Reply>> LockDelegations::answer(const LockDelegation& /*held*/,
+                                                            const Call& call, const Flush& op) {
   // The brick must learn that the fd's other locks may end soon. An earlier call of drop_locks()
   // has removed those of the caller.
-  if (!remote(*op.fd)->locks.empty()) return std::nullopt;
-  drop_locks(op.fd->gfid(), call.lk_owner, {.type = Flock::unlock});
+  if (!client_.remote(*op.fd)->locks.empty()) return std::nullopt;
+  client_.drop_locks(op.fd->gfid(), call.lk_owner, {.type = Flock::unlock});
   return Flush::Reply{};
 }
 
@@ -178,12 +177,12 @@ std::optional<Result<Flush::Reply>> ProtocolClient::answer(const LockDelegation&
 /// Returns nothing if the request is not to ask for a delegation. The client must know all its
 /// locks on the file, so no other request may be under way. An fd that has lost its locks must not
 /// get them back because the brick's history shows a delegation of this client.
-std::optional<std::int64_t> ProtocolClient::digest_for_delegation(const Call& call, const Lk& op) {
-  const RemoteFd* own = remote(*op.fd);
+std::optional<std::int64_t> LockDelegations::digest_for_delegation(const Call& call, const Lk& op) {
+  const RemoteFd* own = client_.remote(*op.fd);
   if (!own || !own->has_offer || !op.xdata.contains(lock_keys::shortcuts) ||
-      !is_ordinary_lock(op) || call.deadline != never || remote(*op.fd->inode()).lock_requests > 0)
+      !is_ordinary_lock(op) || call.deadline != never || under_way_.contains(own->gfid))
     return std::nullopt;
-  const std::vector<RemoteFdPtr> fds = fds_of(own->gfid);
+  const std::vector<RemoteFdPtr> fds = client_.fds_of(own->gfid);
   if (count_locks(fds) >= delegated_locks_max) return std::nullopt;
   lock_delegation::Digest digest;
   for (const RemoteFdPtr& fd : fds) {
@@ -194,31 +193,33 @@ std::optional<std::int64_t> ProtocolClient::digest_for_delegation(const Call& ca
 }
 
 /// Sends a request with lock_delegation::delegate. Suspends, and is not interruptible.
-Result<Lk::Reply> ProtocolClient::lock_and_delegate(const ConnectionPtr& connection, Call& call,
-                                                    Lk op) {
+Result<Lk::Reply> LockDelegations::lock_and_delegate(const ConnectionPtr& connection, Call& call,
+                                                     Lk op) {
   const Shield shield;
   const auto held = std::make_shared<LockDelegation>();
   held->connection = connection;
-  held->fd = remote_shared(*op.fd);
+  held->fd = client_.remote_shared(*op.fd);
   held->fd->has_offer = false;
   held->outlives_connection = op.xdata.contains(lock_keys::keep);
-  held->requested_at = lane().now();
-  held->requested_on_wall = since_epoch(lane().wall_time());
-  lock_delegations_[held->fd->gfid] = held;
-  Result<Lk::Reply> reply = exchange(connection, call, op);
+  held->requested_at = client_.lane().now();
+  held->requested_on_wall = since_epoch(client_.lane().wall_time());
+  const bool is_new = by_file_.insert_or_assign(held->fd->gfid, held).second;
+  invariant(is_new, "a file has one lock delegation");
+  Result<Lk::Reply> reply = client_.exchange(connection, call, op);
   if (reply && reply->xdata.erase(lock_delegation::delegate)) {
     held->state = LockDelegation::State::held;
-    held->granted_at = lane().now();
+    held->granted_at = client_.lane().now();
     held->receipt = reply->xdata.get_int(lock_keys::receipt);
     held->changed.notify_all();
-    nursery_.spawn([this, held] { hold_until_due(held); });
+    client_.nursery_.spawn([this, held] { hold_until_due(held); });
     return reply;
   }
   // Without a reply the brick may have delegated the locks.
   if (!reply && (reply.error() == Errno::notconn || reply.error() == Errno::badmsg)) {
-    lost_delegations_.insert(held->fd->gfid);
+    lost_.insert(held->fd->gfid);
     if (connection->is_open())
-      connection->close(Error(Errno::notconn, name(), "a request for a lock has got no reply"));
+      connection->close(
+          Error(Errno::notconn, client_.name(), "a request for a lock has got no reply"));
   }
   end_delegation(*held);
   return reply;
@@ -228,7 +229,7 @@ Result<Lk::Reply> ProtocolClient::lock_and_delegate(const ConnectionPtr& connect
 
 /// The body of a delegation's fiber. If the brick cannot get the locks, closing the connection
 /// makes the client reclaim them.
-void ProtocolClient::hold_until_due(const LockDelegationPtr& held) {
+void LockDelegations::hold_until_due(const LockDelegationPtr& held) {
   const auto has_ended = [&] { return held->state == LockDelegation::State::ended; };
   held->changed.wait_until([&] { return held->is_recalled || has_ended(); },
                            held->requested_at + lock_delegation::client_term);
@@ -236,32 +237,33 @@ void ProtocolClient::hold_until_due(const LockDelegationPtr& held) {
   held->state = LockDelegation::State::returning;
   await_mapped_writes(*held);
   if (const Result<Void> returned = hand_back(*held); !returned) {
-    lost_delegations_.insert(held->fd->gfid);
+    lost_.insert(held->fd->gfid);
     if (held->connection->is_open())
-      held->connection->close(Error(Errno::notconn, name(),
+      held->connection->close(Error(Errno::notconn, client_.name(),
                                     "cannot send delegated locks: " + describe(returned.error())));
   }
   end_delegation(*held);
-  if (held->fd->is_closed) release(*held->fd);
+  if (held->fd->is_closed) client_.release(*held->fd);
 }
 
 /// The locks that the client has granted may have guarded changes that only the kernel has. Their
 /// writes may in turn wait for a lock request on this file, so the wait has a limit. Suspends.
-void ProtocolClient::await_mapped_writes(LockDelegation& held) {
+void LockDelegations::await_mapped_writes(LockDelegation& held) {
   constexpr Nanos timeout = std::chrono::minutes(2);
-  graph().notify_top(*this, InodelkContention{.gfid = held.fd->gfid,
-                                              .domain = std::string(mapped_writes::return_domain)});
+  client_.graph().notify_top(
+      client_, InodelkContention{.gfid = held.fd->gfid,
+                                 .domain = std::string(mapped_writes::return_domain)});
   const auto is_over = [&] { return !held.awaits_mapped_writes || !held.connection->is_open(); };
-  if (held.changed.wait_until(is_over, lane().now() + timeout) == Wake::timed_out)
-    log_.warning(
+  if (held.changed.wait_until(is_over, client_.lane().now() + timeout) == Wake::timed_out)
+    client_.log_.warning(
         "the kernel has not written the pages of <gfid:{}> in time; the next holder of its lock "
         "may miss changes in a shared mapping",
         held.fd->gfid.text());
 }
 
-Ipc::Reply ProtocolClient::hold_for_mapped_writes(const Ipc& op) {
+Ipc::Reply LockDelegations::hold_for_mapped_writes(const Ipc& op) {
   const Gfid file = op.xdata.get_gfid(mapped_writes::file_key).value_or(Gfid::null());
-  if (const auto found = lock_delegations_.find(file); found != lock_delegations_.end()) {
+  if (const auto found = by_file_.find(file); found != by_file_.end()) {
     found->second->awaits_mapped_writes = op.op == mapped_writes::hold_ipc;
     found->second->recall();
   }
@@ -269,37 +271,40 @@ Ipc::Reply ProtocolClient::hold_for_mapped_writes(const Ipc& op) {
 }
 
 /// cost  1 round trip, and 1 more if locks are held. Suspends.
-Result<Void> ProtocolClient::hand_back(const LockDelegation& held) {
-  if (!held.connection->is_open()) return raise(Errno::notconn);
+Result<Void> LockDelegations::hand_back(const LockDelegation& held) {
+  if (!held.connection->is_open()) return client_.raise(Errno::notconn);
   const Shield shield;
   std::vector<std::pair<RemoteFdPtr, HeldLocks::Held>> locks;
-  for (const RemoteFdPtr& fd : fds_of(held.fd->gfid))
+  for (const RemoteFdPtr& fd : client_.fds_of(held.fd->gfid))
     for (const HeldLocks::Held& lock : fd->locks.all()) locks.emplace_back(fd, lock);
   if (!locks.empty()) reached("a client returns a lock delegation while locks are held");
   const auto send = [&](const auto& one) -> Result<Void> {
     const auto& [fd, lock] = one;
     if (fd->is_closed) return Void{};
     const Result<Lk::Reply> sent =
-        resend_lock(*held.connection, *fd, lock, lock_delegation::hand_back);
+        client_.resend_lock(*held.connection, *fd, lock, lock_delegation::hand_back);
     if (!sent && !fd->is_closed) return std::unexpected(sent.error());
     return Void{};
   };
   for (const Result<Void>& sent : parallel(locks, send)) TRY_VOID(sent);
-  TRY_VOID(resend_lock(*held.connection, *held.fd, final_unlock(), lock_delegation::hand_back));
+  TRY_VOID(
+      client_.resend_lock(*held.connection, *held.fd, final_unlock(), lock_delegation::hand_back));
   return Void{};
 }
 
-void ProtocolClient::end_delegation(LockDelegation& held) {
+void LockDelegations::end_delegation(LockDelegation& held) {
+  invariant(held.state != LockDelegation::State::ended, "a lock delegation ends once");
   held.state = LockDelegation::State::ended;
   held.changed.notify_all();
-  lock_delegations_.erase(held.fd->gfid);
+  by_file_.erase(held.fd->gfid);
 }
 
-bool ProtocolClient::end_delegation_of(RemoteFd& fd) {
-  const auto found = lock_delegations_.find(fd.gfid);
-  if (found == lock_delegations_.end() || found->second->fd.get() != &fd) return true;
+bool LockDelegations::end_delegation_of(RemoteFd& fd) {
+  const auto found = by_file_.find(fd.gfid);
+  if (found == by_file_.end() || found->second->fd.get() != &fd) return true;
   const LockDelegationPtr held = found->second;
-  if (!held->may_grant(lane()) || fd.stays_open || count_locks(fds_of(fd.gfid)) > 0) {
+  if (!held->may_grant(client_.lane()) || fd.stays_open ||
+      count_locks(client_.fds_of(fd.gfid)) > 0) {
     held->recall();
     return false;
   }
@@ -307,32 +312,31 @@ bool ProtocolClient::end_delegation_of(RemoteFd& fd) {
   return true;
 }
 
-void ProtocolClient::recall_delegation(const Gfid& file) {
-  if (const auto found = lock_delegations_.find(file); found != lock_delegations_.end())
-    found->second->recall();
+void LockDelegations::recall(const Gfid& file) {
+  if (const auto found = by_file_.find(file); found != by_file_.end()) found->second->recall();
 }
 
-void ProtocolClient::recall_all_delegations() {
-  for (const auto& [file, held] : lock_delegations_) held->recall();
+void LockDelegations::recall_all() {
+  for (const auto& [file, held] : by_file_) held->recall();
 }
 
-void ProtocolClient::catch_up() {
+void LockDelegations::return_all() {
   const Shield shield;
-  recall_all_delegations();
-  for (const auto& [file, held] : std::map(lock_delegations_))
+  recall_all();
+  for (const auto& [file, held] : std::map(by_file_))
     while (held->state != LockDelegation::State::ended) held->changed.wait();
 }
 
 /// After any other error than a lost connection, the brick ends the delegation when its time is up.
-void ProtocolClient::return_lost_delegations(Connection& connection) {
-  const std::set<Gfid> files = std::exchange(lost_delegations_, {});
+void LockDelegations::return_lost(Connection& connection) {
+  const std::set<Gfid> files = std::exchange(lost_, {});
   parallel(files, [&](const Gfid& file) {
     RemoteFd anonymous;
     anonymous.gfid = file;
     anonymous.number = glfs4::anonymous_fd;
-    if (!resend_lock(connection, anonymous, final_unlock(), lock_delegation::hand_back) &&
+    if (!client_.resend_lock(connection, anonymous, final_unlock(), lock_delegation::hand_back) &&
         !connection.is_open())
-      lost_delegations_.insert(file);
+      lost_.insert(file);
     return Void{};
   });
 }

@@ -13,6 +13,7 @@
 #include "rpc/codec/glfs4.h"
 #include "xlators/protocol/client/last_sync.h"
 #include "xlators/protocol/client/local_reader.h"
+#include "xlators/protocol/client/unsynced.h"
 
 namespace ashlar::client {
 
@@ -20,19 +21,7 @@ namespace ashlar::client {
 struct RemoteInode final : Slot {
   /// A POSIX lock was once requested: closing one of its files may end locks.
   bool was_locked = false;
-  std::uint32_t lock_requests = 0;  ///< The LK and FLUSH requests that await their replies.
-  /// Acknowledged changes of the file's data or the directory's names, through any fd.
-  std::uint64_t changes = 0;
-  std::uint64_t synced_changes = 0;  ///< How many of them a sync has made durable.
-  Nanos changed_at{0};
-  /// The time of the oldest change whose write-back the brick has not yet reported on.
-  Nanos unsynced_since = never;
-  /// The brick may have lost some of them: the next sync through any fd must fail.
-  bool lost_unsynced = false;
-  /// The same for the next sync by self-heal, which does not count as a report to the application.
-  bool lost_unsynced_for_heal = false;
-  bool has_ever_lost = false;           ///< Unlike those two, no sync resets it.
-  std::uint64_t sync_receipt = 0;       ///< See lost_writes::receipt_key; 0 if none is in use.
+  UnsyncedChanges::OfInode unsynced;
   std::shared_ptr<LastSync> last_sync;  ///< Null unless it may spare another sync.
 };
 
@@ -49,11 +38,11 @@ struct RemoteFd {
   Errno reopen_error = Errno::ok;  ///< Of the last attempt. The same error is not logged again.
   bool is_closed = false;
   Mutex reopening;  ///< Held until the locks are reclaimed, so that no request overtakes them.
-  /// As in RemoteInode, so that each fd that was open at the time reports the loss.
+  /// As for the inode, so that each fd that was open at the time reports the loss.
   bool lost_unsynced = false;
   HeldLocks locks;
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
-  bool stays_open = false;      ///< On the brick, until the connection ends; see lock_keys::keep.
+  bool stays_open = false;      ///< On the brick, until the connection ends; see LockProbe.
   bool has_offer = false;       ///< The last lock came with lock_delegation::offer.
   /// Serves short-circuit reads until it expires; see local_reads.cc.
   std::shared_ptr<LocalReader> local_reader;

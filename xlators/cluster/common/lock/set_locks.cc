@@ -170,7 +170,7 @@ IsEnough SetLocks::is_enough_for(const Lk& op) const {
 
 Result<Lk::Reply> SetLocks::serve(Call& call, const Lk& op) {
   if (!op.fd) return group_.raise(Errno::badf);
-  if (op.xdata.contains(lock_keys::probe)) return probe(call, op);
+  if (probe_kind(op) != LockProbe::none) return probe(call, op);
   if (op.cmd == LockCmd::getlk)
     return repeat_after_reconnect(group_, [&] { return test(call, op); });
   if (op.flock.type == Flock::unlock)

@@ -325,7 +325,7 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
     if (FdState* state = op.fd->slots().get<FdState>(index()); state && reply)
       state->locked_on = child;
     if (reply && reply->xdata.erase(lock_keys::not_sticky)) return reply;
-    if (op.xdata.contains(lock_keys::probe) || (!reply && is_lock_lost(op.fd, reply.error())))
+    if (probe_kind(op) != LockProbe::none || (!reply && is_lock_lost(op.fd, reply.error())))
       return reply;
     const bool is_gone = !reply && is_absent(reply.error().code);
     const bool is_refused = !reply ? !is_gone : op.cmd == LockCmd::getlk;

@@ -100,8 +100,7 @@ void Pause::close() {
   for (const OpenFile& file : open_files()) {
     if (!file.has_locks) continue;
     Call call = caller_flags::for_housekeeping({.pid = file.fd->pid()});
-    Lk leave = lock_probe(file.fd);
-    leave.xdata.set_int(lock_keys::keep, 1);
+    Lk leave = lock_probe(file.fd, LockProbe::keep_open);
     if (const auto left = bridge_.graph_->graph->top().fop(call, leave); !left)
       bridge_.log_.warning("the bricks may not keep the locks on <gfid:{}>: {}",
                            file.fd->gfid().text(), describe(left.error()));
