@@ -11,6 +11,7 @@
 #include <new>
 
 #include "core/check.h"
+#include "core/invariant.h"
 #include "core/lane.h"
 #include "core/sync.h"
 
@@ -22,11 +23,19 @@
 #endif
 #endif
 
+#if defined(__SANITIZE_THREAD__)
+#define ASHLAR_TSAN
+#elif defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define ASHLAR_TSAN
+#endif
+#endif
+
 #if defined(ASHLAR_ASAN)
 #include <sanitizer/asan_interface.h>
 #include <sanitizer/common_interface_defs.h>
 #endif
-#if defined(__SANITIZE_THREAD__)
+#if defined(ASHLAR_TSAN)
 #include <sanitizer/tsan_interface.h>
 #endif
 
@@ -105,21 +114,26 @@ struct Fiber::Impl {
   const void* caller_bottom = nullptr;
   std::size_t caller_size = 0;
 #endif
-#if defined(__SANITIZE_THREAD__)
+#if defined(ASHLAR_TSAN)
   void* tsan = nullptr;
   void* tsan_caller = nullptr;
 #endif
 
-  void before_resume() {
+  // ThreadSanitizer keeps a call stack for each fiber, on which calls and returns must match. The
+  // resumer therefore announces both directions of a switch, from one frame.
+  [[gnu::always_inline]] void before_resume() {
 #if defined(ASHLAR_ASAN)
     __sanitizer_start_switch_fiber(&caller_fake_stack, stack_bottom, mapped_stack_bytes);
 #endif
-#if defined(__SANITIZE_THREAD__)
+#if defined(ASHLAR_TSAN)
     tsan_caller = __tsan_get_current_fiber();
     __tsan_switch_to_fiber(tsan, 0);
 #endif
   }
-  void after_resume() {
+  [[gnu::always_inline]] void after_resume() {
+#if defined(ASHLAR_TSAN)
+    __tsan_switch_to_fiber(tsan_caller, 0);
+#endif
 #if defined(ASHLAR_ASAN)
     __sanitizer_finish_switch_fiber(caller_fake_stack, nullptr, nullptr);
 #endif
@@ -133,20 +147,20 @@ struct Fiber::Impl {
 #if defined(ASHLAR_ASAN)
     __sanitizer_start_switch_fiber(for_good ? nullptr : &fake_stack, caller_bottom, caller_size);
 #endif
-#if defined(__SANITIZE_THREAD__)
-    __tsan_switch_to_fiber(tsan_caller, 0);
-#endif
   }
 };
 
 Fiber::Fiber(Lane& lane) : lane_(lane), impl_(std::make_unique<Impl>()) {
-#if defined(__SANITIZE_THREAD__)
+#if defined(ASHLAR_TSAN)
   impl_->tsan = __tsan_create_fiber(0);
 #endif
   GuardedStack allocator;
   boost::context::stack_context stack = allocator.allocate();
 #if defined(ASHLAR_ASAN)
   impl_->stack_bottom = static_cast<char*>(stack.sp) - mapped_stack_bytes;
+#endif
+#if defined(ASHLAR_TSAN)
+  impl_->before_resume();  // Boost enters the new stack once, and leaves a frame there
 #endif
   impl_->context = boost::context::fiber(std::allocator_arg,
                                          boost::context::preallocated(stack.sp, stack.size, stack),
@@ -157,10 +171,13 @@ Fiber::Fiber(Lane& lane) : lane_(lane), impl_(std::make_unique<Impl>()) {
                                            impl_->before_leave(true);
                                            return std::move(impl_->caller);
                                          });
+#if defined(ASHLAR_TSAN)
+  impl_->after_resume();
+#endif
 }
 
 Fiber::~Fiber() {
-#if defined(__SANITIZE_THREAD__)
+#if defined(ASHLAR_TSAN)
   __tsan_destroy_fiber(impl_->tsan);
 #endif
 }
@@ -322,7 +339,7 @@ bool Lane::resume(Fiber& fiber) {
 }
 
 void Lane::suspend(Fiber& fiber) {
-  check(fiber.no_suspend_ == 0, "code marked NoSuspend does not suspend");
+  invariant(fiber.no_suspend_ == 0, "code marked NoSuspend does not suspend");
   Fiber::Impl& impl = *fiber.impl_;
   impl.before_leave();
   boost::context::fiber back = std::move(impl.caller).resume();

@@ -78,6 +78,7 @@ Result<bool> Graph::reconfigure(const GraphSpec& spec) {
     return a.name == b.name && a.type == b.type && a.children == b.children;
   });
   if (!same_tree) return false;
+  const NoSuspend here;
   for (std::size_t i = 0; i < spec.size(); ++i) {
     if (spec[i].options == spec_[i].options) continue;
     TRY_VOID(xlators_[i]->reconfigure(spec[i].options));
@@ -92,14 +93,17 @@ Xlator* Graph::find(std::string_view name) const {
 }
 
 void Graph::notify_top(Xlator&, const Event& event) {
+  const NoSuspend here;
   if (listener_) listener_(event);
 }
 
 void Graph::client_gone(Client& client) {
+  const NoSuspend here;
   for (auto& xlator : xlators_) xlator->client_gone(client);
 }
 
 void Graph::dump(StateDump& out) const {
+  const NoSuspend here;
   for (const auto& xlator : xlators_) xlator->dump(out);
 }
 

@@ -21,6 +21,7 @@ Result<Void> Xlator::reconfigure(const OptionMap&) { return Void{}; }
 void Xlator::notify(Xlator&, const Event& event) { notify_parents(event); }
 
 void Xlator::notify_parents(const Event& event) {
+  const NoSuspend here;
   if (parents_.empty()) graph().notify_top(*this, event);
   for (Xlator* parent : parents_) parent->notify(*this, event);
 }

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/invariant.h"
+
 namespace ashlar::raft {
 
 const Member* Members::find(const Gfid& id) const {
@@ -61,6 +63,8 @@ void Raft::write(const Result<Void>& written) {
 }
 
 void Raft::add(Entry entry) {
+  invariant(state_ != State::leader || entry.term == term(),
+            "a leader appends only entries of its own term");
   entry.index = last_index() + 1;
   write(environment_.append(entry));
   is_dirty_ = true;
@@ -73,11 +77,14 @@ void Raft::add(Entry entry) {
 
 // Writes no record: the entry that is appended right after it supersedes the dropped ones on disk.
 void Raft::truncate(std::uint64_t index) {
+  invariant(index > saved_.committed, "a committed entry is never dropped");
+  invariant(state_ == State::follower, "only a follower drops entries");
   saved_.entries.resize(index - saved_.snapshot.index - 1);
   if (members_index_ >= index) refresh_members();
 }
 
 void Raft::vote(std::uint64_t term, const Gfid& node) {
+  invariant(term != this->term() || saved_.ballot.vote.is_null(), "a node votes once in a term");
   saved_.ballot = {.term = term, .vote = node};
   write(environment_.append(saved_.ballot));
   is_dirty_ = true;
@@ -85,6 +92,9 @@ void Raft::vote(std::uint64_t term, const Gfid& node) {
 
 void Raft::commit(std::uint64_t index) {
   if (index <= saved_.committed) return;
+  invariant(index <= last_index(), "a committed entry is in the log");
+  invariant(state_ != State::leader || (!is_dirty_ && term_at(index) == term()),
+            "a leader commits only through a synced entry of its own term");
   saved_.committed = index;
   write(environment_.append(Committed{index}));
   has_unwritten_ = true;
@@ -186,6 +196,7 @@ void Raft::flush() {
   } while (advance_commit_index());
   if (std::exchange(has_unwritten_, false)) write(environment_.write());
   if (failure_) return outbox_.clear();
+  invariant(!is_dirty_, "state is on disk before a message that depends on it is sent");
   applicable_ = saved_.committed;
   for (Message& message : std::exchange(outbox_, {})) environment_.send(std::move(message));
 }
@@ -198,6 +209,7 @@ void Raft::set_election_timer() {
 }
 
 void Raft::become_follower(std::uint64_t term, const Gfid& leader) {
+  invariant(term >= this->term(), "a node never follows an earlier term");
   if (term > this->term()) vote(term, Gfid::null());
   if (state_ == State::leader) set_election_timer();
   state_ = State::follower;
@@ -263,6 +275,7 @@ void Raft::on_snapshot(const Message& message) {
 }
 
 void Raft::install(Snapshot snapshot) {
+  invariant(snapshot.index > saved_.committed, "a snapshot never lowers the commit index");
   PersistentState next = saved_;
   // Keep the entries after a matching one, because this node may have acknowledged them.
   const bool keeps_suffix = term_at(snapshot.index) == snapshot.term;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/invariant.h"
 #include "glusterd/raft/raft.h"
 
 namespace ashlar::raft {
@@ -89,6 +90,7 @@ void Raft::on_vote_reply(const Message& message) {
 // --- Leading -------------------------------------------------------------------------------------
 
 void Raft::become_leader() {
+  invariant(saved_.ballot.vote == self(), "a leader has voted for itself in its term");
   state_ = State::leader;
   leader_ = self();
   progress_.clear();
@@ -124,6 +126,7 @@ void Raft::broadcast() {
 }
 
 void Raft::replicate_to(const Gfid& node) {
+  invariant(state_ == State::leader, "only a leader sends entries");
   Progress& progress = progress_[node];
   const Snapshot& snapshot = saved_.snapshot;
   Message message{.term = term(), .committed = saved_.committed};

@@ -23,6 +23,7 @@ std::string connected_bricks(const Graph& graph) {
   std::string names;
   for (const auto& xlator : graph.xlators()) {
     if (xlator->type() != "protocol/client") continue;
+    const NoSuspend here;
     StateDump state;
     xlator->dump(state);
     if (state.text().contains("\nconnected=1\n")) names += xlator->name() + '\n';

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "core/check.h"
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/agreement.h"
@@ -157,6 +158,7 @@ Result<StripeIo::Encoded> StripeIo::encode(Call& call, HeldLock& held, const FdP
   Encoded encoded;
   encoded.members = held.members();
   TRY(const Payload stripes, whole_stripes(call, held, fd, offset, data, encoded.partial));
+  invariant(stripes.size() == group_.align_down(stripes.size()), "only whole stripes are encoded");
   const std::uint64_t bytes = group_.in_fragment(stripes.size());
   encoded.in_fragment = {.offset = group_.in_fragment(group_.align_down(offset)), .size = bytes};
   // A lock only loses bricks, so these include all to which send() writes later.
@@ -195,6 +197,8 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   }
   Write op{.fd = fd, .offset = ranges.front().offset, .flag = extras.flags};
   TRY(const std::optional<SyncPoint> base, held.base_for_write(op.offset, bytes, size));
+  invariant(!is_atomic || size == 0 || base.has_value(),
+            "an atomic write has a durable state to return to");
   std::unique_lock one_step(held.stepping, std::defer_lock);
   if (is_atomic) one_step.lock();
   const ChildSet members = held.members(), targets = members | held.healing();

@@ -1,6 +1,7 @@
 // Decodes the changelog, and computes sources and sinks from it. Sends no fops.
 #include "xlators/cluster/replicate/changelog.h"
 
+#include "core/invariant.h"
 #include "core/reached.h"
 
 namespace ashlar::replicate {
@@ -225,6 +226,8 @@ std::optional<Direction> find_direction(const Witnesses& witnesses, ChangeType t
     if (useful().empty()) direction.sources = {};  // an arbiter alone cannot end a split brain
     direction.sinks = locked - direction.sources;
   }
+  invariant(locked.contains(direction.sources) && (direction.sources & direction.sinks).empty(),
+            "a source of heal is locked, and is no sink");
   return direction;
 }
 

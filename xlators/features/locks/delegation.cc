@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "xlators/features/locks/locks.h"
@@ -52,10 +53,16 @@ bool Locks::asks_for_delegation(const InodeLocks& locks, const Lk& op) {
 }
 
 PosixLock Locks::delegate(InodeLocks& locks, PosixLock lock) {
+  invariant(!locks.posix.delegation && locks.posix.waiting().empty(),
+            "locks are delegated to one client, and only while no request waits");
   lock.range = {};
   lock.is_write = lock.is_delegation = true;
   lock.asked_at = lock.granted_at = lane().now();
-  locks.posix.drop_granted([](const PosixLock&) { return true; });
+  locks.posix.drop_granted([&](const PosixLock& held) {
+    invariant(held.holder.client == lock.holder.client,
+              "a delegation replaces only the locks of its client");
+    return true;
+  });
   locks.posix.delegation = lock;
   locks.recalled_at.reset();
   list(locks);

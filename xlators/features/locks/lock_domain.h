@@ -1,9 +1,11 @@
 // Lock domains: the granted and waiting inode locks or entry locks of one inode under one name.
 #pragma once
 
+#include <algorithm>
 #include <list>
 #include <string>
 
+#include "core/invariant.h"
 #include "xlators/features/locks/byte_range.h"
 #include "xlators/features/locks/client_lock_counts.h"
 #include "xlators/features/locks/ticket.h"
@@ -76,6 +78,9 @@ class LockDomain {
   }
 
   void grant(Lock lock) {
+    invariant(std::ranges::none_of(granted,
+                                   [&](const Lock& held) { return are_in_conflict(held, lock); }),
+              "the granted locks of a domain do not conflict");
     if (lock_counts_) lock_counts_->add(lock.holder, name);
     granted.push_back(std::move(lock));
   }

@@ -1,6 +1,8 @@
 // features/locks: start, stop, options, and the cleanup after a client disconnects.
 #include "xlators/features/locks/locks.h"
 
+#include "core/invariant.h"
+
 namespace ashlar::locks {
 
 InodeLocks* Locks::find_locks(Inode& inode) const { return inode.slots().get<InodeLocks>(index()); }
@@ -19,6 +21,8 @@ void Locks::list(InodeLocks& locks) {
     locks.place = locked_.insert(locked_.end(), InodePtr(&locks.inode));
   } else {
     const InodePtr last = std::move(*locks.place);
+    invariant(last.get() == &locks.inode && locks.posix.empty(),
+              "an inode stays listed while it has locks");
     locked_.erase(locks.place);
   }
 }

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "core/invariant.h"
+
 namespace ashlar::locks {
 namespace {
 
@@ -57,6 +59,8 @@ bool PosixLocks::has_lock_of_fd(std::uint64_t fd_number) const {
 }
 
 void PosixLocks::set(const PosixLock& lock) {
+  invariant(0 <= lock.range.start && lock.range.start <= lock.range.end,
+            "a granted lock has a valid range");
   const auto earlier = std::ssize(ended_);
   clear(lock.holder, lock.range);
   // A lock that is requested again has not ended.
@@ -64,6 +68,8 @@ void PosixLocks::set(const PosixLock& lock) {
   ended_.erase(std::remove_if(ended_.begin() + earlier, ended_.end(), goes_on), ended_.end());
   PosixLock grown = lock;
   std::erase_if(granted_, [&](const PosixLock& held) {
+    invariant(!held.range.overlaps(lock.range) || !is_same_holder(held.holder, lock.holder),
+              "a holder has at most one lock on a byte");
     if (!can_merge(held, lock)) return false;
     grown.range.start = std::min(grown.range.start, held.range.start);
     grown.range.end = std::max(grown.range.end, held.range.end);

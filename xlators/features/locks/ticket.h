@@ -5,6 +5,7 @@
 
 #include "core/call.h"
 #include "core/fiber.h"
+#include "core/invariant.h"
 #include "core/wire_errno.h"
 
 namespace ashlar::locks {
@@ -33,6 +34,7 @@ inline bool is_same_holder(const Holder& a, const Holder& b) {
 class Ticket {
  public:
   void complete(Errno outcome) {
+    invariant(!outcome_, "a waiting request is answered once");
     outcome_ = outcome;
     sleeper_.wake_all();
   }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "core/invariant.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota/client_keys.h"
@@ -24,6 +25,8 @@ constexpr Nanos idle_timeout = std::chrono::seconds(1);
 /// The longest time that a lock is kept. It may have been lost with a connection, and a brick may
 /// not send contention notifications.
 constexpr Nanos held_max = std::chrono::seconds(10);
+
+bool is_in_use(const SizeLock& lock) { return lock.is_held && lock.users > 0; }
 
 }  // namespace
 
@@ -63,6 +66,7 @@ Result<Void> SizeKeeper::take(const Call&, const File& file) {
     if (locked.error() != Errno::notconn || attempt == attempts_max)
       return std::unexpected(locked.error());
   }
+  invariant(!state.size_lock.is_held, "a client takes the size lock of a file once");
   state.size_lock.is_held = true;
   state.size_lock.is_size_known = state.size_lock.is_tail_clear = false;
   state.size_lock.since = owner_.lane().now();
@@ -121,6 +125,8 @@ Call SizeKeeper::under_lock(const Call& caller, const FileState& state) {
 }
 
 void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
+  invariant(state.size_lock.users == 0 && !state.size_lock.is_size_known,
+            "nothing relies on a size lock that is released");
   if (auto done = lock(inode, state, EntrylkCmd::unlock); !done)
     log_.debug("<gfid:{}>: cannot release the size lock: {}; the brick drops it at disconnect",
                inode->gfid().text(), describe(done.error()));
@@ -137,6 +143,7 @@ void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t
 
 Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file) {
   SizeLock& lock = file.state->size_lock;
+  invariant(is_in_use(lock), "the size is known only under the size lock");
   if (lock.is_size_known) return Void{};
   Fstat op{.fd = file.fd};
   op.xdata.set_int(cluster::after_lock_key, 1);
@@ -172,6 +179,7 @@ Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& fil
 }
 
 Result<Void> SizeKeeper::announce_truncation(const Call& caller, const File& file) {
+  invariant(is_in_use(file.state->size_lock), "a truncation begins under the size lock");
   TRY_VOID(add_constant(caller, file, {.truncations = 1}));
   return refresh(caller, file);  // making the replicas equal may have changed the size
 }
@@ -212,6 +220,7 @@ Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat o
 }
 
 Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last) {
+  invariant(is_in_use(file.state->size_lock), "the reach changes under the size lock");
   Call call = under_lock(caller, *file.state);
   Fsetxattr op{.fd = file.fd};
   op.dict.set_bytes(reach_key, encode_block_size(last));
@@ -237,6 +246,7 @@ Result<Void> SizeKeeper::lower_reach(const Call& caller, const File& file, std::
 Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t bytes,
                              std::int64_t blocks) {
   FileState& state = *file.state;
+  invariant(bytes == 0 || is_in_use(state.size_lock), "the size changes under the size lock");
   constexpr int attempts_max = 4;
   // A discard must not be refused because of an earlier write.
   if (bytes != 0 || blocks > 0) blocks += std::exchange(state.refused_blocks, 0);
@@ -339,7 +349,8 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
   {
     std::lock_guard turn(state.counting);
     if (!mine->outcome) {
-      state.next_count.reset();  // it is `mine`: only the sender of a batch detaches it
+      invariant(state.next_count == mine, "only the sender of a batch detaches it");
+      state.next_count.reset();
       mine->outcome = commit_count(caller, file, *mine);
     }
   }

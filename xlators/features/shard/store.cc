@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/invariant.h"
 #include "protocol/caller_flags.h"
 #include "protocol/classes/keys.h"
 #include "protocol/delegation.h"
@@ -70,6 +71,7 @@ void Store::forget_all(const Gfid& file) {
 }
 
 void Store::trim() {
+  invariant(by_key_.size() == recent_.size(), "each cached shard is listed once");
   while (recent_.size() > limit_) {
     by_key_.erase(recent_.front().key);
     recent_.pop_front();
@@ -134,6 +136,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
 
 Result<InodePtr> Store::make(const Call& caller, const Gfid& file, std::uint64_t index,
                              std::uint32_t mode, const Dict& xdata) {
+  invariant(index > 0, "block 0 is the file itself, and never a shard");
   constexpr int attempts_max = 4;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     Mknod op{.loc = Loc::of(directory(), shard_name(file, index)), .mode = S_IFREG | (mode & 0777)};

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/compound_keys.h"
 #include "protocol/disperse/write_ranges.h"
@@ -183,6 +184,8 @@ HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
 }
 
 void HeldLock::admit(ChildSet members, const Replies& seen) {
+  invariant(group_.is_enough(members) && (members & (damaged_ | healing_)).empty(),
+            "a lock has enough members, none of which is damaged or being healed");
   const EcXattrs& xattrs = seen_[members.front()];
   members_ = members;
   version_ = xattrs.version;
@@ -190,6 +193,7 @@ void HeldLock::admit(ChildSet members, const Replies& seen) {
   has_atomic_writes_ = seen.atomic_writers.contains(members);
   has_stale_tail_ = xattrs.dirty.data > dirty_added_.data;
   for (const std::size_t child : members) {
+    invariant(seen_[child].fits(xattrs), "all members have the same version and size");
     has_found_dirty_ |=
         seen_[child].dirty.metadata != 0 || seen_[child].dirty.data > dirty_added_.data;
     has_stale_tail_ |= fragments_[child].is_long;
@@ -275,6 +279,7 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
 /// A brick that reports a disk error may have marked its fragment as failed.
 /// cost  1 round trip
 Answers<Setxattr> HeldLock::send_roll_back(ChildSet targets, const Counters& version) {
+  invariant(!is_shared(), "a rollback needs the exclusive lock");
   Dict dict;
   dict.set_bytes(keys::undo_last_write, encode(version));
   return group_.ask_all<Setxattr>(targets, [&](std::size_t child) -> Result<XdataReply> {
@@ -312,11 +317,14 @@ void HeldLock::exclude_torn(ChildSet children, const Error& error) {
 // --- Versions and dirty counters -----------------------------------------------------------------
 
 std::uint64_t HeldLock::next_step() {
+  invariant(stepping.is_locked(), "one change at a time raises the version");
   leaves_records_ = true;
   return std::exchange(has_written_, true) ? 1 : group_.random_step();
 }
 
 void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
+  invariant(group_.is_quorum(done), "an acknowledged write is on a quorum");
+  invariant(done.contains(members()), "a brick that has missed a write is no member");
   size_ = size;
   if (!has_atomic_writes_) return;
   if (lock_.call.pid != pids::self_heal) group_.has_unsynced_writes(*lock_.inode) = true;
@@ -330,6 +338,7 @@ void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
 }
 
 Result<Void> HeldLock::prepare_writes() {
+  invariant(!is_shared(), "a write needs the exclusive lock");
   std::lock_guard turn(xattrop_mutex_);
   if (dirty_added_.data == 0) {
     Dict counters;
@@ -369,6 +378,7 @@ Result<Void> HeldLock::prepare(ChangeType type) {
 /// cost  1 round trip. Suspends.
 /// errors  notconn: too few members are left · stale: the directory has been removed
 Result<Void> HeldLock::bump_version(ChangeType type) {
+  invariant(xattrop_mutex_.is_locked(), "one fiber at a time changes the counters");
   const bool had_quorum = group_.is_quorum(members());
   const std::lock_guard one_step(stepping);
   // The write that this has waited for is still in doubt.
@@ -463,6 +473,7 @@ Result<Void> HeldLock::store_size() {
 }
 
 void HeldLock::end() {
+  invariant(users == 0, "a lock is released only after its last fop");
   Shield shield;
   // Bricks can drop their undo logs only when a later state is durable.
   if (has_undo_log_ && !is_in_doubt_ && !sync_internally()) is_in_doubt_ = true;

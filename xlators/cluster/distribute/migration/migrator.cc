@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/cluster/await_changes_key.h"
 #include "protocol/lookup_keys.h"
@@ -321,6 +322,8 @@ std::optional<Migrator::Outcome> Migrator::space_objection(Job& job, const Iatt&
 }
 
 Result<Migrator::Outcome> Migrator::migrate_locked(Job& job) {
+  invariant(!job.file_lock->is_empty() && job.hashed.size() == job.names.size(),
+            "a file migrates under its own lock and those of all its names");
   Result<std::optional<Outcome>> fast_path = migrate_small_file(job);
   if (!fast_path) {
     abandon(job, fast_path.error());
@@ -400,6 +403,9 @@ Result<Void> Migrator::begin(Job& job) {
 /// copy lock.
 /// Suspends; cost 2 round trips, 1 more if a client changes the mode just then
 Result<Void> Migrator::begin_source(Job& job, const MigrationState& before) {
+  invariant(job.source != job.target, "the ends of a migration differ");
+  invariant(job.has_begun && !job.copy_lock.is_empty(),
+            "the source is flagged under the copy lock, and a failure undoes that");
   Call call = call_;
   // After an earlier attempt, only the move xattr has the file's own mode.
   const bool is_again = before.phase == Phase::migrating && before.is_ashlar_migration();
@@ -438,6 +444,7 @@ Result<Void> Migrator::sync_source(Job& job) {
 /// Copies the data.
 /// errors  again: a client cancelled the migration
 Result<Void> Migrator::copy(Job& job) {
+  invariant(job.has_begun, "data is copied only while clients can see the migration");
   Call call = call_;
   TRY_VOID(sync_source(job));
   for (std::uint64_t offset = 0;;) {
@@ -518,6 +525,7 @@ void Migrator::unblock_posix_locks(Job& job) {
 /// errors  again: the copy lock was lost, so this process may have overwritten a client's newer
 ///         data on the target
 Result<Void> Migrator::check_lock(const Job& job) {
+  invariant(!job.copy_lock.is_empty(), "the migrator changes the target under the copy lock");
   if (job.copy_lock.is_lost()) {
     reached("migration: the migrator notices that its copy lock is lost");
     return raise(Errno::again, "the copy lock was lost with the connection to the source");
@@ -530,6 +538,8 @@ Result<Void> Migrator::check_lock(const Job& job) {
 /// seen  the state of the source when the target was completed
 /// Suspends; cost 9 round trips
 Result<Migrator::Outcome> Migrator::swap_ends(Job& job, const MigrationState& seen) {
+  invariant(is_unchanged_source(job, seen), "only a source that points to its target is retired");
+  invariant(job.blocks_posix_locks, "no POSIX lock is granted while the ends are swapped");
   Call call = call_;
   TRY_VOID(sync_target(job));
   TRY_VOID(check_lock(job));
@@ -597,6 +607,7 @@ Result<Void> Migrator::roll_back_source(Job& job, const Iatt& before) {
 /// client that finds it waits for the switch.
 /// errors  again: the source or one of its names has changed
 Result<Void> Migrator::complete_target(Job& job, const MigrationState& seen) {
+  invariant(!job.copy_lock.is_empty(), "the target is completed under the copy lock");
   Call call = call_;
   if (!is_unchanged_source(job, seen))
     return raise(Errno::again, "a client changed its mode or link count");
@@ -660,6 +671,7 @@ Result<Void> Migrator::copy_xattrs(Job& job, bool acls) {
 
 /// Removes the source's names. A name that hashes to the source stays as a linkto file.
 void Migrator::remove_source(Job& job) {
+  invariant(!job.has_begun, "the source is removed only when the migration cannot be undone");
   Call call = call_;
   job.copy_lock.release();
   bool is_left = false;

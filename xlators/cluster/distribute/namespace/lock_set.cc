@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/invariant.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {
@@ -75,6 +76,8 @@ void LockSet::release() {
   for (auto held = held_.rbegin(); held != held_.rend(); ++held) {
     const LocalNames::Name local(held->child, held->inode->gfid(), held->name);
     const bool is_entry = held->is_entry;
+    invariant(!is_entry || context_->names_in_use.is_taken(local),
+              "a locked name is also reserved within the client");
     context_->nursery.spawn([context = context_, call = call_, lock = std::move(*held)]() mutable {
       Shield shield;  // a leaked lock would block all clients
       Errno outcome = Errno::ok;

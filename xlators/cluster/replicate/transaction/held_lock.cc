@@ -1,6 +1,7 @@
 // The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
+#include "core/invariant.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/compound_keys.h"
@@ -52,6 +53,7 @@ Result<Void> HeldLock::check_pre_op(const Answers<Xattrop>& answers) const {
 // --- Lock ---------------------------------------------------------------------------------------
 
 void HeldLock::prepare_request() {
+  invariant(locked_.empty() && dirty_on_.empty(), "a held lock is not requested again");
   sessions_ = group_.sessions();
   generation_ = group_.generation();
   if (type() != ChangeType::data) return;
@@ -218,6 +220,7 @@ Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
     TRY_VOID(blamed);
   }
   TRY_VOID(check_quorum());
+  invariant(dirty_on_.contains(members()), "every member is marked dirty before the change");
   return indexes_names();
 }
 
@@ -265,6 +268,7 @@ Result<Void> HeldLock::check_good() const {
 /// be unblamed, and it has no data to heal from.
 /// cost  0 or 1 round trip; 1 more with an arbiter, and 1 more if the changelogs were not read yet
 Result<Void> HeldLock::blame_outsiders() {
+  invariant(xattrop_mutex_.is_locked(), "one fiber at a time records blame under a lock");
   for (;;) {
     group_.seek_quorum(members(), *inode());
     TRY_VOID(check_quorum());
@@ -310,7 +314,9 @@ Result<Void> HeldLock::fail(ChildSet children) {
   exclude(children);
   close();
   std::lock_guard turn(xattrop_mutex_);
-  return blame_outsiders();
+  TRY_VOID(blame_outsiders());
+  invariant(!has_unblamed(), "a brick that may lack a change is blamed before the reply");
+  return Void{};
 }
 
 void HeldLock::leave_in_doubt() {
@@ -346,6 +352,7 @@ Answers<Rmdir> HeldLock::send_rmdir(ChildSet targets, Call& call, Rmdir op) {
 }
 
 void HeldLock::end() {
+  invariant(users == 0, "a lock is released only after its last change");
   Shield shield;
   if (is_unsynced_ && group_.options().ensure_durability && !dirty_on_.empty()) sync();
   if (!dirty_on_.empty() && !is_in_doubt_) post_op();
@@ -395,6 +402,8 @@ Answers<Xattrop> HeldLock::send_last(ChildSet targets, const Dict& counters, Dic
 
 void HeldLock::post_op() {
   const ChildSet targets = members() & dirty_on_;
+  invariant((targets & blamed_).empty(), "a blamed brick stays dirty");
+  invariant(blamed_.contains(absent_), "a lock withdraws only its own blame");
   // If no change took effect, the absent children have missed nothing.
   const bool is_void = !has_changes_;
   const bool withdraws_blame = is_void && !absent_.empty();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -68,6 +69,7 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
     return std::unexpected(held.error());
   }
   ref.held = *held;
+  invariant(ref.held->is_ready, "a change uses only a lock that the bricks have granted");
   ++ref.held->users;
   ref.held->remember_fd(lockee.fd);
   if (type == ChangeType::metadata && lockee.fd) ref.held->expect_unlinked();
@@ -118,6 +120,8 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
     }
     return std::unexpected(begun.error());
   }
+  invariant(lock_state.held == held && lock_state.single_count == 0,
+            "an eager lock is the client's only lock of its type on the object");
   keep(lock_state, held);
   return held;
 }
@@ -319,6 +323,7 @@ void EagerLocks::back_off(LockState& lock_state, ChangeType type) {
 
 void EagerLocks::release(LockRef ref, bool ends_now) {
   const HeldLockPtr held = std::move(ref.held);
+  invariant(held->users > 0, "each change leaves its lock once");
   if (held->is_eager()) {
     ref.lock_state->order.leave(ref.place);
     held->is_awaited |= ends_now;

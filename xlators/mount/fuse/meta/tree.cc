@@ -43,6 +43,7 @@ std::string as_file_name(std::string name) {
 template <class Source>
 MetaEntry private_file(const Source& source) {
   return meta_file([&source] {
+    const NoSuspend here;
     StateDump dump;
     source.dump(dump);
     std::string text;

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "core/invariant.h"
+
 namespace ashlar::posix {
 namespace {
 
@@ -74,6 +76,7 @@ FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
 }
 
 FileChecksums::Lock::~Lock() {
+  invariant(!is_changing_ || file_.changes_ > 0, "a change of checksums is counted until it ends");
   if (is_changing_) --file_.changes_;
   const std::lock_guard lock(file_.locks_mutex_);
   file_.locks_.erase(place_);

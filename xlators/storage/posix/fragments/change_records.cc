@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "core/file_read.h"
+#include "core/invariant.h"
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {
@@ -114,7 +115,8 @@ std::optional<std::uint32_t> ChangeRecords::allocate_slot(const Gfid& gfid) {
     free_.push_back(slot);
     return std::nullopt;
   }
-  taken_.emplace(gfid, slot);
+  const bool is_new = taken_.emplace(gfid, slot).second;
+  invariant(is_new, "an object has one slot for its change record");
   return slot;
 }
 
@@ -130,6 +132,7 @@ void ChangeRecords::release_slot(const Gfid& gfid) {
   const bool is_free = store_slot(slot, sizeof(ChangeRecord::magic)) == Errno::ok &&
                        store_owner(slot, Gfid::null()) == Errno::ok;
   lock.lock();
+  invariant(free_.size() + taken_.size() < slots_max, "no slot is both free and taken");
   if (is_free)
     free_.push_back(slot);
   else

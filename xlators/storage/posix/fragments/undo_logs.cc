@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/file_read.h"
+#include "core/invariant.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/data/data_file.h"
 
@@ -154,6 +155,7 @@ struct UndoAppender {
       }
       const std::uint64_t limit = next == saved.end() ? base.length : next->first;
       TRY(UndoRecord record, read_record(file, at, std::min(end, limit), limit, buffer));
+      invariant(at + record.bytes <= limit, "an undo log saves each byte once");
       record.base = base;
       record.hash = record.hash_with(buffer);
       TRY_VOID(put_all(log, std::as_bytes(std::span(&record, 1)), file_bytes));
@@ -231,6 +233,7 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
     std::lock_guard lock(mutex_);
     logs_.emplace(gfid, index);
   }
+  invariant(index->is_loaded, "an undo log is read before it is extended");
   if (index->base != base) {
     index->base.reset();
     index->saved.clear();

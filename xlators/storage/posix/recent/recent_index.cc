@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <mutex>
 
+#include "core/invariant.h"
 #include "core/lane.h"
 #include "core/reached.h"
 
@@ -117,6 +118,8 @@ Result<Void> RecentIndex::add(const Gfid& gfid, State& state,
 
 /// An object that keeps changing has only one entry, which moves from interval to interval.
 Errno RecentIndex::add_entry(const Gfid& gfid, State& state) {
+  invariant(is_kept() && state.adding.is_locked(),
+            "one change at a time adds the entry of an object to a kept index");
   const std::uint64_t period = period_;
   const std::int64_t start_s = intervals_.back().start_s, earlier_s = state.interval;
   const auto path_in = [&](std::int64_t of) { return interval_path(of) + '/' + gfid.text(); };
@@ -151,6 +154,7 @@ Errno RecentIndex::add_entry(const Gfid& gfid, State& state) {
 /// Data that is replaced in place can reach the disk before the journal does. If all bricks of the
 /// set lost power then, none would have an entry for a file in which they differ.
 Errno RecentIndex::guard_write(const Gfid& gfid, State& state, std::uint64_t offset) {
+  invariant(state.period == period_, "an object has its entry before its data is overwritten");
   const std::uint64_t period = period_;
   if (!state.old_bytes) {
     struct stat st{};
@@ -220,6 +224,7 @@ Errno RecentIndex::start_anew() {
     return make_empty_file(brick_.unlink_dir(), marker_name);
   });
   if (code != Errno::ok) return code;
+  invariant(!is_kept(), "a new index replaces only one that was given up");
   intervals_ = {{.start_s = now_s}};
   entries_ = 0;
   period_ += 2;  // no entry of the last period exists
@@ -239,6 +244,8 @@ Errno RecentIndex::drop_old_intervals() {
     };
     const Errno code = offload(drop, Priority::low);
     if (code != Errno::ok || !is_kept()) return code;
+    invariant(intervals_.size() > 1 && entries_ >= intervals_.front().entries,
+              "the newest interval stays, and the total covers every interval");
     entries_ -= intervals_.front().entries;
     intervals_.pop_front();
   }
