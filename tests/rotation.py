@@ -33,11 +33,13 @@ from lib import needs  # noqa: E402
 
 RESULTS_PAGE = "docs/reference/testing.md"
 # Any other variable with this prefix can make a test smaller, or give it another program.
-HARMLESS_VARIABLES = {"ASHLAR_CURRENT_AWS", "ASHLAR_KUBERNETES_PATH", "ASHLAR_LINT_BASE", "ASHLAR_SCREENSHOTS", "ASHLAR_FULL"}
+HARMLESS_VARIABLES = {"ASHLAR_CURRENT_AWS", "ASHLAR_KUBERNETES_PATH", "ASHLAR_LINT_BASE", "ASHLAR_SCREENSHOTS",
+                      "ASHLAR_FULL"}
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser("tools/test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser("tools/test", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="PART", help=f"a part, or a check as {PATH} names it")
     parser.add_argument("--deep", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--strict", action="store_true", help=argparse.SUPPRESS)  # the deep suite always is
@@ -46,7 +48,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("-k", dest="word", default="")
     parser.add_argument("--jobs", type=int, default=1, help="how many tests run at a time")
     parser.add_argument("--build", type=Path, default=ROOT / "build", metavar="DIR")
-    parser.add_argument("--develop", action="store_true", help="use the quick suite's build instead of the optimized one")
+    parser.add_argument("--develop", action="store_true", help="use the quick suite's build, not the optimized one")
     parser.add_argument("--no-install", action="store_true", help="do not look for missing packages")
     options = parser.parse_intermixed_args()
     if options.jobs < 1:
@@ -82,7 +84,7 @@ def checks_with_word(checks: list[Check], word: str) -> list[Check]:
 def obstacle_to_recording(record: Record, word: str) -> str:
     if record.clean_commit() is None:
         return "the tree is not that of a git commit; commit your changes first"
-    if variables := sorted(name for name in os.environ if name.startswith("ASHLAR_") and name not in HARMLESS_VARIABLES):
+    if variables := sorted({name for name in os.environ if name.startswith("ASHLAR_")} - HARMLESS_VARIABLES):
         return f"{variables[0]} can change the tests; unset it"
     return "-k selects single tests; name whole checks instead" if word else ""
 
@@ -121,7 +123,7 @@ def run_checks(checks: list[Check], runner: Runner, record: Record | None, minut
                 if not (record and commit and check.name in record.rows):
                     continue
                 if record.clean_commit() != commit:
-                    print(f"test: {check.name} is not recorded, because the tree has changed during the run", flush=True)
+                    print(f"test: {check.name} is not recorded, because the tree has changed meanwhile", flush=True)
                     continue
                 build = "own" if check.has_own_build else "develop" if runner.is_develop else "release"
                 record.update(check.name, outcome_of(counts), seconds, commit, build)
@@ -153,7 +155,7 @@ def main(options: argparse.Namespace) -> int:
     obstacle = obstacle_to_recording(record, options.word)
     if options.oldest:
         if obstacle or CAMPAIGN in checks:
-            raise ValueError(f"--oldest cannot record its results: {obstacle or 'simulate has no row; use --deep for it'}")
+            raise ValueError(f"--oldest cannot record its results: {obstacle or 'simulate needs --deep'}")
         checks = named_checks(known, record.by_urgency(check.name for check in checks))
     elif obstacle:
         print(f"test: this run is not recorded: {obstacle}", flush=True)

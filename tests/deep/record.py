@@ -58,7 +58,9 @@ class Record:
         commits = self.git("log", "--topo-order", "--reverse", "--format=%H").stdout.split()
         position = {commit[:8]: index for index, commit in enumerate(commits)}
         rank = {NOT_RUN: 0, FAILED: 1, SKIPPED: 2, PASSED: 3}
-        return sorted(checks, key=lambda one: (rank[self.rows[one].outcome], position.get(self.rows[one].commit[:8], -1)))
+        rows = [self.rows[check] for check in checks]
+        rows.sort(key=lambda row: (rank[row.outcome], position.get(row.commit[:8], -1)))
+        return [row.check for row in rows]
 
     def without_current_pass(self) -> list[Row]:
         """Returns the rows that a release must name, because they have not passed on the product's present code."""

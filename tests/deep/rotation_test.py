@@ -45,7 +45,8 @@ class Rotation(unittest.TestCase):
     def commit(self, path):
         (self.root / path).write_bytes(os.urandom(8))
         self.record().git("add", path)
-        self.record().git("-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-m", path).check_returncode()
+        author = ("-c", "user.name=test", "-c", "user.email=test@example.org")
+        self.record().git(*author, "commit", "-m", path).check_returncode()
         return self.record().clean_commit()
 
     def run_checks(self, *checks, minutes=math.inf):
@@ -55,7 +56,8 @@ class Rotation(unittest.TestCase):
         return [row.outcome for row in self.record().rows.values()]
 
     def test_a_check_passes_only_if_all_of_its_tests_do(self):
-        self.run_checks(check("a", passed=2), check("b", passed=9, skipped=1), check("c", passed=9, failed=1), check("d"))
+        self.run_checks(check("a", passed=2), check("b", passed=9, skipped=1), check("c", passed=9, failed=1),
+                        check("d"))
         self.assertEqual(self.outcomes(), ["passed", "skipped", "failed", "skipped"])
         self.assertEqual([row.commit for row in self.record().rows.values()], [self.first, "-", "-", "-"])
 
@@ -94,7 +96,8 @@ class Rotation(unittest.TestCase):
         self.assertIn("-k", rotation.obstacle_to_recording(self.record(), "lock"))
         with mock.patch.dict(os.environ, ASHLAR_SOAK_SECONDS="1"):
             self.assertIn("ASHLAR_SOAK_SECONDS", rotation.obstacle_to_recording(self.record(), ""))
-        self.run_checks(Check("a", lambda _: Counter(passed=(self.root / "new.cc").write_text("x")), has_own_build=True))
+        self.run_checks(Check("a", lambda _: Counter(passed=(self.root / "new.cc").write_text("x")),
+                              has_own_build=True))
         self.assertEqual(self.outcomes()[0], "not run")
         self.assertIn("commit your changes", rotation.obstacle_to_recording(self.record(), ""))
 

@@ -45,7 +45,8 @@ def tallied(*argv: Word) -> Counts:
 def summarized(*argv: Word, **environment: str) -> Counts:
     """Runs a command that writes its counts to the file after --summary."""
     with tempfile.NamedTemporaryFile("r") as summary:
-        child = subprocess.run([*argv, "--summary", summary.name], stdin=subprocess.DEVNULL, env=os.environ | environment)
+        child = subprocess.run([*argv, "--summary", summary.name], stdin=subprocess.DEVNULL,
+                               env=os.environ | environment)
         sums = json.loads(summary.read() or "{}")
     counts = Counter({outcome: sums.get(outcome, 0) for outcome in (PASSED, FAILED, SKIPPED)})
     has_only_skipped = counts[SKIPPED] and not counts[PASSED]  # for which tests/run.py fails too

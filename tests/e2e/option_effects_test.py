@@ -70,7 +70,8 @@ def test_bricks_log_to_syslog_or_else_to_their_file(box):
         assert brick_log(volume).count("new options are in force") == lines_in_file
         volume.node.gluster("volume", "set", "vol", "brick-logger", "gluster-log", "brick-sys-log-level", "info")
         await_line()
-        wait_for("the same line in the file", lambda: brick_log(volume).count("new options are in force") > lines_in_file)
+        wait_for("the same line in the file",
+                 lambda: brick_log(volume).count("new options are in force") > lines_in_file)
 
 
 def test_the_pool_sets_local_time_and_the_level_of_daemons(box):

@@ -72,7 +72,7 @@ def test_a_brick_accepts_files_as_soon_as_space_beyond_its_reserve_is_free(box):
     mount = volume.node.mount(volume.node, volume.name)
     run(["fallocate", "-l", 200 * MIB, store / "filler"])
     volume.set("storage.reserve", "50")
-    wait_for("the brick to be full", lambda: "only the reserve" in next(volume.node.logs.glob("bricks/*.log")).read_text())
+    wait_for("a full brick", lambda: "only the reserve" in next(volume.node.logs.glob("bricks/*.log")).read_text())
     expect_errno(errno.ENOSPC, (mount / "file").write_text, "data")
     os.truncate(store / "filler", 0)
     (mount / "file").write_text("data")

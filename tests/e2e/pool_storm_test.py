@@ -86,13 +86,14 @@ def marked(bricks):
     return [str(brick) for brick in bricks if brick.exists() and ID_XATTR in os.listxattr(brick)]
 
 
-@timeout(SECONDS * 2 + 600)
+@timeout(SECONDS * 5 + 600)
 def test_commands_are_whole_or_undone_whoever_dies(box):
     nodes = make_pool(box, 3)
     only_ashlar(nodes[0], "loses its way")
     operators = [Operator(box, nodes, index) for index in range(3)]
     chance, end, deaths = random.Random(SEED), time.monotonic() + SECONDS, 0
-    while time.monotonic() < end:
+    # A busy machine needs more time for enough commands.
+    while time.monotonic() < end + SECONDS * 3 * (sum(operator.counts["done"] for operator in operators) <= 20):
         time.sleep(chance.uniform(0.5, 5))
         victim = chance.choice(nodes)
         if chance.random() < 0.5:
