@@ -80,6 +80,7 @@ def test_users_read_snapshots_in_every_directory(box):
     with open(top / ".snaps/monday/public", "rb", buffering=0) as file:
         node.gluster("snapshot", "deactivate", "monday")
         wait_for_snapshots(top, [])
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # the kernel may have kept the pages
         expect_errno(errno.ESTALE, file.read)
     volume.set("auth.reject", node.address)
     assert "auth.addr.snapd-vol.reject" in (node.state / "vols/vol/vol-snapd.vol").read_text()
