@@ -29,7 +29,9 @@ def test_a_sharded_file_shrinks_before_a_replica_has_seen_it_grow(box):
     volume.wait_for_bricks(mount, 3)
     wait_until_counted(volume)
     os.truncate(mount / "file", 0)
-    assert os.getxattr(volume.brick / "file", "trusted.glusterfs.shard.file-size")[0] == 0xff, "it is negative there"
+    sizes = {os.getxattr(brick / "file", "trusted.glusterfs.shard.file-size")[:8] for brick in volume.bricks}
+    assert sizes == {bytes(8)}, "the stale replica must not subtract what it has never added"
+    assert (mount / "file").stat().st_blocks == 0
     assert used(volume, "/") == 0
     (mount / "other").write_bytes(b"x" * MIB)
 

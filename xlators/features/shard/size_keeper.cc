@@ -304,6 +304,8 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
   FileState& state = *file.state;
   constexpr int attempts_max = 3;
   const bool grows = size > state.stat.size;
+  const std::int64_t blocks_after =
+      std::max<std::int64_t>(0, static_cast<std::int64_t>(state.stat.blocks) + blocks);
   for (int attempt = 1;; ++attempt) {
     const Result<Void> added =
         add(caller, file, static_cast<std::int64_t>(size - state.stat.size), blocks);
@@ -311,7 +313,9 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
     if (attempt == attempts_max) return replicas_keep_differing();
     TRY_VOID(ensure_size_known(caller, file));
     if (grows) size = std::max(size, state.stat.size);
-    blocks = 0;  // at worst the block count is too low
+    // The replica that heal has chosen may or may not have this change of the allocation.
+    blocks = std::clamp(blocks_after - static_cast<std::int64_t>(state.stat.blocks),
+                        std::min<std::int64_t>(blocks, 0), std::max<std::int64_t>(blocks, 0));
   }
 }
 
