@@ -3,6 +3,8 @@
 
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -89,7 +91,10 @@ Wake SocketStream::wait_sendable() {
 void SocketStream::shut_down() {
   const Socket& first = first_ ? first_->socket : line_->socket;
   const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
-  const bool is_reset = is_outgoing_tcp() && ::connect(first.fd(), &nowhere, sizeof nowhere) == 0;
+  // A transfer may be using the socket, which stays open. ThreadSanitizer would take connect() for
+  // the creation of another socket, and report a race.
+  const bool is_reset =
+      is_outgoing_tcp() && ::syscall(SYS_connect, first.fd(), &nowhere, sizeof nowhere) == 0;
   if (!is_reset) ::shutdown(first.fd(), SHUT_RDWR);
   if (first_) ::shutdown(line_->socket.fd(), SHUT_RDWR);
 }
