@@ -5,6 +5,11 @@ import re
 import subprocess
 from pathlib import Path
 
+# The interpreter for programs that load libgfapi. ThreadSanitizer's runtime cannot be loaded later, with the library.
+PYTHON = ["/usr/bin/python3"]
+if runtime := os.environ.get("ASHLAR_SANITIZER_RUNTIME"):
+    PYTHON = ["env", f"LD_PRELOAD={runtime}", *PYTHON]
+
 
 def environment(node, product=None):
     """Variables by which a program that was built for Debian's library finds the product's."""

@@ -2,6 +2,8 @@
 
 import subprocess
 
+from lib import gfapi
+
 PROGRAM = """
 import ctypes, errno, fcntl, os, sys
 from ctypes import c_size_t, c_void_p
@@ -101,7 +103,7 @@ class GfapiClient:
     """Runs on `node`. `status` is "ok", or the name of the errno of glfs_init."""
 
     def __init__(self, node, server, key, uid=0):
-        words = [*as_uid(uid), "/usr/bin/python3", "-c", PROGRAM, server.address, key]
+        words = [*as_uid(uid), *gfapi.PYTHON, "-c", PROGRAM, server.address, key]
         self._process = node.start(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.status = self._answer()
 

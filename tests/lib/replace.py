@@ -3,6 +3,7 @@
 import subprocess
 from pathlib import Path
 
+from lib import gfapi
 from lib.gfapi_client import as_uid
 
 PROGRAM = Path(__file__).parents[1] / "e2e/programs/gfapi_replace.py"
@@ -11,7 +12,7 @@ PROGRAM = Path(__file__).parents[1] / "e2e/programs/gfapi_replace.py"
 class Replacer:
     def __init__(self, host, volume, uid=0):
         # The user may lack access to the source tree.
-        words = [*as_uid(uid), "/usr/bin/python3", "-c", PROGRAM.read_text(), volume.node.address, volume.name]
+        words = [*as_uid(uid), *gfapi.PYTHON, "-c", PROGRAM.read_text(), volume.node.address, volume.name]
         self.process = host.start(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __enter__(self):

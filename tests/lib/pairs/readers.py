@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from lib import georep, recycle, snapshots
+from lib import georep, gfapi, recycle, snapshots
 from lib.pairs.site import TREE
 from lib.shell import wait_for
 
@@ -43,7 +43,7 @@ class ImmutableMount(Reader):
 class Libgfapi(Reader):
     def tree(self, site):
         copy = site.box.local("copy") / TREE
-        site.client.run(["/usr/bin/python3", COPY_OUT, site.node.address, site.volume.name, f"/{TREE}", copy])
+        site.client.run([*gfapi.PYTHON, COPY_OUT, site.node.address, site.volume.name, f"/{TREE}", copy])
         return copy
 
 

@@ -4,7 +4,7 @@ posix_test = executable('posix_test',
   'capture_test.cc',
   link_whole: posix_lib,
   override_options: jumbo, dependencies: [posix_deps, gtest_main_dep])
-test('posix', posix_test, timeout: 120)
+test('posix', posix_test, timeout: is_sanitized ? 600 : 120)
 
 posix_fault_test = executable('posix_fault_test', 'fault_test.cc',
   link_whole: posix_lib,
