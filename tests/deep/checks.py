@@ -141,6 +141,7 @@ def all_checks() -> Iterator[Check]:
     for name in ("arm64", "rhel9", "boost", "rpm"):
         yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
     yield Check("sanitize", run_sanitized, has_own_build=True)
+    yield Check("threads", lambda runner: tallied(TESTS / "threads", runner.beside("threads")), has_own_build=True)
     for source in sorted((TESTS / "fuzz").glob("*_fuzz.cc")):
         yield Check(f"fuzz/{source.stem}", partial(run_fuzz_target, source.stem), has_own_build=True)
     yield Check("bench-smoke", run_bench_smoke)
