@@ -3,6 +3,7 @@
 import os
 import re
 import signal
+import time
 
 from lib.hedging import Reader
 
@@ -12,8 +13,9 @@ READS = 200
 def check_each_brick(box, form):
     with Reader(box.node(), form, has_checksums=True) as reader:
         volume = reader.volume
-        volume.set("network.lag-timeout", "0")  # on a busy machine, the reads can take longer than that
         for index in range(len(volume.bricks)):
+            # A reader of fragments renews its lock on all bricks every five seconds, so let it take a new one now.
+            time.sleep(2)
             for turn in range(10):
                 reader.read(turn)
             os.kill(volume.brick_pid(index), signal.SIGSTOP)
