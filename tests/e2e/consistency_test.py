@@ -11,12 +11,12 @@ import shutil
 import signal
 import struct
 import subprocess
-import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lib import gfapi
 from lib.case import as_user, expect_errno, only_ashlar, quick, timeout
 from lib.disks import FORMS, SHARDS
 from lib.shell import run, wait_for
@@ -60,7 +60,7 @@ def _for_kinds(kinds, quick_kind=None):
 @contextlib.contextmanager
 def _library(volume):
     """A libgfapi client, as a function that calls those of programs/gfapi_client.py."""
-    argv = [sys.executable, "-c", (Path(__file__).parent / "programs" / "gfapi_client.py").read_text()]
+    argv = [*gfapi.PYTHON, "-c", (Path(__file__).parent / "programs" / "gfapi_client.py").read_text()]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with volume.node.start([*argv, volume.node.address, volume.name], **pipes) as process:
 
