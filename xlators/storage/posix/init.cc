@@ -160,7 +160,8 @@ void Posix::flush_loop() {
 void Posix::flush_times() {
   constexpr std::size_t batch_max = 128;
   struct Due {
-    InodePtr inode;
+    InodePtr inode;  ///< Only the lane may use it.
+    bool is_dir;
     Object* object;
     SharedFd fd;
     Errno outcome = Errno::ok;
@@ -173,13 +174,14 @@ void Posix::flush_times() {
       Object& object = object_of(*queued[i]);
       object.is_queued = false;
       batch.push_back({.inode = queued[i],
+                       .is_dir = queued[i]->is_dir(),
                        .object = &object,
                        .fd = queued[i]->is_root() ? brick_->shared_root() : object.fd});
     }
     offload(
         [&] {
           for (Due& due : batch) {
-            if (due.inode->is_dir() && !due.fd) {
+            if (due.is_dir && !due.fd) {
               Result<SharedFd> opened = brick_->open_directory(due.object->gfid());
               // Otherwise the directory is gone, or a lookup will find it again.
               if (!opened && is_storage_error(opened.error().code))

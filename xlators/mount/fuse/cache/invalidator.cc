@@ -2,6 +2,7 @@
 #include "xlators/mount/fuse/cache/invalidator.h"
 
 #include <linux/fuse.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 
 #include <algorithm>
@@ -22,7 +23,7 @@ void send_notification(int device, fuse_notify_code code, Body body, std::string
   const std::array<iovec, 3> segments = {{{&header, sizeof header},
                                           {&body, sizeof body},
                                           {const_cast<char*>(name.data()), name.size()}}};
-  [[maybe_unused]] const ssize_t written = ::writev(device, segments.data(), segments.size());
+  ::syscall(SYS_writev, device, segments.data(), segments.size());
 }
 
 void notify_entry(int device, const Invalidator::Item& item, bool only_expires) {

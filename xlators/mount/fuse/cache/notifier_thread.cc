@@ -1,11 +1,13 @@
-// Starts a notifier thread and passes jobs to it. The thread shares only a socket with the lane.
+// Starts a notifier thread and passes jobs to it.
 #include "xlators/mount/fuse/cache/notifier_thread.h"
 
 #include <pthread.h>
 #include <signal.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 
 #include <algorithm>
+#include <mutex>
 
 #include "xlators/mount/fuse/restart/device.h"
 
@@ -27,25 +29,43 @@ bool keep_only(NotifierEnds ends) {
   return true;
 }
 
-void* serve_notifications(void* argument) {
-  const NotifierEnds ends = *static_cast<const NotifierEnds*>(argument);
+}  // namespace
+
+struct NotifierThread::Shared {
+  Job exchange_job(Job next) {
+    const std::lock_guard lock(mutex);
+    return std::exchange(job, std::move(next));
+  }
+
+  NotifierEnds ends{};  ///< Does not change after the thread has started.
+  std::mutex mutex;
+  Job job;
+};
+
+NotifierThread::NotifierThread(RealLane& lane, Descriptor socket)
+    : shared_(std::make_shared<Shared>()),
+      socket_(std::move(socket)),
+      watch_(lane, socket_.get()) {}
+
+/// Takes ownership of `argument`, which points to a shared_ptr<Shared>.
+void* NotifierThread::serve(void* argument) {
+  const std::unique_ptr<std::shared_ptr<Shared>> owner(
+      static_cast<std::shared_ptr<Shared>*>(argument));
+  Shared& shared = **owner;
+  const NotifierEnds ends = shared.ends;
   sigset_t all;
   ::sigfillset(&all);
   ::pthread_sigmask(SIG_BLOCK, &all, nullptr);  // the handlers write to a descriptor of the lane
   ::pthread_setname_np(::pthread_self(), "invalidator");
   const char has_own_table = keep_only(ends) ? 1 : 0;
-  void* address = nullptr;
-  while (::send(ends.socket, &has_own_table, 1, MSG_NOSIGNAL) == 1 &&
-         ::recv(ends.socket, static_cast<void*>(&address), sizeof address, 0) == sizeof address) {
-    const std::unique_ptr<NotifierThread::Job> job(static_cast<NotifierThread::Job*>(address));
-    (*job)(ends.device);
-  }
-  ::close(ends.device);
-  ::close(ends.socket);
+  char ready = 0;
+  while (::syscall(SYS_write, ends.socket, &has_own_table, sizeof has_own_table) == 1 &&
+         ::syscall(SYS_read, ends.socket, &ready, sizeof ready) == 1)
+    shared.exchange_job({})(ends.device);
+  ::syscall(SYS_close, ends.device);
+  ::syscall(SYS_close, ends.socket);
   return nullptr;
 }
-
-}  // namespace
 
 std::unique_ptr<NotifierThread> NotifierThread::start(RealLane& lane, int device) {
   int pair[2];
@@ -53,13 +73,18 @@ std::unique_ptr<NotifierThread> NotifierThread::start(RealLane& lane, int device
   std::unique_ptr<NotifierThread> made(new NotifierThread(lane, Descriptor(pair[0])));
   // With a clone, the thread does not keep the client's requests alive. A socket has no clone.
   const Result<Descriptor> clone = clone_device(device);
-  NotifierEnds ends{.socket = pair[1],
-                    .device = ::fcntl(clone ? clone->get() : device, F_DUPFD_CLOEXEC, 0)};
+  const NotifierEnds ends{.socket = pair[1],
+                          .device = ::fcntl(clone ? clone->get() : device, F_DUPFD_CLOEXEC, 0)};
+  made->shared_->ends = ends;
+  auto* const owner = new std::shared_ptr(made->shared_);
   pthread_t thread{};
   const bool is_started =
-      ends.device >= 0 && ::pthread_create(&thread, nullptr, &serve_notifications, &ends) == 0;
-  if (is_started) ::pthread_detach(thread);
-  const Shield shield;  // the thread reads `ends`
+      ends.device >= 0 && ::pthread_create(&thread, nullptr, &serve, owner) == 0;
+  if (is_started)
+    ::pthread_detach(thread);
+  else
+    delete owner;
+  const Shield shield;  // the first answer says whether the thread has its own copies of `ends`
   if (!is_started || made->await_answer() == 1) {
     ::close(ends.socket);
     if (ends.device >= 0) ::close(ends.device);
@@ -68,13 +93,9 @@ std::unique_ptr<NotifierThread> NotifierThread::start(RealLane& lane, int device
 }
 
 bool NotifierThread::run(Job job) {
-  auto* owned = new Job(std::move(job));
-  void* const address = owned;
-  if (::send(socket_.get(), static_cast<const void*>(&address), sizeof address, MSG_NOSIGNAL) < 0) {
-    delete owned;
-    return false;
-  }
-  return await_answer() >= 0;
+  shared_->exchange_job(std::move(job));
+  const char ready = 1;
+  return ::send(socket_.get(), &ready, sizeof ready, MSG_NOSIGNAL) == 1 && await_answer() >= 0;
 }
 
 int NotifierThread::await_answer() {

@@ -16,6 +16,7 @@ namespace ashlar::fuse {
 class NotifierThread {
  public:
   /// It gets the thread's own descriptor of /dev/fuse, and must use no other. It must not log.
+  /// It calls syscall(2), because ThreadSanitizer's wrappers assume one table for the process.
   using Job = std::function<void(int device)>;
 
   /// Returns null if the process is out of threads or descriptors. Suspends.
@@ -26,12 +27,15 @@ class NotifierThread {
   bool run(Job job);
 
  private:
-  NotifierThread(RealLane& lane, Descriptor socket)
-      : socket_(std::move(socket)), watch_(lane, socket_.get()) {}
+  struct Shared;
+
+  NotifierThread(RealLane& lane, Descriptor socket);
+  static void* serve(void* argument);
   /// Returns the thread's next byte, or -1.
   int await_answer();
 
-  Descriptor socket_;  ///< Carries the addresses of jobs, and a byte when one has ended.
+  std::shared_ptr<Shared> shared_;
+  Descriptor socket_;  ///< Carries a byte when a job is ready, and a byte when it has ended.
   FdWatch watch_;
 };
 

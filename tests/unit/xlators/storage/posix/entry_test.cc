@@ -335,7 +335,7 @@ TEST_F(PosixTest, RecursiveRmdirGoesThroughTheLandfill) {
     must(Rmdir{.loc = Loc::of(root(), "d"), .xflags = 1});
     EXPECT_FALSE(exists(path("d")));
     EXPECT_FALSE(exists(handle(dir->gfid())));
-    for (int i = 0; i < 300 && exists(handle(file)); ++i)
+    for (int i = 0; i < 3000 && (exists(handle(file)) || exists(handle(sub->gfid()))); ++i)
       this_fiber::sleep_for(std::chrono::milliseconds(10));
     EXPECT_FALSE(exists(handle(file)));
     EXPECT_FALSE(exists(handle(sub->gfid())));
