@@ -86,6 +86,9 @@ struct FileState {
   /// The attributes of the whole file, as last seen.
   Iatt stat;
   std::uint64_t truncations = 0;
+  /// SizeKeeper::changes() when this client last began or ended a size update or read the size under
+  /// its lock, and when the cached size or count of truncations last changed.
+  std::uint64_t size_owned_at = 0, size_changed_at = 0;
   Nanos posix_locked_at{0};  ///< When this client was last granted a POSIX lock on the file.
   /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;

@@ -142,9 +142,10 @@ Result<Create::Reply> Shard::handle(Call& call, Create& op) {
   Create copy = op;
   copy.flags &= ~(O_APPEND | O_TRUNC);
   copy.xdata = with_sizes(op.xdata);
+  const std::uint64_t asked = sizes_.changes();
   TRY(Create::Reply reply, next(call, copy));
   if (reply.stat.gfid == op.xdata.get_gfid(keys::gfid_req)) {
-    TRY(const FileStatePtr state, update_state(reply.stat, copy.xdata, sizes_.changes()));
+    TRY(const FileStatePtr state, update_state(reply.stat, copy.xdata, asked));
     if (state) state->unknown_from.reset();
     to_logical_stat(reply.stat);
     reply.fd = for_callers(std::move(reply.fd), op.flags);
@@ -163,8 +164,9 @@ Result<Mknod::Reply> Shard::handle(Call& call, Mknod& op) {
   if (type != S_IFREG && type != 0) return pass(call, op);
   Mknod copy = op;
   copy.xdata = with_sizes(op.xdata);
+  const std::uint64_t asked = sizes_.changes();
   TRY(Mknod::Reply reply, next(call, copy));
-  TRY_VOID(update_state(reply.stat, copy.xdata, sizes_.changes()));
+  TRY_VOID(update_state(reply.stat, copy.xdata, asked));
   to_logical_stat(reply.stat);
   return reply;
 }

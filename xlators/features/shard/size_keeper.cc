@@ -28,6 +28,13 @@ constexpr Nanos held_max = std::chrono::seconds(10);
 
 bool is_in_use(const SizeLock& lock) { return lock.is_held && lock.users > 0; }
 
+/// Whether a reply describes an earlier state than the cache. Requests that overlap in time are
+/// ordered by what they report, because a file only grows between two truncations.
+bool is_overtaken(const FileState& state, const Sizes& sizes, std::uint64_t asked) {
+  return asked < state.size_changed_at &&
+         std::pair(sizes.truncations, sizes.size) < std::pair(state.truncations, state.stat.size);
+}
+
 }  // namespace
 
 // --- The lock -----------------------------------------------------------------------------------
@@ -138,7 +145,20 @@ void SizeKeeper::unlock(const InodePtr& inode, FileState& state) {
 /// read by its gfid, because a replica that missed the removal still has it.
 void SizeKeeper::adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations) {
   if (sizes.truncations != state.truncations + own_truncations) store_.forget_all(state.stat.gfid);
+  if (sizes.truncations != state.truncations || sizes.size != state.stat.size)
+    state.size_changed_at = ++changes_;
   state.set_sizes(sizes);
+}
+
+void SizeKeeper::observe(FileState& state, const Sizes& sizes, std::uint64_t asked) {
+  const SizeLock& lock = state.size_lock;
+  // Under the lock, ignore a reply that this client's own updates may have made obsolete. Other
+  // replies count, because GlusterFS clients change the size without the lock.
+  if (lock.is_held && lock.is_size_known && asked < state.size_owned_at) return;
+  if (is_overtaken(state, sizes, asked)) return;
+  if (sizes.size != state.stat.size)
+    state.record_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
+  adopt_sizes(state, sizes, 0);
 }
 
 Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file) {
@@ -152,7 +172,7 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
       failed.size == file.state->stat.size)
     file.state->refused_blocks += failed.blocks;
   lock.is_size_known = lock.is_held;
-  ++changes_;  // a reply that is still on its way may predate the lock
+  file.state->size_owned_at = ++changes_;  // a reply that is still on its way may predate the lock
   return Void{};
 }
 
@@ -261,9 +281,9 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     op.dict.set_bytes(sizes_key, change.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
     op.xdata.set_int(quota_keys::room, 1);
-    ++changes_;
+    const std::uint64_t asked = state.size_owned_at = ++changes_;
     const Result<Fxattrop::Reply> reply = owner_.next(call, op);
-    ++changes_;
+    state.size_owned_at = ++changes_;
     if (reply) state.quota_room = reply->xdata.get_int(quota_keys::room);
     if (!reply && reply.error() == Errno::dquot) {
       state.quota_room = 0;
@@ -281,6 +301,7 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
       return fail(
           Errno::io, owner_.name(),
           "<gfid:" + file.gfid().text() + ">: the brick returned no valid size after an update");
+    if (bytes == 0 && is_overtaken(state, *sizes, asked)) break;
     adopt_sizes(state, *sizes, change.truncations);
     state.confirmed_size = sizes->size;
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;

@@ -94,16 +94,8 @@ class SizeKeeper {
   /// Records that no shards exist beyond block `last` any more.
   Result<Void> lower_reach(const Call& caller, const File& file, std::uint64_t last);
   /// Caches the sizes from a reply. `asked` is the value of changes() when the request was sent.
-  void observe(FileState& state, const Sizes& sizes, std::uint64_t asked) {
-    const SizeLock& lock = state.size_lock;
-    // Under the lock, ignore a reply that this client's own updates may have made obsolete. Other
-    // replies count, because GlusterFS clients change the size without the lock.
-    if (lock.is_held && lock.is_size_known && asked != changes_) return;
-    if (sizes.size != state.stat.size)
-      state.record_unknown_from(std::min(sizes.size, state.stat.size) / state.block_size);
-    adopt_sizes(state, sizes, 0);
-  }
-  /// Increases whenever this client begins or ends a size update, or reads a size under its lock.
+  void observe(FileState& state, const Sizes& sizes, std::uint64_t asked);
+  /// A logical clock for FileState::size_owned_at and size_changed_at.
   std::uint64_t changes() const { return changes_; }
   /// Extends the file to at least `end` and adds `blocks` to its allocation. Concurrent callers are
   /// batched into one request. `held` is the caller's lock, or null.

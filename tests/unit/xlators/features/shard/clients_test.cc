@@ -225,6 +225,28 @@ TEST_F(ShardTest, AFailedWriteBehindWhatAnotherClientHasCutLeavesNoShard) {
     });
 }
 
+/// The lookup's reply arrives after the read has learned the new size, and before it has the data.
+TEST_F(ShardTest, ALateReplyDoesNotRestoreAnEarlierSize) {
+  for (const std::string content : {"old and new", "o"})
+    with_volume([&] {
+      using std::chrono::seconds;
+      SimClient reader = client(), writer = client();
+      const FdPtr fd = create(writer, "f");
+      write(writer, fd, 0, "old");
+      const FdPtr reading = open(reader, "f");
+      static_cast<Faults&>(*graphs[0]->find("faults")).after = [](std::string_view fop) {
+        if (fop == Lookup::name || fop == Read::name) this_fiber::sleep_for(seconds(2));
+      };
+      Nursery late;
+      late.spawn([&] { EXPECT_TRUE(reader.lookup("f")); });
+      this_fiber::sleep_for(seconds(1));
+      ASSERT_TRUE(writer.send(Ftruncate{.fd = fd, .offset = content.size()}));
+      write(writer, fd, 0, content);
+      EXPECT_EQ(read(reader, reading, 0, 100), content);
+      late.join();
+    });
+}
+
 TEST_F(ShardTest, AClientThatStopsGivesItsLocksBackAtOnce) {
   with_volume([&] {
     SimClient one = client(), two = client();

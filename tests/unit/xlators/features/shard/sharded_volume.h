@@ -24,9 +24,12 @@ class Faults final : public EveryFopXlator<Faults> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (countdown > 0 && --countdown == 0) return raise(Errno::io, "as the test wants it");
     if (before) before(F::name);
-    return next(call, op);
+    Result<typename F::Reply> reply = next(call, op);
+    if (after) after(F::name);
+    return reply;
   }
   std::function<void(std::string_view)> before;  ///< Gets the name of each fop. May suspend.
+  std::function<void(std::string_view)> after;   ///< The same, before each reply.
   int countdown = 0;                             ///< The request that fails; 0: none.
 
   static const XlatorModule& module() {
