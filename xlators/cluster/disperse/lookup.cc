@@ -51,6 +51,17 @@ bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
          !succeeded(answers).empty() && !reply.error().xdata.contains(group_keys::gfid_changed);
 }
 
+/// The error for a missing name, which tells distribute whether the directory's layout has changed.
+/// Among `needed` bricks, at least one has every acknowledged change. If that many confirm the
+/// layout, a brick that objects is therefore stale, or has a change that is not complete yet.
+Error absence_error(const Group& group, const Answers<Lookup>& answers) {
+  ChildSet confirming;
+  for (const std::size_t child : failed_with(answers, Errno::noent))
+    if (answers[child]->error().xdata.get_int(ashlar::keys::preop_check_failed) == 0)
+      confirming.add(child);
+  return group.is_enough(confirming) ? answers[confirming.front()]->error() : lookup_error(answers);
+}
+
 }  // namespace
 
 /// The size up to which a file's content is returned with its lookup; 0 if the caller wants none.
@@ -249,7 +260,7 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
     // Without the lock, a few bricks may have answered before heal created the name there, and be
     // up to date since.
     if (having.empty() && (is_last ? !lacking.empty() : group_.is_enough(lacking)))
-      return std::unexpected(lookup_error(answers));
+      return std::unexpected(absence_error(group_, answers));
     if (!is_last) continue;
     // Heal may complete a change that few bricks have, so only its decision is certain.
     if (op.xdata.contains(lookup_keys::for_certain)) break;
@@ -259,7 +270,7 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
       heal_name_in_background(op.loc);
       return same;
     }
-    if (group_.is_enough(lacking)) return std::unexpected(lookup_error(answers));
+    if (group_.is_enough(lacking)) return std::unexpected(absence_error(group_, answers));
   }
   // The bricks do not show whether the name exists.
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
@@ -422,7 +433,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   ChildSet having = succeeded(answers);
   const ChildSet lacking = without_object(answers);
   if (!group_.is_enough(having | lacking)) return std::unexpected(group_.relevant_error(answers));
-  if (having.empty()) return std::unexpected(lookup_error(answers));
+  if (having.empty()) return std::unexpected(absence_error(group_, answers));
   const bool differ = !lacking.empty() || alike(answers, having) != having;
   if (differ && op.loc.is_named() && op.loc.parent) {
     TRY(having, choose_trusted(call, op, answers));

@@ -1193,6 +1193,32 @@ TEST_F(FaultTest, AQuorumsRefusalOfAnOldLayoutCountsAlthoughAnotherBrickDoesNotA
   }));
 }
 
+/// Otherwise distribute would read the same layout again and again, and then fail with EIO.
+TEST_F(FaultTest, AStaleBrickDoesNotDecideWhetherTheLayoutHasChanged) {
+  REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient client(*graph, 1);
+    settle();
+    const std::string layout = "trusted.glusterfs.dht";
+    for (const char* range : {"old", "new"}) {
+      Setxattr change{.loc = Loc::of(client.root())};
+      change.dict.set_bytes(DictKey(layout), range);
+      EXPECT_TRUE(client.send(change));
+      SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+        return fop == Setxattr::name ? Errno::notconn : Errno::ok;
+      };
+    }
+    settle();
+    for (const std::string range : {"old", "new"}) {
+      Lookup look{.loc = Loc::of(client.root(), "absent")};
+      look.xdata.set_bytes(keys::preop_parent_key, layout + '\0' + range);
+      EXPECT_EQ(client.send(look).error().xdata.get_int(keys::preop_check_failed),
+                range == "old" ? 1 : 0);
+    }
+    graph->stop();
+  }));
+}
+
 /// A listing may come from any brick that has the directory's version.
 TEST_F(FaultTest, HealNeverLeavesACurrentBrickWithoutANameWhoseFileItReplaces) {
   REQUIRE_BRICKS(simulate(1, two_and_one, [&](SimGroup& group) {
